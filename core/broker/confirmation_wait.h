@@ -26,7 +26,7 @@ struct LeadershipProbe {
   Offset committed_end{};  // that the high watermark has to reach
 
   [[nodiscard]] bool is_confirmed(const Replica& replica) const {
-    return replica.has_confirmed(number) && replica.log().durable_log_start() >= log_start &&
+    return replica.has_confirmed(number) && replica.log().durability.durable_log_start() >= log_start &&
            replica.high_watermark() >= committed_end;
   }
 };

@@ -66,11 +66,12 @@ UnsyncedTails find_unsynced_tails(LogDirectory& logs) {
   logs.visit_from(position, [&](const Log& log) {
     if (log.state() != LogState::ready || log.is_metadata_log()) return true;
     const Offset listed_end = log.manifest().end();
-    UnsyncedTail tail{log.partition(), keeps_frame ? listed_end : std::max(log.synced_end(), log.segment(0).base()),
+    UnsyncedTail tail{log.partition(),
+                      keeps_frame ? listed_end : std::max(log.durability.synced_end(), log.segments[0].base()),
                       log.log_end()};
     if (tail.start < listed_end) found.frame.emplace(journal.back(), logs.journal.durable_frame() + 1);
-    for (size_t at = log.segment_count(); at > 0 && log.segment(at - 1).end() > tail.start; --at)
-      tail.segments.push_back(log.segment(at - 1).base());
+    for (size_t at = log.segments.count(); at > 0 && log.segments[at - 1].end() > tail.start; --at)
+      tail.segments.push_back(log.segments[at - 1].base());
     if (!tail.segments.empty()) found.tails.push_back(std::move(tail));
     return true;
   });

@@ -549,7 +549,7 @@ bool ProduceQueue::add(ProduceOperation& operation, ProduceOperation::PartitionS
   const size_t size = batch.batch.size();
   if (size_ + size > limits::kQueuedBatchesSizeMax) write();
   if (!operation.may_queue_ || size > limits::kQueuedBatchSizeMax || batch.guard != VerificationGuard(0) ||
-      !replica.log().has_room(static_cast<int64_t>(size_ + size), batch)) {
+      !replica.log().appender.has_room(static_cast<int64_t>(size_ + size), batch)) {
     write();
     return false;
   }
@@ -660,7 +660,7 @@ bool ProduceOperation::check_transaction_start(PartitionStatus& part, Replica& r
   const bool adds = context_->version() >= kTransactionV2MinVersion;
   part.unchecked = !adds && !services_->settings->get(settings::kTransactionPartitionVerificationEnable);
   if (part.unchecked) return true;
-  part.guard = replica.log().start_verification(batch->producer_id(), batch->producer_epoch());
+  part.guard = replica.log().appender.start_verification(batch->producer_id(), batch->producer_epoch());
   // No guard: the transaction is open here already, or the producer's epoch is an old one, and the log will refuse it.
   if (part.guard == VerificationGuard(0)) return true;
   // Every transaction has an epoch of its own here, so its first batch has sequence 0. Any other batch has overtaken
@@ -732,7 +732,7 @@ void ProduceOperation::append_verified(PartitionStatus& part) {
   // The marker of the previous transaction may have come meanwhile and ended the guard. A new one is as good: this
   // transaction cannot have ended too, since its marker would have raised the epoch.
   if (replica != nullptr && context_->version() >= kTransactionV2MinVersion) {
-    part.guard = replica->log().start_verification(batch.producer_id(), batch.producer_epoch());
+    part.guard = replica->log().appender.start_verification(batch.producer_id(), batch.producer_epoch());
   }
   append(part);
 }
@@ -747,7 +747,7 @@ void ProduceOperation::fail_verification(PartitionStatus& part, ErrorCode error)
 // The coordinator refused, or the request no longer waits for it.
 void ProduceOperation::drop_guard(const PartitionStatus& part) {
   Replica* replica = services_->replicas->find(part.log);
-  if (replica != nullptr) replica->log().drop_verification(batch_of(*part.request).producer_id(), part.guard);
+  if (replica != nullptr) replica->log().appender.drop_verification(batch_of(*part.request).producer_id(), part.guard);
 }
 
 // --- Waiting: for logs to advance, for the coordinator's response, or for the job that validates batches

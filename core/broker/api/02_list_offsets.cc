@@ -134,8 +134,8 @@ class DelayedSearch final : public DelayedOperation {
 };
 
 LogResult<JobId> start(const Search& search, Log& log) {
-  if (!search.timestamp.has_value()) return log.start_latest_record(search.end);
-  return log.start_offset_for_time(*search.timestamp, search.end);
+  if (!search.timestamp.has_value()) return log.reader.start_latest_record(search.end);
+  return log.reader.start_offset_for_time(*search.timestamp, search.end);
 }
 
 // Begins the next search, or responds.
@@ -168,11 +168,11 @@ void set_offset(Response::Partition& result, Offset offset, LeaderEpoch epoch) {
 void list_segments(const Log& log, int64_t timestamp, int32_t count_max, Offset end, wire::Arena& arena,
                    Response::Partition& result) {
   std::vector<std::pair<Offset, int64_t>> segments;
-  for (size_t i = 0; i < log.segment_count(); ++i) {
-    const Segment& segment = log.segment(i);
+  for (size_t i = 0; i < log.segments.count(); ++i) {
+    const Segment& segment = log.segments[i];
     segments.emplace_back(std::max(segment.base(), log.log_start()), segment.content().largest_timestamp().ms());
   }
-  if (!log.active().empty()) segments.emplace_back(end, INT64_MAX);
+  if (!log.segments.active().empty()) segments.emplace_back(end, INT64_MAX);
   size_t count = 0;  // of the segments, from the oldest on, that are old enough
   if (timestamp == kLatest) {
     count = segments.size();

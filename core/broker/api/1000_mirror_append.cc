@@ -191,10 +191,10 @@ class MirrorOperation {
 
   LogResult<> append(Replica& replica, BytesView batches) {
     constexpr int64_t kCostOfSegment = 50;
-    const size_t segment_count = replica.log().segment_count();
+    const size_t segment_count = replica.log().segments.count();
     const LogResult<> appended = replica.append_mirrored(batches, services_.wall);
     expected_end_ = replica.log_end();
-    work_ += 5 + std::ssize(batches) / 1024 + (replica.log().segment_count() > segment_count ? kCostOfSegment : 0);
+    work_ += 5 + std::ssize(batches) / 1024 + (replica.log().segments.count() > segment_count ? kCostOfSegment : 0);
     return appended;
   }
 

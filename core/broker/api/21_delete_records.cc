@@ -75,7 +75,8 @@ class RecordDeletion : public PartitionSteps<Request> {
       const bool depends = error == ErrorCode::none || error == ErrorCode::offset_out_of_range;
       const uint64_t probe_number = depends ? access.replica->request_leadership_check() : 0;
       const Offset log_start(result.low_watermark);
-      if (!depends || (probe_number == 0 && access.replica->log().durable_log_start() >= log_start)) continue;
+      if (!depends || (probe_number == 0 && access.replica->log().durability.durable_log_start() >= log_start))
+        continue;
       probes_.push_back({access.number, access.replica->leader_epoch(), probe_number, log_start});
       unconfirmed_.push_back(&result);
     }

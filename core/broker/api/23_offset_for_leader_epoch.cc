@@ -52,7 +52,7 @@ class EpochLookup : public PartitionSteps<Request> {
       }
       result.error_code = static_cast<int16_t>(error);
       if (error != ErrorCode::none) continue;
-      const EpochEnd end = access.replica->log().epoch_end(LeaderEpoch(partition.leader_epoch));
+      const EpochEnd end = access.replica->log().segments.epoch_end(LeaderEpoch(partition.leader_epoch));
       result.leader_epoch = end.epoch.value();
       result.end_offset = end.end_offset.value();
     }

@@ -75,7 +75,7 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
       version >= kTransactionV2MinVersion || services.settings->get(settings::kTransactionPartitionVerificationEnable);
   if (!checked) return commit(services, std::move(context), request, VerificationGuard(0), false);
   Log& log = services.replicas->find(access.log)->log();
-  const VerificationGuard guard = log.start_verification(producer.producer, producer.epoch);
+  const VerificationGuard guard = log.appender.start_verification(producer.producer, producer.epoch);
   // No guard: the coordinator has agreed before, or the partition knows a newer epoch of the producer.
   if (guard == VerificationGuard(0)) return commit(services, std::move(context), request, guard, true);
 
@@ -91,10 +91,11 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
       // ProduceOperation::apply_verification_result).
       const bool restarts = replica != nullptr && (*kept)->version() >= kTransactionV2MinVersion;
       const ProducerIdAndEpoch of = producer_of(request);
-      const VerificationGuard now = restarts ? replica->log().start_verification(of.producer, of.epoch) : guard;
+      const VerificationGuard now =
+          restarts ? replica->log().appender.start_verification(of.producer, of.epoch) : guard;
       return commit(services, std::move(*kept), request, now, true);
     }
-    if (replica != nullptr) replica->log().drop_verification(ProducerId(request.producer_id), guard);
+    if (replica != nullptr) replica->log().appender.drop_verification(ProducerId(request.producer_id), guard);
     const bool abortable = (*kept)->version() >= kAbortableErrorMinVersion;
     refuse(**kept, request, error_for_producer(error, abortable, ErrorCode::coordinator_load_in_progress));
   };

@@ -16,7 +16,7 @@ class ColdReads {
   // False: it could not be started, because the log has failed.
   bool start(Log& log, const ReadRequest& request) {
     if (pending(log.number(), request.offset)) return true;
-    const auto job = log.start_cold_read(request);
+    const auto job = log.reader.start_cold_read(request);
     if (!job.ok()) return false;
     running_.emplace(log.number(), request.offset);
     by_job_[*job] = {log.number(), request.offset};

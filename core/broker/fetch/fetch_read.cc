@@ -39,7 +39,7 @@ bool needs_leadership_check(Replica& replica, FetchPartition& item) {
 // KIP-595's check: whether the epoch of the reader's last record ended earlier here, or is not known here.
 bool diverges(const FetchPartition& item, const Log& log, FetchRead& read, const FetchLimits& limits) {
   if (item.last_fetched == kNoLeaderEpoch) return false;
-  const EpochEnd end = log.epoch_end(item.last_fetched);
+  const EpochEnd end = log.segments.epoch_end(item.last_fetched);
   if (end.epoch == kNoLeaderEpoch || end.end_offset < Offset(0)) {
     refuse(read, ErrorCode::offset_out_of_range, limits);
     return true;
@@ -53,7 +53,7 @@ bool diverges(const FetchPartition& item, const Log& log, FetchRead& read, const
 // False: the list is not all in memory. A cold read was started, or an error is returned because it could not be.
 bool list_aborted(Services& services, Log& log, const FetchPartition& item, Offset end, FetchRead& read,
                   const FetchLimits& limits) {
-  auto found = log.aborted_in(item.offset, end);
+  auto found = log.reader.aborted_in(item.offset, end);
   if (!found.ok()) {
     refuse(read, error_code(found.error()), limits);
     return false;
@@ -83,7 +83,7 @@ void read_records(Services& services, Log& log, FetchPartition& item, Offset end
                             .may_block = waited,
                             .is_kept = true};
   if (waited) services.budget.spend(kChunkSize / 4096);  // the log may have to check a whole chunk again
-  auto found = log.read(request);
+  auto found = log.reader.read(request);
   if (!found.ok()) return refuse(read, error_code(found.error()), limits);
   if (found->needs_cold_read) {
     // The cold read has ended and the records are still not there: the disk cannot read them.
@@ -190,7 +190,7 @@ FetchRead read_for_fetch(Services& services, FetchPartition& item, FetchLimits& 
   // What this replica has copied as a follower may have been compacted before.
   if (limits.includes_compaction && !log.epochs().empty()) {
     read.response.ottla_removed_tombstones_end =
-        std::max(log.removed_tombstones_end(), log.epochs().lines().back().start_offset).value();
+        std::max(log.compaction.removed_tombstones_end(), log.epochs().lines().back().start_offset).value();
   }
   if (limits.isolation == Isolation::committed) read.response.aborted_transactions = wire::empty;
   // This comes before the check against the log's end: a reader whose epoch ended earlier learns where, even if it is

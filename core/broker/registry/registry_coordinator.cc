@@ -195,7 +195,7 @@ bool RegistryCoordinator::fetch(Request& request, Replica& replica) {
   if (!replica.ready()) return false;
   const RegistryFetch& wanted = std::get<RegistryFetch>(request.message.what);
   RegistryRecords records{.committed_end = replica.high_watermark(),
-                          .removed_tombstones_end = replica.log().removed_tombstones_end()};
+                          .removed_tombstones_end = replica.log().compaction.removed_tombstones_end()};
   // The view may have a value whose tombstone was removed since its last fetch.
   if (wanted.position > Offset(0) && wanted.position < records.removed_tombstones_end &&
       wanted.removed_tombstones_end != records.removed_tombstones_end) {

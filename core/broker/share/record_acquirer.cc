@@ -108,7 +108,7 @@ Result<bool, ReadStop> RecordAcquirer::is_deliverable(Log& log, const Header& ba
   if (!skips_aborted_ || !batch.attributes.transactional()) return true;
   if (batch.last < aborted_known_.first || batch.last >= aborted_known_.end) {
     const SharePartition::Offsets offsets{batch.last, std::min(batch.last + kOffsetsPerList, end)};
-    auto list = log.aborted_in(offsets.first, offsets.end);
+    auto list = log.reader.aborted_in(offsets.first, offsets.end);
     if (!list.ok()) return Failure(ReadStop::failed);
     if (list->needs_cold_read) {
       const bool runs = context_.cold_reads.start(log, {.offset = list->cold_offset, .end = end, .size_max = 1});

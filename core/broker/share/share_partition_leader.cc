@@ -220,7 +220,7 @@ void SharePartitionLeader::settle_start(Replica& replica) {
     return;
   }
   const int64_t since_ms = std::max<int64_t>(context_.broker.wall.ms() - settings_.start_age->ms(), 0);
-  const auto job = replica.log().start_offset_for_time(Timestamp::from_ms(since_ms), end);
+  const auto job = replica.log().reader.start_offset_for_time(Timestamp::from_ms(since_ms), end);
   if (!job.ok()) return poll_at(now() + kShareLoadPause);
   is_loading_ = true;
   const auto on_found = [this, end](const OffsetForTime& search) {

@@ -10,8 +10,8 @@ namespace {
 
 // Compaction can leave a segment without batches.
 Offset base_of_next_batches(const Log& log, Offset offset) {
-  for (size_t at = 0; at < log.segment_count(); ++at) {
-    const Segment& segment = log.segment(at);
+  for (size_t at = 0; at < log.segments.count(); ++at) {
+    const Segment& segment = log.segments[at];
     if (!segment.empty() && segment.end() > offset) return segment.base();
   }
   return log.log_end();
@@ -26,7 +26,7 @@ Result<LogRead, ReadStop> SliceReader::read(Log& log, Offset offset, int64_t siz
               .size_max = size_max,
               .may_block = std::exchange(cold_offset_, std::nullopt) == offset,
               .is_kept = true};
-  auto found = log.read(request_);
+  auto found = log.reader.read(request_);
   if (!found.ok()) return Failure(ReadStop::failed);
   if (found->needs_cold_read) return Failure(start_cold_read(log));
   if (found->records.size == 0) {

@@ -90,7 +90,7 @@ bool MetadataLog::apply_voter_changes(BytesView batches) {
 void MetadataLog::truncate_to(Offset offset) {
   OTTLA_ASSERT(offset >= high_watermark_, offset, high_watermark_);
   OTTLA_ASSERT(ready() != nullptr && !is_truncating_);
-  is_truncating_ = log_->truncate_to(offset).ok();
+  is_truncating_ = log_->loader.truncate_to(offset).ok();
 }
 
 // The snapshot is on the disk before the log below it is dropped. If the node stops in between, the next start sees
@@ -98,7 +98,7 @@ void MetadataLog::truncate_to(Offset offset) {
 bool MetadataLog::install(SnapshotStore& stored) {
   const Offset snapshot_end = stored.id().end;
   snapshots_.on_stored(stored.id());
-  if (ready() == nullptr || !log_->restart_at(snapshot_end).ok()) return false;
+  if (ready() == nullptr || !log_->loader.restart_at(snapshot_end).ok()) return false;
   snapshots_.on_received(stored);
   history_.begin(snapshot_end, stored.members());
   epoch_ids_.clear();

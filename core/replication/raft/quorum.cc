@@ -592,12 +592,13 @@ LogResult<ReplicatedLog::Appended> Quorum::append(LeaderEpoch expected_epoch, By
   const size_t size = batch.size();
   const TimestampType timestamp_type = view->attributes().timestamp_type();
   const Timestamp max_timestamp = view->max_timestamp();
-  OTTLA_TRY(const AppendedBatch appended, context_.log.local()->append_as_leader({.batch = std::move(batch),
-                                                                                  .epoch = epoch(),
-                                                                                  .origin = BatchOrigin::coordinator,
-                                                                                  .timestamp_type = timestamp_type,
-                                                                                  .max_timestamp = max_timestamp,
-                                                                                  .now = context_.wall_time}));
+  OTTLA_TRY(const AppendedBatch appended,
+            context_.log.local()->appender.append_as_leader({.batch = std::move(batch),
+                                                             .epoch = epoch(),
+                                                             .origin = BatchOrigin::coordinator,
+                                                             .timestamp_type = timestamp_type,
+                                                             .max_timestamp = max_timestamp,
+                                                             .now = context_.wall_time}));
   context_.log.snapshots().count(appended.first_offset, appended.last_offset + 1, size);
   return Appended{.first_offset = appended.first_offset, .last_offset = appended.last_offset};
 }
@@ -637,8 +638,8 @@ LogResult<> Quorum::drop_prefix(Offset end) {
   if (local == nullptr) return Failure(LogError::not_ready);
   end = std::min(end, *obsolete_end);
   if (end <= local->log_start()) return {};
-  OTTLA_TRY_DONE(local->raise_log_start(end));
-  local->release_below_log_start(context_.now);
+  OTTLA_TRY_DONE(local->segments.raise_log_start(end));
+  local->segments.release_below_log_start(context_.now);
   return {};
 }
 

@@ -38,14 +38,14 @@ void Startup::open_log() {
   Log& log = *context_.log.local();
   if (log.state() == LogState::dormant) {
     log.set_settings(settings_);
-    log.expect_topic(kMetadataTopicId);
+    log.loader.expect_topic(kMetadataTopicId);
     // A log returns to this state if its load failed because the disk was full or no file descriptor was left.
     if (context_.now < load_after_) {
       context_.retry_at = std::min(context_.retry_at, load_after_);
       return;
     }
     load_after_ = context_.now + kRetryDelay;
-    return log.load();
+    return log.loader.load();
   }
   if (log.state() == LogState::ready) context_.phase = Phase::reading_files;
 }
@@ -99,7 +99,7 @@ void Startup::on_files_read(QuorumFilesRead& job) {
       sink.warn("the metadata log ends below its snapshot, and restarts at the snapshot's end",
                 {{"log_end", log->log_end().value()}, {"snapshot_end", covered.value()}});
     }
-    if (!log->restart_at(covered).ok()) return context_.retry_later();
+    if (!log->loader.restart_at(covered).ok()) return context_.retry_later();
   }
   context_.log.history().begin(covered, job.members());
   scanned_end_ = covered;

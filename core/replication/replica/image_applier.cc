@@ -57,7 +57,7 @@ void ImageApplier::tick() {
   if (context_.now >= retries_.due) {
     const Retries retries = std::exchange(retries_, {});
     for (const LogNumber number : retries.loads) {
-      if (Replica* replica = table_.find(number)) replica->log().load();
+      if (Replica* replica = table_.find(number)) replica->log().loader.load();
     }
     to_create_.insert(to_create_.end(), retries.partitions.begin(), retries.partitions.end());
   }
@@ -141,7 +141,7 @@ Replica* ImageApplier::get_or_create(const TopicIdPartition& partition, JobPrior
   if (log == nullptr || logs_.is_misplaced(*image, *log)) return nullptr;
   Replica& replica = table_.add(*log, topic->id);
   apply_to(replica, *topic, *image);
-  log->load(load_priority);
+  log->loader.load(load_priority);
   repair_.on_log_notice(replica);
   return &replica;
 }

@@ -27,7 +27,7 @@ void LeaderTail::add(std::span<const LeaderAppend> appends, std::span<const Appe
   all_.size += size + kRunOverhead;
   BytesBuffer bytes(size);
   for (size_t at = 0; at < appends.size(); ++at) {
-    const Log::BatchHeader header = Log::stored_header(appends[at], appended[at].first_offset);
+    const BatchHeader header = LogAppender::stored_header(appends[at], appended[at].first_offset);
     bytes.append(BytesView(header));
     bytes.append(appends[at].batch.view().from(header.size()));
   }

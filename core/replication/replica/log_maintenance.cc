@@ -37,8 +37,9 @@ LogResult<size_t> delete_old_segments(Replica& replica, Timestamp wall, Instant 
   // are gone, and they would be sent back and forth.
   if (!replica.is_leader()) {
     // No batch comes that would close the active segment.
-    if (replica.disk_state() != DiskState::usable && log.log_start() == log.log_end()) OTTLA_TRY_DONE(log.roll());
-    return log.release_below_log_start(now);
+    if (replica.disk_state() != DiskState::usable && log.log_start() == log.log_end())
+      OTTLA_TRY_DONE(log.appender.roll());
+    return log.segments.release_below_log_start(now);
   }
   const Offset start_before = log.log_start();
   const Offset high_watermark = replica.high_watermark();
@@ -179,16 +180,18 @@ std::string_view LogMaintenance::catch_up(Replica& replica, Instant now, Timesta
   if (replica.state() == ReplicaState::failed || replica.leader() == kNoBroker) return {};
   if (!replica.ready() || cleaners_.empty()) return "the recovery";
   Log& log = replica.log();
-  const auto is_aged = [&](Offset offset) { return offset < log.log_end() && log.added_age(offset) > Duration(); };
-  log.expire_producers(wall);
-  if (!is_aged(log.segment(0).base())) return {};
+  const auto is_aged = [&](Offset offset) {
+    return offset < log.log_end() && log.segments.added_age(offset) > Duration();
+  };
+  log.appender.expire_producers(wall);
+  if (!is_aged(log.segments[0].base())) return {};
 
   Compactor& compactor = compactor_of(log);
   if (compactor.is_compacting(log)) return "the compaction";
-  if (is_aged(log.log_end() - 1) && !log.roll().ok()) return "a new segment";
+  if (is_aged(log.log_end() - 1) && !log.appender.roll().ok()) return "a new segment";
   // A segment is neither released nor compacted before it is synced.
-  if (log.flushed_end() < log.active().base()) {
-    if (!log.syncing()) log.request_flush();
+  if (log.durability.flushed_end() < log.segments.active().base()) {
+    if (!log.durability.syncing()) log.durability.request_flush();
     return "a sync";
   }
   // Aged records may be above the high watermark, and so may the marker of their transaction.
@@ -219,7 +222,7 @@ void LogMaintenance::search(Instant now, Timestamp wall) {
     const Log& log = replica.log();
     if (!replica.ready() || !log.settings().compacts) continue;
     Cleaner& cleaner = cleaners_[directory_of(log.number())];
-    work += log.segment_count();
+    work += log.segments.count();
     // The compacted end of a log rises when it has replaced its segments. Only a search after that can judge it.
     if (cleaner.compactor.is_compacting(log)) {
       cleaner.has_worked = true;

@@ -33,7 +33,7 @@ std::optional<ReplicationRequest::Partition> PartitionFollower::take_request(Log
                                                                              int32_t partition_epoch, Instant now) {
   if (is_open_ || now < send_at_) return std::nullopt;
   // This node may have led in an epoch in which it wrote nothing. No other log has that epoch.
-  if (!log.truncate_to(log.log_end()).ok()) {
+  if (!log.loader.truncate_to(log.log_end()).ok()) {
     retry_after(now, kErrorBackoff);
     return std::nullopt;
   }
@@ -59,7 +59,8 @@ std::optional<Offset> PartitionFollower::find_divergence(const ReplicationRespon
                                                          const Log& log) const {
   using Verdict = ReplicationResponse::Verdict;
   if (response.verdict != Verdict::diverged && response.verdict != Verdict::needs_full_truncation) return std::nullopt;
-  const Offset end = truncation_point(log.log_end(), response.epoch_end, log.epoch_end(response.epoch_end.epoch));
+  const Offset end =
+      truncation_point(log.log_end(), response.epoch_end, log.segments.epoch_end(response.epoch_end.epoch));
   const Offset offset = std::max({end, log.log_start(), response.log_start});
   return offset < log.log_end() ? std::optional(offset) : std::nullopt;
 }
@@ -107,8 +108,10 @@ void PartitionFollower::on_response(const ReplicationResponse::Partition& respon
 }
 
 void PartitionFollower::truncate(const ReplicationResponse::Partition& response, Log& log, Instant now) {
-  const Offset end = truncation_point(log.log_end(), response.epoch_end, log.epoch_end(response.epoch_end.epoch));
-  const auto truncated = end < log.log_start() ? log.restart_at(response.log_start) : log.truncate_to(end);
+  const Offset end =
+      truncation_point(log.log_end(), response.epoch_end, log.segments.epoch_end(response.epoch_end.epoch));
+  const auto truncated =
+      end < log.log_start() ? log.loader.restart_at(response.log_start) : log.loader.truncate_to(end);
   retry_after(now, truncated.ok() ? Duration() : kErrorBackoff);
 }
 
@@ -118,7 +121,7 @@ void PartitionFollower::truncate_fully(const ReplicationResponse::Partition& res
   start_inside_batch_.reset();
   // A disk that has no space for the producers brings the follower here again and again.
   const bool is_repeated = log.log_start() == response.log_start && log.log_end() == response.log_start;
-  if (!log.restart_at(response.log_start, *producers).ok()) return retry_after(now, kErrorBackoff);
+  if (!log.loader.restart_at(response.log_start, *producers).ok()) return retry_after(now, kErrorBackoff);
   is_repeated ? retry_with_backoff(now) : retry_after(now, Duration());
 }
 
@@ -141,14 +144,14 @@ bool PartitionFollower::on_batches(const ReplicationBatches::Partition& data, Lo
   const Offset first = BatchView::first_of(data.batches)->base_offset();
   if (log.log_start() == log.log_end() && first < log.log_end()) {
     start_inside_batch_ = data.start;
-    retry_after(now, log.restart_at(first, log.producers()).ok() ? Duration() : kErrorBackoff);
+    retry_after(now, log.loader.restart_at(first, log.producers()).ok() ? Duration() : kErrorBackoff);
     return false;
   }
   start_inside_batch_.reset();
   // After a failure, the batches before it are in the log.
-  const auto appended = log.append_as_follower(data.batches, wall);
+  const auto appended = log.appender.append_as_follower(data.batches, wall);
   if (appended.ok()) {
-    log.adopt_retries_start(data.retries_start);
+    log.appender.adopt_retries_start(data.retries_start);
     return true;
   }
   awaits_log_ = appended.error() == LogError::not_ready;
@@ -159,10 +162,10 @@ bool PartitionFollower::on_batches(const ReplicationBatches::Partition& data, Lo
 std::optional<ReplicationProgress::Partition> PartitionFollower::take_progress(const Log& log) {
   if (!is_open_) return std::nullopt;
   const ReplicaEnds ends =
-      ends_to_report({.log_end = log.log_end(), .synced_end = log.synced_end()}, log.settings().persisted);
-  if (log.durable_log_start() >= awaited_check_.log_start) {
+      ends_to_report({.log_end = log.log_end(), .synced_end = log.durability.synced_end()}, log.settings().persisted);
+  if (log.durability.durable_log_start() >= awaited_check_.log_start) {
     confirmed_check_ = std::exchange(awaited_check_, latest_check_).number;
-    if (log.durable_log_start() >= latest_check_.log_start) confirmed_check_ = latest_check_.number;
+    if (log.durability.durable_log_start() >= latest_check_.log_start) confirmed_check_ = latest_check_.number;
   }
   if (reported_ == ends && reported_check_ == confirmed_check_) return std::nullopt;
   reported_ = ends;

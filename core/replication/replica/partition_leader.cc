@@ -146,14 +146,14 @@ ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t 
   // A crash in a full truncation leaves only the last segments. As a leader, the follower would delete the first ones
   // everywhere. Without compaction, such a truncation drops only what this log has deleted.
   const bool lacks_start = log.settings().compacts && !may_lead(*state) && request.log_start > log.log_start();
-  response.epoch_end = log.epoch_end(request.last_epoch);
+  response.epoch_end = log.segments.epoch_end(request.last_epoch);
   // Whatever has emptied the follower's log, no stream begins at the log start without the earlier producers.
   if (request.lacks_producers && request.log_end <= log.log_start())
     response.producers = log.producers().encode_below(log.log_start());
   if (needs_full_truncation(start, request.log_end, log.log_start()) || lacks_start || !response.producers.empty() ||
       (is_empty && request.log_end > empty_end_max) ||
       (!is_empty && !state->in_isr_or_elr && request.log_end < log.log_end() &&
-       request.log_end < log.removed_tombstones_end())) {
+       request.log_end < log.compaction.removed_tombstones_end())) {
     response.verdict = Verdict::needs_full_truncation;
   } else if (!is_empty &&
              (response.epoch_end.epoch != request.last_epoch || response.epoch_end.end_offset < request.log_end)) {
@@ -166,7 +166,7 @@ ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t 
     state->sent_end = request.log_end;
     // Even a high watermark of 0 tells the follower that it lacks no records.
     if (log.log_end() == Offset(0)) state->sent_high_watermark = Offset(-1);
-    state->removed_tombstones_end = log.removed_tombstones_end();
+    state->removed_tombstones_end = log.compaction.removed_tombstones_end();
   }
   return response;
 }
@@ -279,7 +279,8 @@ PartitionLeader::Chunk PartitionLeader::next_chunk(BrokerId follower, const Loca
     if (!end.has_value()) return chunk;
     if (!are_intact((*read)->batches)) {
       // The job decides whether this is damage. If it cannot start, the follower's next request comes here again.
-      (void)log.start_cold_read({.offset = state->sent_end, .end = *end, .size_max = std::ssize((*read)->batches)});
+      (void)log.reader.start_cold_read(
+          {.offset = state->sent_end, .end = *end, .size_max = std::ssize((*read)->batches)});
       return end_stream(Verdict::not_ready);
     }
     chunk.next.batches = std::move((*read)->batches);

@@ -208,8 +208,8 @@ class PartitionLeader {
 
   // Whether the follower would miss tombstones that were dropped before they were sent to it.
   [[nodiscard]] static bool misses_tombstones(const Follower& follower, const Log& log) {
-    return follower.sent_end < log.removed_tombstones_end() &&
-           follower.removed_tombstones_end < log.removed_tombstones_end();
+    return follower.sent_end < log.compaction.removed_tombstones_end() &&
+           follower.removed_tombstones_end < log.compaction.removed_tombstones_end();
   }
   // Whether the controller may have elected the follower: it is in the ISR, the ELR or the pending ISR.
   [[nodiscard]] bool may_lead(const Follower& follower) const {

@@ -118,7 +118,7 @@ void PartitionLogs::reconcile_log(Log& log) {
   if (image == nullptr) return mark_stray(log, kNoSuchPartition);
   if (!image->has_replica(self_)) return mark_stray(log, "not on this broker");
   if (belongs_to_other_topic(log, topic->id)) return mark_stray(log, "another topic of that name");
-  if (!log.topic_id().is_zero()) log.expect_topic(topic->id);
+  if (!log.topic_id().is_zero()) log.loader.expect_topic(topic->id);
   // A disk that had failed may be back. Its replica was created again in the directory that the image names.
   LogDirectory* named = image->has_assigned_directory(self_) ? choose_directory(*image) : nullptr;
   Log* kept = named == nullptr ? nullptr : named->find(log.partition());
@@ -135,7 +135,7 @@ void PartitionLogs::reconcile_log(Log& log) {
   }
   if (kept == nullptr) kept = find(topic->id, log.partition());
   if (kept != &log) return mark_stray(log, "in two data directories");
-  log.expect_topic(topic->id);
+  log.loader.expect_topic(topic->id);
 }
 
 // The journal has the topic id of each log, unless the log is to be imported. The partition's own file counts if the two

@@ -66,7 +66,7 @@ LogResult<AppendedBatch> Replica::append(LeaderAppend append) {
   if (!is_leader() || !ready()) return Failure(LogError::not_ready);
   OTTLA_ASSERT(as_follower_ == nullptr);
   append.epoch = leader_epoch_;
-  OTTLA_TRY(const AppendedBatch appended, log_.append_as_leader(append));
+  OTTLA_TRY(const AppendedBatch appended, log_.appender.append_as_leader(append));
   if (!appended.duplicate) on_appended({&append, 1}, {&appended, 1});
   return appended;
 }
@@ -74,7 +74,7 @@ LogResult<AppendedBatch> Replica::append(LeaderAppend append) {
 size_t Replica::append_together(std::span<LeaderAppend> appends, std::span<AppendedBatch> appended) {
   if (!is_leader() || !ready()) return 0;
   for (LeaderAppend& append : appends) append.epoch = leader_epoch_;
-  const size_t count = log_.append_together(appends, appended);
+  const size_t count = log_.appender.append_together(appends, appended);
   if (count > 0) on_appended(appends.first(count), appended.first(count));
   return count;
 }
@@ -89,7 +89,7 @@ LogResult<> Replica::append_mirrored(BytesView batches, Timestamp now) {
     set_leader_epoch({stamped.data() + at, size}, leader_epoch_);
     at += size;
   }
-  const LogResult<> appended = log_.append_as_follower(stamped.freeze(), now);
+  const LogResult<> appended = log_.appender.append_as_follower(stamped.freeze(), now);
   on_log_grown(batches.size());
   return appended;
 }
@@ -135,7 +135,7 @@ LogResult<> Replica::delete_records(Offset offset) {
   if (offset == Offset(-1)) offset = high_watermark_;
   if (offset < Offset(0) || offset > high_watermark_) return Failure(LogError::offset_out_of_range);
   if (offset <= log_.log_start()) return {};
-  OTTLA_TRY_DONE(log_.raise_log_start(offset));
+  OTTLA_TRY_DONE(log_.segments.raise_log_start(offset));
   mark_changed();
   return {};
 }
@@ -191,7 +191,7 @@ void Replica::begin_epoch() {
   // What readers have seen before a restart they see after it, even if the ISR is too small now.
   high_watermark_ = std::clamp(std::max(high_watermark_, log_.last_high_watermark()), log_.log_start(), log_.log_end());
   if (is_leader() && !epoch_begun_) {
-    if (const auto begun = log_.begin_epoch(leader_epoch_); !begun.ok()) {
+    if (const auto begun = log_.segments.begin_epoch(leader_epoch_); !begun.ok()) {
       if (begun.error() == LogError::epoch_too_old) {
         failure_reason_ = "the log has leader epoch " + std::to_string(log_.epochs().latest().value()) +
                           ", but the metadata is at epoch " + std::to_string(leader_epoch_.value());
@@ -199,7 +199,7 @@ void Replica::begin_epoch() {
       return;
     }
     epoch_start_ = log_.log_end();
-    log_.set_complete();  // it is the only replica
+    log_.durability.set_complete();  // it is the only replica
   }
   if (as_leader_ != nullptr)
     as_leader_->begin_epoch(epoch_start_, local_state());  // perhaps late: replicas were added to a single one
@@ -255,7 +255,7 @@ void Replica::update_role(const PartitionImage& image, bool is_new_epoch, int32_
 }
 
 PartitionLeader::LocalState Replica::local_state() const {
-  return {.ends = {.log_end = log_.log_end(), .synced_end = log_.synced_end()},
+  return {.ends = {.log_end = log_.log_end(), .synced_end = log_.durability.synced_end()},
           .log_start = log_.log_start(),
           .high_watermark = high_watermark_,
           .persisted = log_.settings().persisted,
@@ -310,13 +310,13 @@ void Replica::on_batches(BrokerId leader, const ReplicationBatches::Partition& d
   if (!as_follower_->on_batches(data, log_, context_.wall, context_.now)) return;
   if (const Offset end = std::min(data.high_watermark, log_.log_end()); end > high_watermark_)
     raise_high_watermark(end);
-  if (log_.log_end() >= data.high_watermark) log_.set_complete();
+  if (log_.log_end() >= data.high_watermark) log_.durability.set_complete();
   follow_log_start(data.log_start);
 }
 
 // This fails only during a shutdown. The follower then confirms no leadership check that came with this log start.
 void Replica::follow_log_start(Offset leader_start) {
-  (void)log_.raise_log_start(std::min(leader_start, high_watermark_)).ok();
+  (void)log_.segments.raise_log_start(std::min(leader_start, high_watermark_)).ok();
 }
 
 void Replica::on_response(BrokerId leader, const ReplicationResponse::Partition& response) {
@@ -332,7 +332,7 @@ void Replica::on_response(BrokerId leader, const ReplicationResponse::Partition&
   // Retention has to free this disk, too.
   if (!ready() || !waits_for_space() || response.log_start <= log_.log_start()) return;
   if (needs_full_truncation(log_.log_start(), log_.log_end(), response.log_start)) {
-    if (log_.restart_at(response.log_start).ok()) as_follower_->on_disconnect(context_.now);
+    if (log_.loader.restart_at(response.log_start).ok()) as_follower_->on_disconnect(context_.now);
   } else {
     follow_log_start(response.log_start);
   }

@@ -107,7 +107,7 @@ class Replica {
   // above the batch's last offset; for acks=1 it responds when durable_end() is. After no_space or io the next call may
   // succeed.
   LogResult<AppendedBatch> append(LeaderAppend append);
-  // As Log::append_together(): returns how many of the first batches one write has appended.
+  // As LogAppender::append_together(): returns how many of the first batches one write has appended.
   size_t append_together(std::span<LeaderAppend> appends, std::span<AppendedBatch> appended);
   // Appends checked batches of another cluster at their own offsets, in this leader's epoch. After a failure, the
   // batches before it are in the log.
@@ -144,7 +144,7 @@ class Replica {
 
   // Raises the log start to `offset` for DeleteRecords; -1 means the high watermark, which is also the limit. Fails
   // with not_ready while that is not known. An offset below the log start changes nothing. The new start is
-  // durable when Log::durable_log_start() has reached it.
+  // durable when LogDurability::durable_log_start() has reached it.
   LogResult<> delete_records(Offset offset);
 
   // The log for a state machine on an internal topic. It lives as long as the replica. Its observer is called from

@@ -47,7 +47,7 @@ LogResult<std::optional<ReplicatedLog::Records>> ReplicaLog::read(Offset offset,
     return std::optional<Records>();
   }
   // The observer may have read a value whose tombstone compaction has removed since. It gains the leadership anew.
-  const Offset removed_end = replica_.log().removed_tombstones_end();
+  const Offset removed_end = replica_.log().compaction.removed_tombstones_end();
   if (load_.has_value() && offset < removed_end && load_->removed_tombstones_end < removed_end) {
     notified_epoch_.reset();
     reader_ = {};  // it may hold batches of the segments before
@@ -93,7 +93,7 @@ void ReplicaLog::notify_observer() {
   if (observer_ != nullptr && epoch.has_value() && notified_epoch_ != epoch) {
     notified_epoch_ = epoch;
     load_.reset();
-    if (log_start() < log_end()) load_ = Load{log_end(), replica_.log().removed_tombstones_end()};
+    if (log_start() < log_end()) load_ = Load{log_end(), replica_.log().compaction.removed_tombstones_end()};
     observer_->leadership_gained(*epoch, replica_.log_end());
   }
   if (observer_ != nullptr && replica_.high_watermark() > notified_committed_) {

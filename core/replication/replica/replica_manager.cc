@@ -43,7 +43,7 @@ Replica* ReplicaManager::find(const TopicImage& topic, PartitionIndex partition)
   Replica* replica = applier_.get_or_create({topic.id, partition}, JobPriority::request);
   if (replica == nullptr) return nullptr;
   table_.mark_used(*replica);
-  if (replica->log().state() == LogState::loading) replica->log().load(JobPriority::request);
+  if (replica->log().state() == LogState::loading) replica->log().loader.load(JobPriority::request);
   return replica;
 }
 
@@ -281,7 +281,7 @@ bool ReplicaManager::is_behind_follower_syncs(size_t directory) const {
   return std::ranges::any_of(table_.all(), [&](const std::unique_ptr<Replica>& replica) {
     return replica->as_leader() != nullptr && directory_of(replica->number()) == directory &&
            replica->log().settings().persisted &&
-           replica->as_leader()->has_follower_beyond(replica->log().synced_end());
+           replica->as_leader()->has_follower_beyond(replica->log().durability.synced_end());
   });
 }
 

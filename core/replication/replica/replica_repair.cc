@@ -199,7 +199,7 @@ void ReplicaRepair::handle_lost_tail(Replica& replica, Truncated& truncated, con
     sink_.warn("leads with a log that its recovery has truncated. Records from log_end on may be missing",
                {{"partition", replica.partition().text()}, {"log_end", replica.log_end().value()}});
   }
-  replica.log().set_complete();
+  replica.log().durability.set_complete();
   replica.on_log_notice(std::nullopt);
 }
 

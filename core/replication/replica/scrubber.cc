@@ -86,19 +86,19 @@ bool Scrubber::continue_log(Instant now) {
   }
 
   // Retention and compaction may have removed the cursor's segment.
-  size_t index = log->segment_at(cursor.base);
+  size_t index = log->segments.index_at(cursor.base);
   const auto is_behind = [&](const Segment& candidate) {
     return candidate.empty() || candidate.base() < cursor.base ||
            (candidate.base() == cursor.base && cursor.position >= candidate.size());
   };
-  while (index < log->segment_count() && is_behind(log->segment(index))) ++index;
-  if (index == log->segment_count() || log->segment(index).base() >= *cursor.end) return false;
-  const Segment& segment = log->segment(index);
+  while (index < log->segments.count() && is_behind(log->segments[index])) ++index;
+  if (index == log->segments.count() || log->segments[index].base() >= *cursor.end) return false;
+  const Segment& segment = log->segments[index];
   if (std::exchange(cursor.base, segment.base()) != segment.base()) cursor.position = 0;
 
   const int64_t rate = node_.get(settings::kScrubRate);
   cursor.piece_size = std::clamp<int64_t>(rate / 4, kChunkSize, kScrubPieceSizeMax);
-  const auto started = log->start_scrub(index, cursor.position, cursor.position + cursor.piece_size);
+  const auto started = log->reader.start_scrub(index, cursor.position, cursor.position + cursor.piece_size);
   if (!started.ok()) {
     on_failure(*log, started.error().cause());
     return true;

@@ -63,7 +63,7 @@ std::string explain_high_watermark(LabWorld& world, const TopicPartition& partit
       reasons.push_back(who + " is in the ISR and does not respond");
       continue;
     }
-    const Offset end = persisted ? replica->log().synced_end() : replica->log_end();
+    const Offset end = persisted ? replica->log().durability.synced_end() : replica->log_end();
     const std::string has = "has " + std::to_string(end.value()) + (replica->log_end() > end ? " on its disk" : "");
     if (end <= now) {
       reasons.push_back(who + " is in the ISR and " + has);

@@ -61,7 +61,7 @@ void TopicHistory::record_state(BrokerId node) {
            .epoch = replica->leader_epoch(),
            .log_start = replica->log_start(),
            .log_end = replica->log_end(),
-           .synced_end = replica->log().synced_end(),
+           .synced_end = replica->log().durability.synced_end(),
            .high_watermark = replica->high_watermark(),
            .in_isr = now.in_isr};
   } else if (replica != nullptr && replica->state() == ReplicaState::failed) {

@@ -5,7 +5,7 @@
 // What a group does on the disk:
 //
 //   1. Its batches go to "<first base>.log.cleaned". The file and its name are synced.
-//   2. The log takes the group over (Log::replace_segments), and announces the replacement in the journal.
+//   2. The log receives the group (LogCompaction::replace_segments), and announces the replacement in the journal.
 //   3. The file becomes "<first base>.log", and the other originals are unlinked (change_job.h).
 //
 // After a crash before 2 is durable, all originals count, and the ".cleaned" file is thrown away. After a later crash,

@@ -8,12 +8,12 @@ namespace ottla {
 
 std::vector<SegmentInfo> segment_infos(const Log& log) {
   std::vector<SegmentInfo> info;
-  info.reserve(log.segment_count());
-  for (size_t i = 0; i < log.segment_count(); ++i) {
-    const SegmentContent& content = log.segment(i).content();
+  info.reserve(log.segments.count());
+  for (size_t i = 0; i < log.segments.count(); ++i) {
+    const SegmentContent& content = log.segments[i].content();
     const SegmentIndexes* indexes = content.indexes();
     info.push_back({.base = content.base(),
-                    .end = i + 1 < log.segment_count() ? log.segment(i + 1).base() : log.log_end(),
+                    .end = i + 1 < log.segments.count() ? log.segments[i + 1].base() : log.log_end(),
                     .size = content.size(),
                     .first_timestamp = content.first_timestamp(),
                     .largest_timestamp = content.largest_timestamp(),
@@ -21,7 +21,7 @@ std::vector<SegmentInfo> segment_infos(const Log& log) {
                                                      : int64_t{content.index_checksum().size},
                     .time_index_size = indexes != nullptr ? static_cast<int64_t>(indexes->times.encoded_size())
                                                           : int64_t{content.time_index_checksum().size}});
-    info.back().added_age = log.added_age(info.back().end - 1);
+    info.back().added_age = log.segments.added_age(info.back().end - 1);
   }
   return info;
 }

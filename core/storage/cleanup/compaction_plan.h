@@ -23,7 +23,7 @@ struct SegmentInfo {
   Timestamp largest_timestamp = Timestamp::none();
   int64_t index_size = 0;
   int64_t time_index_size = 0;
-  Duration added_age{};  // of its last record: see Log::added_age()
+  Duration added_age{};  // of its last record: see LogSegments::added_age()
 };
 // All segments of a ready log; the last is the active one.
 std::vector<SegmentInfo> segment_infos(const Log& log);

@@ -17,8 +17,9 @@ constexpr size_t kReplacementsMax = 4;
 // removed the older record that it replaced. And if a segment was never whole on the disk, recovery could not tell what
 // became of it.
 CompactionRange range_of(const Log& log, Offset high_watermark, Timestamp wall) {
-  const Offset end = log.last_stable_offset(std::min(high_watermark, log.flushed_end()));
-  return compactable_range(segment_infos(log), log.log_start(), end, log.compacted_end(), log.settings(), wall);
+  const Offset end = log.last_stable_offset(std::min(high_watermark, log.durability.flushed_end()));
+  return compactable_range(segment_infos(log), log.log_start(), end, log.compaction.compacted_end(), log.settings(),
+                           wall);
 }
 
 }  // namespace
@@ -27,12 +28,12 @@ CompactionRange range_of(const Log& log, Offset high_watermark, Timestamp wall) 
 bool is_compacted(const Log& log) {
   const auto oldest = log.oldest_segment();
   if (!oldest.has_value() || oldest->end == log.log_end()) return oldest.has_value();
-  return log.compacted_end() >= log.manifest().segments.back().base;
+  return log.compaction.compacted_end() >= log.manifest().segments.back().base;
 }
 
 std::optional<CompactionRange> Compactor::find_dirty(const Log& log, Offset high_watermark, Timestamp wall,
                                                      Instant at) {
-  if (log.settings().compacts && log.segment_count() > 1) {
+  if (log.settings().compacts && log.segments.count() > 1) {
     const CompactionRange range = range_of(log, high_watermark, wall);
     if (range.needs_compaction(log.settings().min_cleanable_dirty_ratio)) {
       State& state = states_[log.number()];
@@ -64,7 +65,8 @@ bool Compactor::compact(const Candidate& candidate, Timestamp wall, Instant at) 
   resume(at);
   if (!is_idle()) return false;
   Log* log = directory_.find(candidate.partition);
-  if (log == nullptr || log->state() != LogState::ready || log->is_replacing() || directory_.stopping()) return true;
+  if (log == nullptr || log->state() != LogState::ready || log->compaction.is_replacing() || directory_.stopping())
+    return true;
   const std::optional<CompactionRange> range = find_dirty(*log, candidate.high_watermark, wall, at);
   if (!range.has_value() || at < states_[log->number()].not_before) return true;
   return start_pass(*log, *range, candidate.read_from, wall, at);
@@ -74,11 +76,11 @@ bool Compactor::catch_up(Log& log, Offset high_watermark, Offset read_from, Time
   const State& state = states_[log.number()];
   const CompactionRange range = range_of(log, high_watermark, wall);
   const uint64_t round = directory_.time_advances->round();
-  const bool is_dirty = range.dirty_size > 0 && log.added_age(range.first_dirty) > Duration();
+  const bool is_dirty = range.dirty_size > 0 && log.segments.added_age(range.first_dirty) > Duration();
   const bool checks_tombstones =
       range.compacted_size > 0 && state.may_have_tombstones && state.tombstones_round != round;
   if (!is_dirty && !checks_tombstones) return true;
-  if (!is_idle() || log.is_replacing() || at < state.not_before) return false;
+  if (!is_idle() || log.compaction.is_replacing() || at < state.not_before) return false;
   start_pass(log, range, read_from, wall, at);
   if (!is_dirty) tombstones_round_ = round;
   return false;
@@ -88,11 +90,12 @@ bool Compactor::start_pass(Log& log, const CompactionRange& range, Offset read_f
   State& state = states_[log.number()];
   // The aborted indexes are brought into memory first, one segment at a time.
   const std::optional<Offset> last_read = std::exchange(state.read_index, std::nullopt);
-  auto aborted = log.aborted_in(last_read.value_or(log.segment(0).base()), range.compactable_end);
+  auto aborted = log.reader.aborted_in(last_read.value_or(log.segments[0].base()), range.compactable_end);
   if (last_read.has_value() && aborted.ok() && !aborted->needs_cold_read)
-    aborted = log.aborted_in(log.segment(0).base(), range.compactable_end);
+    aborted = log.reader.aborted_in(log.segments[0].base(), range.compactable_end);
   if (aborted.ok() && aborted->needs_cold_read && aborted->cold_offset != last_read) {
-    if (const auto job = log.start_cold_read({.offset = aborted->cold_offset, .end = log.log_end(), .size_max = 1});
+    if (const auto job =
+            log.reader.start_cold_read({.offset = aborted->cold_offset, .end = log.log_end(), .size_max = 1});
         job.ok()) {
       index_job_ = *job;
       state.read_index = aborted->cold_offset;
@@ -104,7 +107,7 @@ bool Compactor::start_pass(Log& log, const CompactionRange& range, Offset read_f
     return true;
   }
   CompactionInput input = make_input(log, range);
-  input.cancelled = log.begin_compaction();
+  input.cancelled = log.compaction.begin_pass();
   input.read_from = read_from;
   input.aborted = std::move(aborted->aborted);
   input.now = wall;
@@ -123,7 +126,7 @@ CompactionInput Compactor::make_input(const Log& log, const CompactionRange& ran
   input.directory = log.directory();
   const std::vector<SegmentInfo> info = segment_infos(log);
   for (size_t i = 0; i < info.size() && info[i].base < range.compactable_end; ++i) {
-    input.sources.push_back({.info = info[i], .checksums = log.segment(i).content().checksums()});
+    input.sources.push_back({.info = info[i], .checksums = log.segments[i].content().checksums()});
   }
   input.first_dirty = range.first_dirty;
   input.compactable_end = range.compactable_end;
@@ -140,7 +143,7 @@ CompactionInput Compactor::make_input(const Log& log, const CompactionRange& ran
   const std::vector<EpochStart>& epochs = log.epochs().lines();
   for (size_t i = 1; i < epochs.size(); ++i) input.epoch_bounds.push_back(epochs[i].start_offset);
   input.settings = std::make_shared<const LogSettings>(log.settings());
-  if (const RecordAges* ages = log.record_ages()) input.ages = *ages;
+  if (const RecordAges* ages = log.segments.record_ages()) input.ages = *ages;
   std::array<uint8_t, sizeof(HashSecret)> secret;
   entropy_.fill(secret);
   std::memcpy(input.secret.data(), secret.data(), secret.size());
@@ -150,7 +153,7 @@ CompactionInput Compactor::make_input(const Log& log, const CompactionRange& ran
 
 bool Compactor::waits_for_replacements() const {
   const Log* log = directory_.find(log_);
-  return log != nullptr && log->replacement_count() >= kReplacementsMax;
+  return log != nullptr && log->compaction.replacement_count() >= kReplacementsMax;
 }
 
 void Compactor::resume(Instant at) {
@@ -176,7 +179,7 @@ bool Compactor::completed(JobId id, Job& job, Instant at) {
     job_.reset();
     directory_.job_ended(id);
     Log* log = directory_.find(log_);
-    if (log != nullptr && !handle_result(*log, finished<CompactionJob>(job), at)) log->end_compaction();
+    if (log != nullptr && !handle_result(*log, finished<CompactionJob>(job), at)) log->compaction.end_pass();
   }
   resume(at);
   return is_ours;
@@ -190,7 +193,8 @@ bool Compactor::handle_result(Log& log, CompactionJob& done, Instant at) {
   resume_at_ = throttler_.resume_time(job_started_at_, done.io_size());
   if (done.progress() == CompactionPass::Progress::group_done) {
     CompactedGroup group = pass->take_group();
-    if (!log.replace_segments(generation_, group.end, std::move(group.segment), group.removed_tombstones_end).ok()) {
+    if (!log.compaction.replace_segments(generation_, group.end, std::move(group.segment), group.removed_tombstones_end)
+             .ok()) {
       states_[log_].not_before = at + options_.retry_after;
       return false;
     }
@@ -205,7 +209,7 @@ bool Compactor::handle_result(Log& log, CompactionJob& done, Instant at) {
 void Compactor::pass_ended(Log& log, CompactionPass::Progress progress, CompactionPass& pass, Instant at) {
   State& state = states_[log_];
   if (progress == CompactionPass::Progress::finished) {
-    log.set_compacted_end(pass.compacted_end());
+    log.compaction.set_compacted_end(pass.compacted_end());
     state.dirty_since = Instant::never();
     state.may_have_tombstones = pass.counts().has_kept_tombstones;
     state.tombstones_round = tombstones_round_;
@@ -225,7 +229,7 @@ void Compactor::pass_ended(Log& log, CompactionPass::Progress progress, Compacti
 void Compactor::stop() {
   is_stopping_ = true;
   Log* log = directory_.find(log_);
-  if (std::exchange(paused_, nullptr) != nullptr && log != nullptr) log->end_compaction();
+  if (std::exchange(paused_, nullptr) != nullptr && log != nullptr) log->compaction.end_pass();
 }
 
 }  // namespace ottla

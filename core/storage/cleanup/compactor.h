@@ -60,7 +60,7 @@ class Compactor {
   [[nodiscard]] bool compacting() const { return job_.has_value() || paused_ != nullptr; }
   [[nodiscard]] bool is_idle() const { return !compacting() && !index_job_.has_value(); }
   [[nodiscard]] bool is_compacting(const Log& log) const {
-    return (compacting() && log_ == log.number()) || log.is_replacing();
+    return (compacting() && log_ == log.number()) || log.compaction.is_replacing();
   }
   [[nodiscard]] uint64_t passes_count() const { return passes_count_; }
   [[nodiscard]] uint64_t failed_passes_count() const { return failed_passes_count_; }

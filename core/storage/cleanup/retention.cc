@@ -56,7 +56,7 @@ bool needs_retention(const Log& dormant, Timestamp now) {
        .end = oldest->end,
        .size = oldest->size,
        .largest_timestamp = oldest->largest_timestamp,
-       .added_age = dormant.added_age(oldest->end - 1)},
+       .added_age = dormant.segments.added_age(oldest->end - 1)},
       {.base = oldest->end, .end = dormant.log_end(), .size = dormant.size() - oldest->size},
   };
   const size_t count = oldest->end == dormant.log_end() && oldest->size == dormant.size() ? 1 : 2;
@@ -70,12 +70,12 @@ LogResult<size_t> apply_retention(Log& log, Offset high_watermark, Timestamp wal
   const RetentionPlan plan =
       plan_retention(segment_infos(log), log.log_start(), high_watermark, log.settings(), wall, min_age_of(log));
   if (plan.count() == 0) return size_t{0};
-  if (plan.roll) OTTLA_TRY_DONE(log.roll());
-  OTTLA_TRY_DONE(log.raise_log_start(plan.log_start));
+  if (plan.roll) OTTLA_TRY_DONE(log.appender.roll());
+  OTTLA_TRY_DONE(log.segments.raise_log_start(plan.log_start));
   for (size_t i = 0; i < plan.by_log_start; ++i) marks.hit(Mark::retention_by_log_start);
   for (size_t i = 0; i < plan.by_size; ++i) marks.hit(Mark::retention_by_size);
   for (size_t i = 0; i < plan.by_time; ++i) marks.hit(Mark::retention_by_time);
-  return log.release_below_log_start(now);
+  return log.segments.release_below_log_start(now);
 }
 
 }  // namespace ottla

@@ -1,5 +1,5 @@
 // Which segments a log need not keep any longer: a pure function from numbers to a new log start. The owner of the log
-// then raises the log start and releases the segments below it (Log::raise_log_start, Log::release_below_log_start).
+// then raises the log start and releases the segments below it (log_segments.h).
 // Their files are deleted only when the journal has both.
 #pragma once
 

@@ -209,7 +209,7 @@ void LogDirectory::tick(Instant now, Timestamp wall) {
     expiry_walk_.begin();
   }
   turn_work_ += expiry_walk_.advance(logs_, logs_per_turn(), [&](Log& log) {
-    log.expire_producers(wall);
+    log.appender.expire_producers(wall);
     return true;
   });
   if (now >= next_producer_walk()) {
@@ -217,7 +217,7 @@ void LogDirectory::tick(Instant now, Timestamp wall) {
     producer_walk_.begin();
   }
   turn_work_ += producer_walk_.advance(logs_, logs_per_turn(), [&](Log& log) {
-    log.limit_producers(now);
+    log.appender.limit_producers(now);
     return true;
   });
   const bool is_sync_due = now >= next_sync_;
@@ -350,7 +350,7 @@ void LogDirectory::flush_journal(Log& log) {
 void LogDirectory::on_disk_full() {
   if (std::exchange(low_on_disk_space, true)) return;
   logs_.for_each([](Log& log) {
-    if (log.state() == LogState::ready) log.release_preallocation();
+    if (log.state() == LogState::ready) log.appender.release_preallocation();
   });
 }
 

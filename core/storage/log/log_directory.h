@@ -105,7 +105,7 @@ class LogDirectory final : public LogHost {
   [[nodiscard]] DetachedFolders& folders() { return folders_; }
   // Puts a dormant log in the place of a quarantined one, which has no jobs. Mended files are imported.
   void reopen(const TopicPartition& partition, bool is_mended);
-  [[nodiscard]] bool has_jobs(const Log& log) const { return logs_.has_jobs(log.number()) || log.needs_redo(); }
+  [[nodiscard]] bool has_jobs(const Log& log) const { return logs_.has_jobs(log.number()) || log.loader.needs_redo(); }
   // Returns the loss reports (salvage.h) that were found at startup, once.
   std::vector<std::string> take_loss_reports() { return std::exchange(loss_reports_, {}); }
   // The disk has failed. All logs go offline, and nothing is written any more.
@@ -153,7 +153,7 @@ class LogDirectory final : public LogHost {
   void on_dirty(Log& log) override { rounds_.on_dirty(log, now_); }
   void on_appended(Log& log) override { rounds_.on_appended(log); }
   void on_flush_due(Log& log) override { rounds_.on_flush_due(log); }
-  void on_new_segment(Log& log) override { rounds_.on_new_segment(log, now_); }
+  void on_segment_closed(Log& log) override { rounds_.on_segment_closed(log, now_); }
   void on_deletion_scheduled(Log& log, Instant due) override { seals_.on_deletion_scheduled(log, due); }
   void on_disk_full() override;
   void flush_journal(Log& log) override;

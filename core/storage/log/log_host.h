@@ -51,7 +51,7 @@ class LogHost {
   size_t log_count = 0;
   size_t failed_log_count = 0;  // quarantined or offline
 
-  // The directory has so many logs that small ones are not sealed: see Log::skips_seals().
+  // The directory has so many logs that small ones are not sealed: see LogSealer::skips_seals().
   bool has_many_logs = false;
   // The shutdown before this startup was clean.
   bool started_clean = false;
@@ -63,7 +63,7 @@ class LogHost {
   bool is_start_synced = false;
   // A value of Disk::sync_all_failure_count() that was read earlier than any write that happens now.
   uint64_t sync_all_failures = 0;
-  // Of the UnsyncedBatches of all logs. The limit does not apply to the metadata log.
+  // Counts the UnsyncedBatches of all logs. The limit does not apply to the metadata log.
   MemoryAccount unsynced_memory;
   size_t unsynced_size_max = SIZE_MAX;
   ProducerLimit producers;
@@ -74,19 +74,19 @@ class LogHost {
   [[nodiscard]] virtual Log* find(LogNumber number) = 0;
   // Whether a file of this log may stay open until it is synced.
   [[nodiscard]] virtual bool may_pin(const Log& log) const = 0;
-  // Whether the log may start a job that loads or changes its files now. If not, the host calls Log::resume_load() later.
+  // Whether the log may start a job that loads or changes its files now. If not, the host calls LogLoader::resume_load() later.
   [[nodiscard]] virtual bool admit_load(const Log& log, JobPriority priority) = 0;
-  // Starts a job of this log; its result comes to Log::completed.
+  // Starts a job for this log. Log::completed() receives the result.
   virtual JobId start(LogNumber log, std::unique_ptr<Job> job) = 0;
   // The log has unsynced bytes. A checkpoint syncs them, or flush.ms.
   virtual void on_dirty(Log& log) = 0;
-  // Log::needs_round() has become true.
+  // LogDurability::needs_round() has become true.
   virtual void on_appended(Log& log) = 0;
   // The log wants its files synced now, in the background.
   virtual void on_flush_due(Log& log) = 0;
-  // The log has a new segment file, and may have closed the one before.
-  virtual void on_new_segment(Log& log) = 0;
-  // The log cannot go on before its records are durable. So the next frame does not wait for the end of the turn.
+  // A log that is not persisted has closed a segment, which should be synced after a delay.
+  virtual void on_segment_closed(Log& log) = 0;
+  // The log cannot continue until its records are durable, so the next frame must not wait for the end of the turn.
   virtual void flush_journal(Log& log) = 0;
   // Files left the log, and a seal should unlink them at `due`.
   virtual void on_deletion_scheduled(Log& log, Instant due) = 0;

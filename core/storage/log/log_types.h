@@ -1,6 +1,7 @@
 // Values that go into a log and come out of it (log.h).
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <memory>
@@ -12,8 +13,10 @@
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/base/time.h"
 #include "core/foundation/io/file.h"
+#include "core/protocol/record/batch_format.h"
 #include "core/protocol/record/batch_view.h"
 #include "core/storage/log/files/checkpoints.h"
+#include "core/storage/log/log_error.h"
 #include "core/storage/log/log_host.h"
 #include "core/storage/log/producer_state.h"
 #include "core/storage/log/sync/closed_files.h"
@@ -37,6 +40,8 @@ struct LeaderAppend {
   Timestamp max_timestamp = Timestamp::none();
   Timestamp now = Timestamp::none();  // for rolling by time where batches have no timestamps
 };
+
+using BatchHeader = std::array<uint8_t, batch_format::kHeaderSize>;
 
 struct AppendedBatch {
   Offset first_offset;

@@ -18,8 +18,8 @@ TailCopy::TailCopy(Disk& disk, const Log& log, Offset start, std::string folder)
       report_(log.directory() + " " + std::to_string(start.value()) + " " + std::to_string(log.log_end().value() - 1) +
               "\n" + folder_ + "\n") {
   OTTLA_ASSERT(log.state() == LogState::ready && start < log.log_end(), start, log.log_end());
-  for (size_t at = log.segment_count(); at > 0 && log.segment(at - 1).end() > start; --at) {
-    const Segment& segment = log.segment(at - 1);
+  for (size_t at = log.segments.count(); at > 0 && log.segments[at - 1].end() > start; --at) {
+    const Segment& segment = log.segments[at - 1];
     sources_.push_back({segment_file_path(log.directory(), segment.base(), kLogSuffix), segment.size()});
   }
 }

@@ -176,7 +176,7 @@ struct FetchResponse {
     EpochEndOffset diverging_epoch;  // where the follower's log leaves the leader's
     LeaderIdAndEpoch current_leader;
     SnapshotId snapshot_id;                     // of the quorum's log, if the requested records are only in a snapshot
-    int64_t ottla_removed_tombstones_end = -1;  // Log::removed_tombstones_end() of this replica
+    int64_t ottla_removed_tombstones_end = -1;  // of this replica, as in LogCompaction
 
     static constexpr auto fields() {
       using M = Partition;

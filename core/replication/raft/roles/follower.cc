@@ -94,7 +94,7 @@ void Follower::on_append_entries(const AppendEntriesRequest& request) {
     context_.sink.error("got a damaged batch of the metadata log", {{"leader", leader_.value()}});
     return request_stream();
   }
-  if (const auto appended = log->append_as_follower(request.batches, context_.wall_time); !appended.ok()) {
+  if (const auto appended = log->appender.append_as_follower(request.batches, context_.wall_time); !appended.ok()) {
     context_.sink.warn("cannot append to the metadata log", {{"error", text(appended.error().code())}});
     stream_ = 0;
     request_stream_later();

@@ -58,11 +58,11 @@ void Leader::begin_epoch() {
 
 LogResult<AppendedBatch> Leader::append_control_batch(Log& log, Bytes batch) {
   OTTLA_ASSERT(epoch_ == context_.epoch(), epoch_, context_.epoch());
-  return log.append_as_leader({.batch = std::move(batch),
-                               .epoch = epoch_,
-                               .origin = BatchOrigin::coordinator,
-                               .max_timestamp = context_.wall_time,
-                               .now = context_.wall_time});
+  return log.appender.append_as_leader({.batch = std::move(batch),
+                                        .epoch = epoch_,
+                                        .origin = BatchOrigin::coordinator,
+                                        .max_timestamp = context_.wall_time,
+                                        .now = context_.wall_time});
 }
 
 // --- The high watermark

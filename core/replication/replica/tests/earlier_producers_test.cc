@@ -85,7 +85,7 @@ TEST_F(FollowerAtLogStart, keeps_the_producers_if_the_start_lies_inside_a_batch)
 TEST_F(FollowerAtLogStart, gets_the_producers_after_it_was_emptied_without_them) {
   create();
   ASSERT_TRUE(leader.ready("t").delete_records(Offset(6)).ok());
-  ASSERT_TRUE(follower.ready("t").log().restart_at(Offset(6)).ok());
+  ASSERT_TRUE(follower.ready("t").log().loader.restart_at(Offset(6)).ok());
   replicate();
   expect_duplicates_after_failover();
 }

@@ -104,7 +104,7 @@ TEST(LogMaintenance, compacts_and_remembers_how_far) {
   EXPECT_EQ(world.values("t"), before);
   world.crash();
   EXPECT_EQ(world.values("t"), before);
-  EXPECT_EQ(world.ready("t").log().compacted_end(), Offset(29));
+  EXPECT_EQ(world.ready("t").log().compaction.compacted_end(), Offset(29));
 }
 
 const replica_testing::Configs kCompacted = {{"cleanup.policy", "compact"}, {"segment.ms", "1000"}};
@@ -162,13 +162,14 @@ TEST(LogMaintenance, compacts_the_dirtiest_log_first_and_reports_the_backlog) {
   run_for(world, Duration::from_s(20));
   const CompactionBacklog backlog = world.replicas().maintenance().compaction_stats().backlog;
   EXPECT_EQ(backlog.log_count, 3U);
-  EXPECT_EQ(backlog.dirty_size, 21 * world.ready("t").log().segment(0).size() + 1);  // one value has two digits
+  EXPECT_EQ(backlog.dirty_size, 21 * world.ready("t").log().segments[0].size() + 1);  // one value has two digits
   EXPECT_EQ(world.now - backlog.oldest_since, Duration::from_s(5));
   std::vector<int32_t> order;
   for (int second = 0; second < 100; ++second) {
     run_for(world, Duration::from_s(1));
     for (const int32_t partition : {0, 1, 2}) {
-      if (world.ready("t", partition).log().compacted_end() > Offset(0) && std::ranges::count(order, partition) == 0)
+      if (world.ready("t", partition).log().compaction.compacted_end() > Offset(0) &&
+          std::ranges::count(order, partition) == 0)
         order.push_back(partition);
     }
   }

@@ -19,7 +19,7 @@ TEST(PartitionFollower, forgets_an_epoch_in_which_it_wrote_nothing) {
   ASSERT_TRUE(world.append("t", 1, {"a"}).ok());
   const Log& leader = world.ready("t", 0).log();
   Log& log = world.ready("t", 1).log();
-  ASSERT_TRUE(log.begin_epoch(LeaderEpoch(5)).ok());
+  ASSERT_TRUE(log.segments.begin_epoch(LeaderEpoch(5)).ok());
 
   PartitionFollower following(BrokerId(2), LeaderEpoch(6), TopicId(), PartitionIndex(1));
   const auto request = following.take_request(log, StreamNumber(1), 0, world.now);
@@ -27,7 +27,7 @@ TEST(PartitionFollower, forgets_an_epoch_in_which_it_wrote_nothing) {
   EXPECT_EQ(request->last_epoch, LeaderEpoch(0));
   following.on_response({.stream = request->stream,
                          .verdict = ReplicationResponse::Verdict::accepted,
-                         .epoch_end = leader.epoch_end(LeaderEpoch(0)),
+                         .epoch_end = leader.segments.epoch_end(LeaderEpoch(0)),
                          .log_start = Offset(0)},
                         log, world.now);
   RecordsReader reader;

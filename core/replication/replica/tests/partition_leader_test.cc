@@ -43,7 +43,7 @@ class PartitionLeaderTest : public testing::Test {
   }
   Log& log() { return world_.ready("t").log(); }
   PartitionLeader::LocalState own() {
-    return {.ends = {.log_end = log().log_end(), .synced_end = log().synced_end()},
+    return {.ends = {.log_end = log().log_end(), .synced_end = log().durability.synced_end()},
             .log_start = log().log_start(),
             .high_watermark = high_watermark_,
             .persisted = persisted_,
@@ -363,7 +363,7 @@ TEST_F(PartitionLeaderTest, reports_when_all_disks_have_what_was_acknowledged) {
 
 TEST_F(PartitionLeaderTest, reports_to_a_follower_where_it_diverges) {
   EXPECT_EQ(open(2, 1, 9), Verdict::diverged);
-  ASSERT_TRUE(log().raise_log_start(Offset(3)).ok());
+  ASSERT_TRUE(log().segments.raise_log_start(Offset(3)).ok());
   EXPECT_EQ(open(2, 2, 2), Verdict::needs_full_truncation);
   EXPECT_EQ(open(2, 3, 4), Verdict::accepted);
 }

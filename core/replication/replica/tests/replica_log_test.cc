@@ -36,7 +36,7 @@ TEST(ReplicaLog, lets_its_observer_load_again_if_tombstones_ahead_of_it_were_rem
   world.take_change_events();
   listener.calls.clear();
   ASSERT_TRUE(log.read(Offset(0), 1).value().has_value());
-  world.find("t")->log().tombstones_removed_below(Offset(2));
+  world.find("t")->log().compaction.tombstones_removed_below(Offset(2));
   EXPECT_FALSE(log.read(Offset(1), 1).value().has_value());
   world.take_change_events();
   EXPECT_EQ(listener.calls, (std::vector<std::string>{"leads 0 from 3"}));
@@ -81,7 +81,7 @@ TEST(ReplicaLog, keeps_its_leadership_while_the_log_is_rewritten_after_a_failed_
   const auto append = [&] { return log.append(LeaderEpoch(0), replica_testing::batch_of({"a"}, {}, world.wall)); };
   world.disk().faults().add({.operation = IoOperation::sync, .path_contains = ".log"});
   ASSERT_TRUE(append().ok());
-  replica.log().request_flush();
+  replica.log().durability.request_flush();
   while (replica.state() == ReplicaState::leading) ASSERT_TRUE(world.step());
   ASSERT_EQ(replica.state(), ReplicaState::loading);
   EXPECT_EQ(append().error(), LogError::not_ready);
@@ -105,7 +105,7 @@ TEST(ReplicaLog, repeats_a_read_that_came_while_the_log_was_rewritten) {
   world.take_change_events();
   world.disk().faults().add({.operation = IoOperation::sync, .path_contains = ".log"});
   ASSERT_TRUE(world.append("t", 0, {"b"}).ok());
-  replica.log().request_flush();
+  replica.log().durability.request_flush();
   while (replica.state() == ReplicaState::leading) ASSERT_TRUE(world.step());
   EXPECT_EQ(std::exchange(listener.calls, {}).back(), "committed 2") << "by the journal's copy";
   const auto later = log.read(Offset(0), 1000);

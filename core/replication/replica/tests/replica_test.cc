@@ -51,10 +51,10 @@ TEST(Replica, syncs_a_replicated_topic_only_with_a_checkpoint) {
   world.settle();  // the name of its directory is durable
   ASSERT_TRUE(world.append("t", 0, {"a"}).ok());
   world.settle();
-  EXPECT_EQ(world.find("t")->log().synced_end(), Offset(0));
+  EXPECT_EQ(world.find("t")->log().durability.synced_end(), Offset(0));
   world.pass(Duration::from_s(61));
   world.settle();
-  EXPECT_EQ(world.find("t")->log().synced_end(), Offset(1));
+  EXPECT_EQ(world.find("t")->log().durability.synced_end(), Offset(1));
   ASSERT_TRUE(world.append("t", 0, {"b"}).ok());
   world.set("t", "ottla.durability", "persisted");
   EXPECT_EQ(world.find("t")->durable_end(), Offset(1));
@@ -119,9 +119,9 @@ TEST(Replica, remembers_where_each_epoch_ended) {
   ASSERT_TRUE(world.append("t", 0, {"b", "c"}).ok());
   world.next_epoch("t", 0);
   const Log& log = world.find("t")->log();
-  EXPECT_EQ(log.epoch_end(LeaderEpoch(0)), (EpochEnd{LeaderEpoch(0), Offset(1)}));
-  EXPECT_EQ(log.epoch_end(LeaderEpoch(1)), (EpochEnd{LeaderEpoch(1), Offset(3)}));
-  EXPECT_EQ(log.epoch_end(LeaderEpoch(2)), (EpochEnd{LeaderEpoch(2), Offset(3)}));
+  EXPECT_EQ(log.segments.epoch_end(LeaderEpoch(0)), (EpochEnd{LeaderEpoch(0), Offset(1)}));
+  EXPECT_EQ(log.segments.epoch_end(LeaderEpoch(1)), (EpochEnd{LeaderEpoch(1), Offset(3)}));
+  EXPECT_EQ(log.segments.epoch_end(LeaderEpoch(2)), (EpochEnd{LeaderEpoch(2), Offset(3)}));
 }
 
 TEST(Replica, refuses_appends_while_another_broker_leads) {

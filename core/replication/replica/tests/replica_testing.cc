@@ -251,13 +251,13 @@ Values ReplicaWorld::values(Replica& replica, std::optional<Offset> end) {
   ReadRequest request{.offset = at, .end = until, .size_max = 1000};
   for (int attempt = 0; at < until && attempt < 8;) {
     request.offset = at;
-    const auto read = replica.log().read(request);
+    const auto read = replica.log().reader.read(request);
     if (!read.ok()) {
       read_error = read.error();
       break;
     }
     if (read->needs_cold_read) {
-      const auto job = replica.log().start_cold_read(request);
+      const auto job = replica.log().reader.start_cold_read(request);
       if (!job.ok()) {
         read_error = job.error();
         break;

@@ -32,7 +32,7 @@ Offset ReplicaDamage::safe_end(const TopicPartition& partition) {
     SimMachine& machine = machine_of(id);
     const Replica* replica = machine.ready() ? machine.broker().replica(topic, partition.partition) : nullptr;
     if (replica == nullptr || !replica->ready()) return Offset(0);
-    end = std::min({end, replica->log().synced_end(), replica->high_watermark()});
+    end = std::min({end, replica->log().durability.synced_end(), replica->high_watermark()});
   }
   return end;
 }

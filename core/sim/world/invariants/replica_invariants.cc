@@ -167,7 +167,7 @@ void ReplicaInvariants::check_electable(const Topic& topic, Partition& partition
     const Replica* replica = trusted_replica(broker, topic, partition);
     if (replica == nullptr) continue;
     check_complete(broker, *replica, partition, "is in the ISR");
-    const Offset synced_end = replica->log().synced_end();
+    const Offset synced_end = replica->log().durability.synced_end();
     if (was_just_committed && replica->log().settings().persisted && synced_end < partition.committed_end()) {
       report(broker, partition,
              "is in the ISR, but has synced only up to " + std::to_string(synced_end.value()) +

@@ -135,7 +135,7 @@ uint64_t SimulationRun::compacted_count(std::string_view topic) {
     const TopicImage* image = broker.image()->find_topic(topic);
     for (int32_t index = 0; image != nullptr && index < std::ssize(image->partitions); ++index) {
       const Replica* replica = broker.replica(*image, PartitionIndex(index));
-      if (replica != nullptr && replica->log().compacted_end() > Offset(0)) ++count;
+      if (replica != nullptr && replica->log().compaction.compacted_end() > Offset(0)) ++count;
     }
   }
   return count;

@@ -43,7 +43,7 @@ TEST_F(AgedLog, divides_what_a_follower_gets_at_once) {
   BytesBuffer batches;
   for (int64_t offset = 0; offset < 4; ++offset)
     batches.append(world_.batch({"a"}, {}, Offset(offset), world_.epoch).view());
-  ASSERT_TRUE(log_.append_as_follower(batches.freeze(), world_.wall).ok());
+  ASSERT_TRUE(log_.appender.append_as_follower(batches.freeze(), world_.wall).ok());
   EXPECT_EQ(start_after_retention(), 2);
 }
 

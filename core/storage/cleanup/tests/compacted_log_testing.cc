@@ -93,11 +93,11 @@ void CompactedLog::for_each_batch(Log& log, const std::function<void(const Batch
 std::map<int64_t, std::string> CompactedLog::committed_by_offset(Log& log) {
   auto all = world.read(log);
   EXPECT_FALSE(all.error.has_value());
-  auto aborted = log.aborted_in(log.log_start(), log.log_end());
+  auto aborted = log.reader.aborted_in(log.log_start(), log.log_end());
   for (int i = 0; i < 100 && aborted.ok() && aborted->needs_cold_read; ++i) {
-    EXPECT_TRUE(log.start_cold_read({.offset = aborted->cold_offset, .end = log.log_end(), .size_max = 1}).ok());
+    EXPECT_TRUE(log.reader.start_cold_read({.offset = aborted->cold_offset, .end = log.log_end(), .size_max = 1}).ok());
     world.run_jobs();
-    aborted = log.aborted_in(log.log_start(), log.log_end());
+    aborted = log.reader.aborted_in(log.log_start(), log.log_end());
   }
   EXPECT_TRUE(aborted.ok() && !aborted->needs_cold_read);
   // Like a consumer, leaves out a producer's records from an aborted transaction's first offset to its marker.
@@ -126,7 +126,7 @@ void write_transactions(CompactedLog& compacted) {
     compacted.end_transaction(3, true);
     compacted.end_transaction(2, false);
   }
-  ASSERT_TRUE(compacted.log().roll().ok());
+  ASSERT_TRUE(compacted.log().appender.roll().ok());
   compacted.put({"last=one"});
   compacted.world.run_until_idle();
 }

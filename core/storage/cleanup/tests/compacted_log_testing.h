@@ -63,7 +63,7 @@ class CompactedLog {
   void compact(Duration after = Duration());
   // Begins a pass and lets it make so many steps. False when it was over before.
   bool begin_pass(int steps);
-  [[nodiscard]] Offset compacted_end() { return log().compacted_end(); }
+  [[nodiscard]] Offset compacted_end() { return log().compaction.compacted_end(); }
   // Allows larger segments from here on, so that compaction merges those that are there.
   void merge_up_to(int64_t size) {
     LogSettings changed = *world.settings();

@@ -69,7 +69,7 @@ class FakeLog {
   CompactionInput input(Timestamp now, const LogSettings& settings);
   // Makes a whole pass and takes each group over as Log does. False when the pass failed.
   bool compact(Timestamp now, const LogSettings& settings = {}, size_t map_size_max = limits::kCleanerMapSizeMax);
-  // Does what Log::replace_segments and the jobs after it do.
+  // Does what LogCompaction::replace_segments and the jobs after it do.
   IoResult<> replace(CompactedGroup group);
   [[nodiscard]] const FilterCounts& last_counts() const { return last_counts_; }
 

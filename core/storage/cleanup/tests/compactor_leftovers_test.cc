@@ -23,14 +23,14 @@ TEST(CompactorLeftovers, a_replacement_unlinks_its_originals_without_a_delay) {
   compacted.merge_up_to(100'000);
   const size_t files = count_segments(compacted.world);
   compacted.compact();
-  const size_t segments = compacted.log().segment_count();
+  const size_t segments = compacted.log().segments.count();
   ASSERT_LT(segments, files);
-  EXPECT_EQ(compacted.log().pending_deletion_count(), 0U);
+  EXPECT_EQ(compacted.log().sealer.deletions().count(), 0U);
   EXPECT_EQ(count_segments(compacted.world), segments);
   compacted.world.restart();
   EXPECT_TRUE(compacted.world.directory().started_clean);
   EXPECT_EQ(compacted.committed(), after_write_transactions());
-  EXPECT_EQ(compacted.log().segment_count(), segments);
+  EXPECT_EQ(compacted.log().segments.count(), segments);
   compacted.expect_producers_continue();
 }
 
@@ -41,8 +41,8 @@ TEST(Retention, a_shutdown_unlinks_released_segments_before_their_delay_is_over)
   write_transactions(compacted);
   const size_t files = count_segments(compacted.world);
   Log& log = compacted.log();
-  ASSERT_TRUE(log.raise_log_start(log.segment(2).base()).ok());
-  ASSERT_EQ(log.release_below_log_start(compacted.world.now), 2U);
+  ASSERT_TRUE(log.segments.raise_log_start(log.segments[2].base()).ok());
+  ASSERT_EQ(log.segments.release_below_log_start(compacted.world.now), 2U);
   compacted.advance_one_minute();
   EXPECT_EQ(count_segments(compacted.world), files) << "61 of 90 seconds";
   compacted.world.restart();
@@ -93,10 +93,10 @@ TEST(CompactorLeftovers, loses_nothing_in_a_power_loss_while_segments_are_merged
           for (int i = 0; i < minutes; ++i) compacted.advance_one_minute();
         },
         [](CompactedLog& compacted) {
-          const size_t before = compacted.log().segment_count();
+          const size_t before = compacted.log().segments.count();
           compacted.compact();
           if (compacted.world.disk.has_power()) {
-            EXPECT_GT(before - compacted.log().segment_count(), 3U);
+            EXPECT_GT(before - compacted.log().segments.count(), 3U);
           }
           compacted.world.directory().stop();
           for (int turn = 0; turn < 100 && !compacted.world.directory().stopped(); ++turn) compacted.world.run_jobs();
@@ -117,10 +117,10 @@ TEST(Retention, loses_nothing_in_a_power_loss_while_segments_are_released) {
     compacted.advance_one_minute();
   };
   const auto release_segments = [](CompactedLog& compacted) {
-    ASSERT_TRUE(compacted.log().raise_log_start(Offset(31)).ok());
-    EXPECT_GT(compacted.log().release_below_log_start(compacted.world.now), 3U);
+    ASSERT_TRUE(compacted.log().segments.raise_log_start(Offset(31)).ok());
+    EXPECT_GT(compacted.log().segments.release_below_log_start(compacted.world.now), 3U);
     // This seal must not unlink the files, because the journal does not have their release yet.
-    compacted.log().seal(compacted.world.now, false);
+    compacted.log().sealer.seal(compacted.world.now, false);
     compacted.world.run_until_idle();
     compacted.advance_one_minute();
   };

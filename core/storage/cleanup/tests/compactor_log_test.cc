@@ -50,6 +50,7 @@ class CompactorWorld {
     builder.finish();
     ASSERT_TRUE(
         log()
+            .appender
             .append_as_leader(
                 {.batch = out.freeze(), .epoch = LeaderEpoch(0), .max_timestamp = world.wall, .now = world.wall})
             .ok());
@@ -115,7 +116,8 @@ class CompactorWorld {
         RecordView record;
         while (iterator.next(record).value()) {
           ++records;
-          EXPECT_TRUE(record.offset() >= ready.compacted_end() || compacted_keys.emplace(record.key()->text()).second)
+          EXPECT_TRUE(record.offset() >= ready.compaction.compacted_end() ||
+                      compacted_keys.emplace(record.key()->text()).second)
               << "the compacted end is too high, at " << record.offset().value();
           if (record.has_value()) {
             values[std::string(record.key()->text())] = std::string(record.value()->text());
@@ -150,7 +152,7 @@ TEST(Compactor, compacts_a_log_without_changing_its_values) {
   EXPECT_EQ(world.compactor->passes_count(), 1U);
   EXPECT_LT(world.log().size(), size / 2);
   EXPECT_EQ(world.newest(), world.model);
-  EXPECT_EQ(world.log().compacted_end(), world.log().active().base());
+  EXPECT_EQ(world.log().compaction.compacted_end(), world.log().segments.active().base());
 }
 
 TEST(Compactor, remembers_the_compacted_end_over_a_shutdown_and_a_crash) {
@@ -158,13 +160,13 @@ TEST(Compactor, remembers_the_compacted_end_over_a_shutdown_and_a_crash) {
   world.put_many(500, 20);
   world.run_until_idle();
   world.compact();
-  const Offset compacted = world.log().compacted_end();
+  const Offset compacted = world.log().compaction.compacted_end();
   ASSERT_GT(compacted, Offset(0));
   for (const auto end_process : {&LogWorld::crash, &LogWorld::restart}) {
     (world.world.*end_process)();
     world.begin();
     EXPECT_EQ(world.newest(), world.model);
-    EXPECT_EQ(world.log().compacted_end(), compacted);
+    EXPECT_EQ(world.log().compaction.compacted_end(), compacted);
     world.compact();
     EXPECT_EQ(world.compactor->passes_count(), 0U);
   }
@@ -181,7 +183,7 @@ TEST(Compactor, an_imported_log_counts_as_not_compacted) {
   world.world.restart();
   world.begin();
   EXPECT_EQ(world.newest(), world.model);
-  EXPECT_EQ(world.log().compacted_end(), Offset(0));
+  EXPECT_EQ(world.log().compaction.compacted_end(), Offset(0));
   EXPECT_FALSE(world.world.disk.status(kCleanerFile).ok()) << "it would mislead Kafka after a truncation";
 }
 
@@ -192,7 +194,7 @@ TEST(Compactor, drops_its_result_when_the_log_was_truncated_meanwhile) {
   const Compactor::Candidate candidate{{"t", PartitionIndex(0)}, world.log().log_end()};
   world.compactor->compact(candidate, world.world.wall, world.world.now);
   ASSERT_TRUE(world.compactor->compacting());
-  ASSERT_TRUE(world.log().truncate_to(Offset(40)).ok());
+  ASSERT_TRUE(world.log().loader.truncate_to(Offset(40)).ok());
   world.run_until_idle();
   EXPECT_EQ(world.compactor->passes_count(), 0U);
   EXPECT_EQ(world.log().log_end(), Offset(40));
@@ -240,17 +242,17 @@ TEST(RetentionOfALog, removes_expired_segments_and_their_files) {
   world.world.wall = world.world.wall + Duration::from_s(4);
   world.put_many(100, 10);
   world.run_until_idle();
-  const size_t before = world.log().segment_count();
+  const size_t before = world.log().segments.count();
   world.world.wall = world.world.wall + Duration::from_s(2);
   const auto released =
       apply_retention(world.log(), world.log().log_end(), world.world.wall, world.world.now, world.world.marks);
   ASSERT_TRUE(released.ok());
   EXPECT_GT(*released, 1U);
-  EXPECT_EQ(world.log().segment_count(), before - *released);
+  EXPECT_EQ(world.log().segments.count(), before - *released);
   EXPECT_GT(world.log().log_start(), Offset(50));
   EXPECT_LE(world.log().log_start(), Offset(100));
   world.compact();
-  EXPECT_EQ(world.log().pending_deletion_count(), 0U);
+  EXPECT_EQ(world.log().sealer.deletions().count(), 0U);
   const Offset start = world.log().log_start();
   world.world.crash();
   EXPECT_EQ(world.world.ready().log_start(), start);
@@ -259,8 +261,8 @@ TEST(RetentionOfALog, removes_expired_segments_and_their_files) {
   ASSERT_TRUE(
       apply_retention(world.log(), world.log().log_end(), world.world.wall, world.world.now, world.world.marks).ok());
   EXPECT_EQ(world.log().log_start(), world.log().log_end()) << "all of it is expired";
-  EXPECT_EQ(world.log().segment_count(), 1U);
-  EXPECT_TRUE(world.log().active().empty());
+  EXPECT_EQ(world.log().segments.count(), 1U);
+  EXPECT_TRUE(world.log().segments.active().empty());
 }
 
 TEST(CompactorLog, a_shutdown_completes_a_truncation_that_waits_for_a_pass) {
@@ -278,7 +280,7 @@ TEST(CompactorLog, a_shutdown_completes_a_truncation_that_waits_for_a_pass) {
     if (is_paused) world.world.run_jobs();
     ASSERT_TRUE(world.compactor->compacting());
     const Offset end = world.log().log_end() - 1;
-    ASSERT_TRUE(world.log().truncate_to(end).ok());
+    ASSERT_TRUE(world.log().loader.truncate_to(end).ok());
     world.compactor->stop();
     world.world.directory().stop();
     for (int turn = 0; turn < 100 && !world.world.directory().stopped(); ++turn) {
@@ -308,7 +310,7 @@ TEST(CompactorLog, a_pass_pauses_until_its_rate_is_within_the_limit) {
   }
   ASSERT_TRUE(is_done());
   // The pass reads the closed segments at least once.
-  const auto closed_size = static_cast<double>(world.log().segment(0).size());
+  const auto closed_size = static_cast<double>(world.log().segments[0].size());
   EXPECT_GT(static_cast<double>((world.world.now - began).ms()), closed_size / rate * 1000);
   EXPECT_EQ(world.newest(), world.model);
 }
@@ -318,14 +320,14 @@ TEST(CompactorLog, a_pass_waits_for_the_log_to_take_its_groups_over) {
   CompactorWorld world(1);
   world.put_many(3000, 2000);
   world.run_until_idle();
-  ASSERT_GT(world.log().segment_count(), 100U);
+  ASSERT_GT(world.log().segments.count(), 100U);
   world.compactor->compact({{"t", PartitionIndex(0)}, world.log().log_end()}, world.world.wall, world.world.now);
   size_t most = 0;
   while (world.world.jobs.count() > 0) {
     auto done = world.world.jobs.step();
     if (done && !world.compactor->completed(done->first, *done->second, world.world.now))
       world.world.directory().completed(done->first, std::move(done->second));
-    most = std::max(most, world.log().replacement_count());
+    most = std::max(most, world.log().compaction.replacement_count());
   }
   EXPECT_EQ(world.compactor->passes_count(), 1U);
   EXPECT_LE(most, 4U);

@@ -35,7 +35,7 @@ TEST(CompactorTransactions, keeps_markers_until_their_horizon_and_then_drops_the
   // Without new batches there is no further pass.
   const auto add = [&] {
     compacted.put({"last=one"});
-    ASSERT_TRUE(compacted.log().roll().ok());
+    ASSERT_TRUE(compacted.log().appender.roll().ok());
     compacted.put({"last=one"});
     compacted.world.run_until_idle();
   };
@@ -61,11 +61,11 @@ TEST(CompactorTransactions, leaves_an_open_transaction_and_everything_above_it_a
   CompactedLog compacted;
   compacted.put({"a=1"});
   compacted.put({"a=2"});
-  ASSERT_TRUE(compacted.log().roll().ok());
+  ASSERT_TRUE(compacted.log().appender.roll().ok());
   compacted.send(2, {"a=perhaps"}, true);
-  const Offset open = compacted.log().active().base();
+  const Offset open = compacted.log().segments.active().base();
   for (int i = 0; i < 30; ++i) compacted.put({"a=above", "b=above"});
-  ASSERT_TRUE(compacted.log().roll().ok());
+  ASSERT_TRUE(compacted.log().appender.roll().ok());
   compacted.put({"a=last"});
   compacted.world.run_until_idle();
   const auto before = compacted.world.read(compacted.log(), open).values;
@@ -113,7 +113,7 @@ TEST(RemovedTombstones, are_noticed_by_a_reader_that_began_at_any_step_before) {
       for (int pass = 0; pass < 3; ++pass) {  // one removes the record, and one gives the marker its horizon
         if (pass > 0) one.compact();
         one.send(1, {std::to_string(pass) + "=kept"});
-        ASSERT_TRUE(one.log().roll().ok());
+        ASSERT_TRUE(one.log().appender.roll().ok());
         one.world.sync_files();
       }
       if (restarts) one.world.restart();
@@ -123,10 +123,10 @@ TEST(RemovedTombstones, are_noticed_by_a_reader_that_began_at_any_step_before) {
       one.begin_pass(steps);
       if (one.log().size() < size) break;
       ASSERT_LT(steps, 100);
-      const Offset remembered = one.log().removed_tombstones_end();
+      const Offset remembered = one.log().compaction.removed_tombstones_end();
       one.world.run_until_idle();
       ASSERT_EQ(one.markers().size(), 0U);
-      ASSERT_GT(one.log().removed_tombstones_end(), remembered) << "the reader goes on after step " << steps;
+      ASSERT_GT(one.log().compaction.removed_tombstones_end(), remembered) << "the reader goes on after step " << steps;
     }
   }
 }

@@ -15,12 +15,12 @@ TEST(CompactorTruncation, new_segments_can_take_the_names_of_originals_after_a_t
   for (int i = 0; i < 12; ++i) {
     compacted.put({"k=" + std::to_string(i)});
     if (i % 3 == 2) {
-      ASSERT_TRUE(compacted.log().roll().ok());
+      ASSERT_TRUE(compacted.log().appender.roll().ok());
     }
   }
   compacted.world.run_until_idle();
   compacted.compact();
-  ASSERT_LT(compacted.log().segment_count(), 5U);
+  ASSERT_LT(compacted.log().segments.count(), 5U);
   compacted.world.truncate(compacted.log(), Offset(5));
   compacted.world.run_until_idle();
   ASSERT_EQ(text(compacted.log().state()), "ready");
@@ -28,7 +28,7 @@ TEST(CompactorTruncation, new_segments_can_take_the_names_of_originals_after_a_t
   for (const int64_t base : {3, 6}) {
     while (compacted.log().log_end() < Offset(base)) compacted.put({"k=again"});
     if (compacted.log().log_end() == Offset(base)) {
-      ASSERT_TRUE(compacted.log().roll().ok());
+      ASSERT_TRUE(compacted.log().appender.roll().ok());
     }
   }
   for (int i = 0; i < 3; ++i) compacted.put({"k=acknowledged " + std::to_string(i)});
@@ -44,9 +44,9 @@ TEST(CompactorTruncation, a_copy_of_a_compacted_log_knows_where_each_leader_epoc
   LogWorld& world = compacted.world;
   for (const int32_t epoch : {1, 3, 4, 7}) {
     world.epoch = LeaderEpoch(epoch);
-    ASSERT_TRUE(compacted.log().begin_epoch(world.epoch).ok());
+    ASSERT_TRUE(compacted.log().segments.begin_epoch(world.epoch).ok());
     for (int i = 0; i < 5; ++i) compacted.put({"k=" + std::to_string(i)});
-    ASSERT_TRUE(compacted.log().roll().ok());
+    ASSERT_TRUE(compacted.log().appender.roll().ok());
     compacted.merge_up_to(100'000);
     world.run_until_idle();
     compacted.compact();
@@ -54,10 +54,11 @@ TEST(CompactorTruncation, a_copy_of_a_compacted_log_knows_where_each_leader_epoc
   ASSERT_EQ(world.read(compacted.log()).values.size(), 1U);
   Log& copy = world.create("copy");
   compacted.for_each_batch(compacted.log(), [&](const BatchView& batch) {
-    EXPECT_TRUE(copy.append_as_follower(Bytes::copy_of(batch.bytes()), world.wall).ok());
+    EXPECT_TRUE(copy.appender.append_as_follower(Bytes::copy_of(batch.bytes()), world.wall).ok());
   });
   for (int32_t epoch = 0; epoch <= 7; ++epoch)
-    EXPECT_EQ(copy.epoch_end(LeaderEpoch(epoch)), compacted.log().epoch_end(LeaderEpoch(epoch))) << "epoch " << epoch;
+    EXPECT_EQ(copy.segments.epoch_end(LeaderEpoch(epoch)), compacted.log().segments.epoch_end(LeaderEpoch(epoch)))
+        << "epoch " << epoch;
 }
 
 TEST(CompactorTruncation, a_partition_recreated_waits_for_the_pass_over_the_old_one) {

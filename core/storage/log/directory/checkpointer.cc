@@ -18,7 +18,8 @@ bool Checkpointer::waits_for_sync(const Log& log) const {
   const std::vector<JournalCopy>& copies = log.manifest().copies;
   if (copies.empty() || copies.front().address.file == host_.journal.files().back().number || host_.closing)
     return false;
-  OTTLA_ASSERT(log.state() != LogState::ready || log.dirty() || log.syncing(), log.partition().topic);
+  OTTLA_ASSERT(log.state() != LogState::ready || log.durability.dirty() || log.durability.syncing(),
+               log.partition().topic);
   return log.state() == LogState::ready || log.state() == LogState::loading || log.has_running_jobs();
 }
 
@@ -53,12 +54,12 @@ int64_t Checkpointer::advance(Instant now) {
   Log* log = logs_.next_after(*position_);
   for (; log != nullptr && count < logs_per_turn_ && journal.unwritten_size() < kUnwrittenSizeMax; ++count) {
     if (waits_for_sync(*log)) {
-      log->request_flush();
+      log->durability.request_flush();
       break;
     }
-    log->append_to_checkpoint(is_shutdown);
+    log->durability.append_to_checkpoint(is_shutdown);
     if (is_shutdown) {
-      has_unsynced_records_ |= log->has_failed_unsynced();
+      has_unsynced_records_ |= log->durability.has_failed_unsynced();
       offsets_.recovery_points.push_back({log->partition(), log->manifest().end()});
       offsets_.log_starts.push_back({log->partition(), log->manifest().status.log_start});
     }

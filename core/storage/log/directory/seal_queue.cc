@@ -42,11 +42,11 @@ void SealQueue::find_due_deletions(Instant now) {
   next_unlink_ = Instant::never();
   std::erase_if(deletions_, [&](LogNumber number) {
     const Log* log = logs_.find(number);
-    if (log == nullptr || log->pending_deletion_count() == 0) return true;
-    if (log->state() == LogState::quarantined || log->state() == LogState::offline) return true;
-    if (log->unlink_due() <= now) due_.insert(number);
+    if (log == nullptr || log->sealer.deletions().count() == 0) return true;
+    if (log->has_failed()) return true;
+    if (log->sealer.deletions().due() <= now) due_.insert(number);
     // The next check shows whether the seal could begin and has succeeded.
-    next_unlink_ = std::min(next_unlink_, std::max(log->unlink_due(), now + kUnlinkRetryDelay));
+    next_unlink_ = std::min(next_unlink_, std::max(log->sealer.deletions().due(), now + kUnlinkRetryDelay));
     return false;
   });
 }
@@ -58,12 +58,12 @@ int64_t SealQueue::start(Instant now) {
   std::vector<SealAllJob::Seal> seals;
   TurnBudget budget(options_.turn_work_max);
   const auto add_seal = [&](Log& log) {
-    if (auto job = log.make_seal(now, host_.closing)) {
+    if (auto job = log.sealer.make_seal(now, host_.closing)) {
       budget.spend(kSealWork);
       for (const auto& [base, indexes] : job->input().indexes) {
         budget.spend(static_cast<int64_t>((indexes.index.size() + indexes.time_index.size()) / kIndexBytesPerWork));
       }
-      log.on_seal_started(JobId(0));  // so that it is not sealed twice; the job's id follows
+      log.sealer.on_seal_started(JobId(0));  // so that it is not sealed twice; the job's id follows
       seals.push_back({log.number(), std::move(job)});
     }
     return budget.has_left() && seals.size() < kSealsPerJobMax;
@@ -76,7 +76,9 @@ int64_t SealQueue::start(Instant now) {
   const auto visit = [&](Log& log) {
     if (log.state() != LogState::ready) return true;
     const bool more = add_seal(log);
-    if (log.log_end() == log.synced_end()) log.trim_memory();
+    if (log.log_end() != log.durability.synced_end()) return more;
+    log.durability.trim_memory();
+    log.segments.trim_memory();
     return more;
   };
   const int64_t walk_work = has_room ? walk_.advance(logs_, options_.logs_per_turn, visit) : 0;
@@ -92,7 +94,7 @@ int64_t SealQueue::start(Instant now) {
     Log& log = *logs_.find(seal.log);
     if (are_few || log.is_metadata_log()) {
       seal.job->set_priority(priority);
-      log.on_seal_started(host_.start(seal.log, std::move(seal.job)));
+      log.sealer.on_seal_started(host_.start(seal.log, std::move(seal.job)));
     } else {
       shared.push_back(std::move(seal));
       sharing.push_back(&log);
@@ -105,7 +107,7 @@ int64_t SealQueue::start(Instant now) {
     ++job_count_;
     for (Log* log : sharing) {
       logs_.job_started(log->number());
-      log->on_seal_started(id);
+      log->sealer.on_seal_started(id);
     }
   }
   return budget.spent() + walk_work;

@@ -66,7 +66,7 @@ struct LogStatus {
   uint32_t change_count = 0;  // of all intents so far
   Intent intent = Intent::none;
   Offset replaced;                // with Intent::replace: the base of the segment that compaction has written
-  Offset compacted_end{};         // see Log::compacted_end()
+  Offset compacted_end{};         // see LogCompaction::compacted_end()
   Offset retries_start{};         // no producer repeats a batch below this any more (producer_limit.h)
   bool is_new = false;            // the name of the partition directory may not be durable
   bool may_lack_records = false;  // see Log::may_lack_records()

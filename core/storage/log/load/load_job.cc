@@ -324,7 +324,7 @@ void LoadJob::visit(const BatchView& batch, SegmentContent& content) {
   // The manifest has the epochs of what it lists. Its last one may have begun without a batch, and counts no more.
   if (batch.leader_epoch() < known_.epochs.latest()) known_.epochs.truncate_end(known_.end());
   const bool is_first =
-      known_.epochs.empty() && log_.segments.empty() && content.empty();  // as in Log::apply_appended()
+      known_.epochs.empty() && log_.segments.empty() && content.empty();  // as in LogSegments::add_batch()
   known_.epochs.assign(batch.leader_epoch(), is_first ? content.base() : batch.base_offset());
 }
 

@@ -62,7 +62,7 @@ class LoadJob final : public Job, private SegmentScan::Visitor {
     std::vector<SegmentSummary> summaries;
     std::vector<FilePtr> unsynced;
     ClosedFiles closed;
-    std::optional<PendingSeal::Snapshot> earlier_producers;  // of a log that was just emptied: Log::restart_at()
+    std::optional<PendingSeal::Snapshot> earlier_producers;  // after LogLoader::restart_at()
   };
 
   explicit LoadJob(Input input);

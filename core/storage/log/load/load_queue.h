@@ -39,7 +39,7 @@ class LoadQueue {
       while (!waiting.empty() && has_room(priority)) {
         Log* log = host_.find(waiting.front());
         waiting.pop_front();
-        if (log != nullptr) log->resume_load();
+        if (log != nullptr) log->loader.resume_load();
       }
     }
   }

@@ -1,3 +1,5 @@
+#include "core/storage/log/read/log_reader.h"
+
 #include <algorithm>
 #include <atomic>
 #include <utility>
@@ -44,27 +46,28 @@ class CopiedSlice final : public File {
 
 }  // namespace
 
-IoResult<FilePtr> Log::lend_segment(size_t index) {
-  if (!host_.files.can_lend(segments_[index]->file)) return FilePtr();
-  OTTLA_TRY(FilePtr file, open_segment(index));
-  host_.files.lend(segments_[index]->file);
+IoResult<FilePtr> LogReader::lend_segment(size_t index) {
+  if (!host_.files.can_lend(log_.segments[index].file)) return FilePtr();
+  OTTLA_TRY(FilePtr file, log_.segments.open(log_.segments[index], Access::read));
+  host_.files.lend(log_.segments[index].file);
   return file;
 }
 
-LogResult<LogRead> Log::read(const ReadRequest& request) {
-  OTTLA_TRY_DONE(check_ready());
-  if (request.offset < log_start_ || request.offset > log_end_) return Failure(LogError::offset_out_of_range);
-  const Offset end = std::min(request.end, log_end_);
+LogResult<LogRead> LogReader::read(const ReadRequest& request) {
+  OTTLA_TRY_DONE(log_.check_ready());
+  if (request.offset < log_.log_start() || request.offset > log_.log_end())
+    return Failure(LogError::offset_out_of_range);
+  const Offset end = std::min(request.end, log_.log_end());
   const LogRead nothing{.records = {}, .first_base = request.offset};
-  const size_t index = segment_at(request.offset);
-  if (request.offset >= end || index == segments_.size()) return nothing;
+  const size_t index = log_.segments.index_at(request.offset);
+  if (request.offset >= end || index == log_.segments.count()) return nothing;
 
-  Segment& segment = *segments_[index];
+  Segment& segment = log_.segments[index];
   // The page cache may have dropped these bytes. The metadata log is read only as far as its own file is synced.
-  if (segment.syncing && *sync_.has_failed && !is_metadata_log()) return Failure(LogError::io);
+  if (segment.syncing && log_.durability.has_sync_failed() && !log_.is_metadata_log()) return Failure(LogError::io);
   const LogRead cold{.records = {}, .first_base = request.offset, .needs_cold_read = true};
   if (segment.content().indexes() == nullptr) return cold;
-  const auto opened = open_segment(index);
+  const auto opened = log_.segments.open(segment, Access::read);
   if (!opened.ok()) return Failure(LogError(opened.error()));
   const bool copies = request.is_kept && !host_.files.can_lend(segment.file);
   ReadRequest bounded = request;
@@ -96,86 +99,97 @@ LogResult<LogRead> Log::read(const ReadRequest& request) {
 // The bytes were good when they were written or checked, and are not now. If some of the file is unsynced, a sync may
 // have failed without the log having learned of it yet: the cache dropped what the disk never got, and the journal or
 // memory still has it.
-LogError Log::lookup_failed(const Segment& segment, IoError error) {
+LogError LogReader::lookup_failed(const Segment& segment, IoError error) {
   if (error != IoError::short_read) return LogError(error);
   if (segment.is_unsynced()) {
-    request_flush();
+    log_.durability.request_flush();
     return LogError::io;
   }
-  quarantine("batch headers damaged in " + path_of(segment));
+  log_.quarantine("batch headers damaged in " + log_.segments.path_of(segment));
   return LogError::quarantined;
 }
 
-LogResult<JobId> Log::start_cold_read(const ReadRequest& request) {
-  OTTLA_TRY_DONE(check_ready());
-  const size_t index = segment_at(request.offset);
-  if (index == segments_.size()) return Failure(LogError::offset_out_of_range);
+LogResult<JobId> LogReader::start_cold_read(const ReadRequest& request) {
+  OTTLA_TRY_DONE(log_.check_ready());
+  const size_t index = log_.segments.index_at(request.offset);
+  if (index == log_.segments.count()) return Failure(LogError::offset_out_of_range);
   const auto file = lend_segment(index);
   if (!file.ok()) return Failure(LogError(file.error()));
-  return start_cold_read(*segments_[index], *file, request.offset, request.size_max, std::nullopt);
+  return start_cold_read(log_.segments[index], *file, request.offset, request.size_max, std::nullopt);
 }
 
-LogResult<JobId> Log::start_scrub(size_t index, int64_t start, int64_t end) {
-  OTTLA_TRY_DONE(check_ready());
+LogResult<JobId> LogReader::start_scrub(size_t index, int64_t start, int64_t end) {
+  OTTLA_TRY_DONE(log_.check_ready());
   const auto file = lend_segment(index);
   if (!file.ok()) return Failure(LogError(file.error()));
-  return start_cold_read(*segments_[index], *file, segments_[index]->base(),
-                         std::min(end, segments_[index]->size()) - start, start);
+  return start_cold_read(log_.segments[index], *file, log_.segments[index].base(),
+                         std::min(end, log_.segments[index].size()) - start, start);
 }
 
-JobId Log::start_cold_read(Segment& segment, FilePtr file, Offset offset, int64_t size_max,
-                           std::optional<int64_t> scrub_start) {
+JobId LogReader::start_cold_read(Segment& segment, FilePtr file, Offset offset, int64_t size_max,
+                                 std::optional<int64_t> scrub_start) {
   const SegmentIndexes* indexes = segment.content().indexes();
   ColdRead::Input input{.disk = &host_.disk,
                         .marks = &host_.marks,
-                        .directory = directory(),
+                        .directory = log_.directory(),
                         .file = std::move(file),
-                        .generation = generation_,
+                        .generation = log_.generation(),
                         .summary = segment.content().summary(),
                         .has_indexes = indexes != nullptr,
                         .floor = indexes != nullptr ? indexes->offsets.floor(offset).position : 0,
                         .offset = offset,
                         .size_max = size_max,
                         .scrub_start = scrub_start,
-                        .index_interval = settings_->index_interval,
+                        .index_interval = log_.settings().index_interval,
                         .snapshot_crc = segment.snapshot_crc};
   input.has_indexes ? segment.expect_disk_read(scrub_start.value_or(input.floor), size_max)
                     : segment.expect_disk_read();
   auto job = std::make_unique<ColdRead>(std::move(input));
   if (scrub_start.has_value()) job->set_priority(JobPriority::background);
-  const JobId id = host_.start(number_, std::move(job));
-  read_jobs_.push_back(id);
+  const JobId id = host_.start(log_.number(), std::move(job));
+  jobs_.push_back(id);
   return id;
 }
 
 // A job's result counts only for the segment that it was started for: the same base, not truncated, and not replaced by
 // compaction, whose files the job may have read.
-Segment* Log::find_unchanged(const SegmentSummary& summary) {
-  Segment* const found = find_segment(summary.base);
+Segment* LogReader::find_unchanged(const SegmentSummary& summary) {
+  Segment* const found = log_.segments.find(summary.base);
   if (found == nullptr) return nullptr;
   Segment& segment = *found;
-  const bool is_same = found == &active()
+  const bool is_same = found == &log_.segments.active()
                            ? segment.size() >= summary.size
                            : segment.size() == summary.size && segment.content().checksums().all() == summary.chunks;
   return is_same ? &segment : nullptr;
 }
 
-void Log::cold_read_done(ColdRead& job) {
-  if (job.generation() != generation_) return;
+bool LogReader::completed(JobId id, Job& job) {
+  if (std::erase(jobs_, id) == 0) return false;
+  if (job.name() == ColdRead::kName) {
+    cold_read_done(finished<ColdRead>(job));
+  } else {
+    search_done(finished<OffsetForTime>(job));
+  }
+  host_.notify_changed(log_);
+  return true;
+}
+
+void LogReader::cold_read_done(ColdRead& job) {
+  if (job.generation() != log_.generation()) return;
   Segment* const segment = find_unchanged(job.summary());
   if (segment == nullptr) return;
   if (job.error().has_value()) {
     ++host_.io_error_count;
-    host_.sink.warn("cannot read a segment", {{"error", describe(*job.error(), path_of(*segment))}});
+    host_.sink.warn("cannot read a segment", {{"error", describe(*job.error(), log_.segments.path_of(*segment))}});
     return;
   }
   if (job.damage().has_value()) {
-    if (!segment->is_unsynced()) return quarantine(*job.damage());  // see lookup_failed()
+    if (!segment->is_unsynced()) return log_.quarantine(*job.damage());  // see lookup_failed()
     // The active segment of a busy log is never without unsynced bytes.
     segment->on_damage(job.position());
-    if (suspected_ != nullptr && suspected_->generation == generation_) return;
-    suspected_ = std::make_unique<SuspectedDamage>(SuspectedDamage{*job.damage(), log_end_, generation_});
-    return request_flush();
+    if (suspected_ != nullptr && suspected_->generation == log_.generation()) return;
+    suspected_ = std::make_unique<SuspectedDamage>(SuspectedDamage{*job.damage(), log_.log_end(), log_.generation()});
+    return log_.durability.request_flush();
   }
   if (segment->content().indexes() == nullptr) {
     segment->content().set_indexes(job.take_indexes());
@@ -184,23 +198,29 @@ void Log::cold_read_done(ColdRead& job) {
   for (const auto& [start, end] : job.verified()) segment->verify(start, end);
 }
 
-void Log::search_done(const OffsetForTime& job) {
-  if (job.generation() != generation_ || !job.damage().has_value()) return;
+void LogReader::on_synced(Offset end) {
+  if (suspected_ == nullptr || end < suspected_->end) return;
+  const auto suspected = std::move(suspected_);
+  if (suspected->generation == log_.generation()) log_.quarantine(suspected->what);
+}
+
+void LogReader::search_done(const OffsetForTime& job) {
+  if (job.generation() != log_.generation() || !job.damage().has_value()) return;
   const Segment* const segment = find_unchanged(job.damaged_segment());
   if (segment == nullptr) return;
-  if (!segment->is_unsynced()) return quarantine(*job.damage());
+  if (!segment->is_unsynced()) return log_.quarantine(*job.damage());
   // The disk failed to take these bytes. The sync will report that, and they are written again. If it
   // reports nothing, the next reader comes here again.
   host_.sink.warn("found damage in bytes that are not synced yet",
-                  {{"partition", directory()}, {"reason", *job.damage()}});
-  request_flush();
+                  {{"partition", log_.directory()}, {"reason", *job.damage()}});
+  log_.durability.request_flush();
 }
 
-LogResult<AbortedRead> Log::aborted_in(Offset start, Offset end) {
-  OTTLA_TRY_DONE(check_ready());
+LogResult<AbortedRead> LogReader::aborted_in(Offset start, Offset end) {
+  OTTLA_TRY_DONE(log_.check_ready());
   AbortedRead read;
-  for (size_t index = segment_at(start); index < segments_.size(); ++index) {
-    const Segment& segment = *segments_[index];
+  for (size_t index = log_.segments.index_at(start); index < log_.segments.count(); ++index) {
+    const Segment& segment = log_.segments[index];
     // Compaction's file may hold no batch that counts, if an original that is left begins before its first one. No read
     // can ask for an offset in it, so no cold read could fetch its indexes.
     if (segment.empty()) continue;
@@ -216,13 +236,13 @@ LogResult<AbortedRead> Log::aborted_in(Offset start, Offset end) {
   return read;
 }
 
-LogResult<JobId> Log::start_offset_for_time(Timestamp timestamp, Offset end) {
-  OTTLA_TRY_DONE(check_ready());
+LogResult<JobId> LogReader::start_offset_for_time(Timestamp timestamp, Offset end) {
+  OTTLA_TRY_DONE(log_.check_ready());
   std::vector<size_t> segments;
-  for (size_t index = 0; index < segments_.size(); ++index) {
-    const SegmentContent& content = segments_[index]->content();
+  for (size_t index = 0; index < log_.segments.count(); ++index) {
+    const SegmentContent& content = log_.segments[index].content();
     if (content.largest_timestamp() < timestamp || content.base() >= end) continue;
-    if (content.largest_timestamp_offset() < Offset(0) || content.end() <= log_start_) continue;
+    if (content.largest_timestamp_offset() < Offset(0) || content.end() <= log_.log_start()) continue;
     segments.push_back(index);
     // A segment may reach the timestamp only with records below the log start. Then the next segment has the record.
     if (segments.size() == OffsetForTime::kPartsMax) break;
@@ -232,50 +252,52 @@ LogResult<JobId> Log::start_offset_for_time(Timestamp timestamp, Offset end) {
 
 // For a segment that lies whole within the bounds, its latest timestamp is known, so the best one of those is enough.
 // The job also looks into those that reach over a bound.
-LogResult<JobId> Log::start_latest_record(Offset end) {
-  OTTLA_TRY_DONE(check_ready());
-  end = std::min(end, log_end_);
+LogResult<JobId> LogReader::start_latest_record(Offset end) {
+  OTTLA_TRY_DONE(log_.check_ready());
+  end = std::min(end, log_.log_end());
   std::vector<size_t> segments;
   std::optional<size_t> latest;
-  for (size_t index = 0; index < segments_.size(); ++index) {
-    const SegmentContent& content = segments_[index]->content();
-    if (content.largest_timestamp_offset() < Offset(0) || content.end() <= log_start_ || content.base() >= end)
+  for (size_t index = 0; index < log_.segments.count(); ++index) {
+    const SegmentContent& content = log_.segments[index].content();
+    if (content.largest_timestamp_offset() < Offset(0) || content.end() <= log_.log_start() || content.base() >= end)
       continue;
-    if (content.base() < log_start_ || content.end() > end) {
+    if (content.base() < log_.log_start() || content.end() > end) {
       segments.push_back(index);
-    } else if (!latest || content.largest_timestamp() > segments_[*latest]->content().largest_timestamp()) {
+    } else if (!latest || content.largest_timestamp() > log_.segments[*latest].content().largest_timestamp()) {
       latest = index;
     }
   }
   Timestamp known = Timestamp::from_ms(0);
   if (latest) {
-    known = std::max(known, segments_[*latest]->content().largest_timestamp());
+    known = std::max(known, log_.segments[*latest].content().largest_timestamp());
     segments.insert(std::upper_bound(segments.begin(), segments.end(), *latest), *latest);
   }
   for (const size_t index : segments) {
-    const SegmentIndexes* indexes = segments_[index]->content().indexes();
-    if (indexes != nullptr) known = std::max(known, OffsetForTime::latest_indexed_timestamp(*indexes, log_start_, end));
+    const SegmentIndexes* indexes = log_.segments[index].content().indexes();
+    if (indexes != nullptr)
+      known = std::max(known, OffsetForTime::latest_indexed_timestamp(*indexes, log_.log_start(), end));
   }
   return start_search(segments, TimestampSearch::latest, known, end);
 }
 
-LogResult<JobId> Log::start_search(std::span<const size_t> segments, TimestampSearch wanted, Timestamp timestamp,
-                                   Offset end) {
+LogResult<JobId> LogReader::start_search(std::span<const size_t> segments, TimestampSearch wanted, Timestamp timestamp,
+                                         Offset end) {
   std::vector<OffsetForTime::Part> parts;
   for (const size_t index : segments) {
-    const SegmentContent& content = segments_[index]->content();
+    const SegmentContent& content = log_.segments[index].content();
     const auto file = lend_segment(index);
     if (!file.ok()) return Failure(LogError(file.error()));
-    segments_[index]->expect_disk_read();
+    log_.segments[index].expect_disk_read();
     parts.push_back({.file = *file, .summary = content.summary(), .start = std::nullopt});
     if (content.indexes() != nullptr) {
       parts.back().start = OffsetForTime::search_start(*content.indexes(), timestamp);
     }
   }
-  const JobId id = host_.start(number_, std::make_unique<OffsetForTime>(
-                                            host_.disk, host_.marks, directory(), std::move(parts), wanted, timestamp,
-                                            log_start_, std::min(end, log_end_), generation_, host_.job_size_max));
-  read_jobs_.push_back(id);
+  const JobId id = host_.start(
+      log_.number(), std::make_unique<OffsetForTime>(host_.disk, host_.marks, log_.directory(), std::move(parts),
+                                                     wanted, timestamp, log_.log_start(), std::min(end, log_.log_end()),
+                                                     log_.generation(), host_.job_size_max));
+  jobs_.push_back(id);
   return id;
 }
 

@@ -15,7 +15,7 @@ LogResult<std::optional<ReplicatedLog::Records>> RecordsReader::read(Log& log, O
   if (was_cold && pending->job.has_value()) return std::optional<Records>();
   const ReadRequest request{
       .offset = offset, .end = end, .size_max = static_cast<int64_t>(size_max), .may_block = was_cold};
-  OTTLA_TRY(const LogRead read, log.read(request));
+  OTTLA_TRY(const LogRead read, log.reader.read(request));
   bool cold = read.needs_cold_read;
   Records records{.batches = {}, .first_base = read.first_base};
   if (!cold && read.records.size > 0) {
@@ -37,7 +37,7 @@ LogResult<std::optional<ReplicatedLog::Records>> RecordsReader::read(Log& log, O
   const int attempts = was_cold ? pending->attempts + 1 : 1;
   if (was_cold) cold_.erase(pending);
   if (attempts > kAttemptsMax) return Failure(LogError::io);
-  OTTLA_TRY(const JobId job, log.start_cold_read(request));
+  OTTLA_TRY(const JobId job, log.reader.start_cold_read(request));
   cold_.push_back({.offset = offset, .job = job, .attempts = attempts});
   return std::optional<Records>();
 }

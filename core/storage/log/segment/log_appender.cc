@@ -1,4 +1,5 @@
-// Appends to a Log, and the rolling of its segments.
+#include "core/storage/log/segment/log_appender.h"
+
 #include <algorithm>
 #include <utility>
 
@@ -6,6 +7,7 @@
 #include "core/foundation/model/limit_report.h"
 #include "core/foundation/model/limits.h"
 #include "core/protocol/record/batch_patch.h"
+#include "core/storage/log/load/load_job.h"
 #include "core/storage/log/log.h"
 #include "core/storage/log/producer_replay.h"
 
@@ -27,9 +29,24 @@ bool continues(const ProducerBatch& before, const ProducerBatch& next) {
          before.last_sequence != kNoSequence && next.first_sequence == sequence_after(before.last_sequence, 1);
 }
 
+// A batch's header has all that producer state needs, except for a marker's kind: that is in the record.
+std::optional<ProducerBatch> producer_of(const UnsyncedBatch& batch) {
+  BytesBuffer whole(batch.header.size() + batch.body.size());
+  whole.append(BytesView(batch.header));
+  whole.append(batch.body);
+  const auto view = BatchView::only(whole.view());
+  OTTLA_ASSERT(view.ok());
+  if (!view->has_producer()) return std::nullopt;
+  auto producer_batch = ProducerBatch::of(*view);
+  if (!producer_batch.ok()) return std::nullopt;
+  return *producer_batch;
+}
+
 }  // namespace
 
-Log::BatchHeader Log::stored_header(const LeaderAppend& append, Offset first) {
+LogAppender::~LogAppender() { host_.producers.count -= counted_producers_; }
+
+BatchHeader LogAppender::stored_header(const LeaderAppend& append, Offset first) {
   const BatchView batch = BatchView::only(append.batch).value();
   BatchHeader header;
   std::copy_n(append.batch.data(), batch_format::kHeaderSize, header.begin());
@@ -41,15 +58,15 @@ Log::BatchHeader Log::stored_header(const LeaderAppend& append, Offset first) {
   return header;
 }
 
-LogResult<AppendedBatch> Log::append_as_leader(const LeaderAppend& append) {
-  OTTLA_TRY_DONE(check_open());
+LogResult<AppendedBatch> LogAppender::append_as_leader(const LeaderAppend& append) {
+  OTTLA_TRY_DONE(log_.check_open());
   const auto parsed = BatchView::only(append.batch);
   if (!parsed.ok()) return Failure(LogError::batch_malformed);
   const BatchView& batch = *parsed;
-  if (append.epoch < epochs_.latest()) return Failure(LogError::epoch_too_old);
+  if (append.epoch < log_.epochs().latest()) return Failure(LogError::epoch_too_old);
   if (batch.last_offset_delta() < 0) return Failure(LogError::batch_malformed);
 
-  const Offset first = log_end_;
+  const Offset first = log_.log_end();
   const Offset last = first + batch.last_offset_delta();
   std::optional<ProducerBatch> producer;
   if (batch.has_producer()) {
@@ -65,7 +82,7 @@ LogResult<AppendedBatch> Log::append_as_leader(const LeaderAppend& append) {
       if (check_result.error() == LogError::out_of_order_sequence) host_.marks.hit(Mark::sequence_gap_rejected);
       if (check_result.error() == LogError::invalid_producer_epoch) host_.marks.hit(Mark::old_producer_fenced);
       if (check_result.error() == LogError::too_many_producers) {
-        report_limit(host_.sink, Limit::open_transactions, directory());
+        report_limit(host_.sink, Limit::open_transactions, log_.directory());
       }
       return Failure(check_result.error());
     }
@@ -78,14 +95,14 @@ LogResult<AppendedBatch> Log::append_as_leader(const LeaderAppend& append) {
                            .duplicate = true};
     }
     if (append.origin == BatchOrigin::client && !has_room_for(producer->producer_id)) {
-      report_limit(host_.sink, Limit::producers, directory());
+      report_limit(host_.sink, Limit::producers, log_.directory());
       return Failure(LogError::no_room_for_producer);
     }
   }
 
   const auto size = static_cast<int64_t>(batch.size());
   // A follower takes a larger batch, into a segment of its own: segment.bytes may have been lowered since.
-  if (size > settings_->segment_size_max) return Failure(LogError::batch_too_large);
+  if (size > log_.settings().segment_size_max) return Failure(LogError::batch_too_large);
   if (follows_time_advance({append.epoch, first})) OTTLA_TRY_DONE(roll());
   OTTLA_TRY_DONE(maybe_roll(size, first, last, append.max_timestamp, append.now));
   const BatchHeader header = stored_header(append, first);
@@ -96,22 +113,16 @@ LogResult<AppendedBatch> Log::append_as_leader(const LeaderAppend& append) {
   return AppendedBatch{.first_offset = first, .last_offset = last, .timestamp = append.max_timestamp};
 }
 
-// At the bound of one partition, every replica forgets the oldest idle producer for a new one.
-bool Log::has_room_for(ProducerId producer) {
-  if (producers_.contains(producer)) return true;
-  forget_excess_producers();
-  if (producers_.displaces_another(producer)) return producers_.can_forget_below(manifest_.status.retries_start);
-  return !host_.producers.refuses(producers_.count(), host_.log_count);
-}
-
-bool Log::has_room(int64_t size, const LeaderAppend& last) const {
-  return check_open().ok() && !active().empty() && active().size() + size <= settings_->segment_size_max &&
-         !roll_reason(size, last.max_timestamp, last.now) && !follows_time_advance({epochs_.latest(), log_end_});
+bool LogAppender::has_room(int64_t size, const LeaderAppend& last) const {
+  return log_.check_open().ok() && !log_.segments.active().empty() &&
+         log_.segments.active().size() + size <= log_.settings().segment_size_max &&
+         !roll_reason(size, last.max_timestamp, last.now) &&
+         !follows_time_advance({log_.epochs().latest(), log_.log_end()});
 }
 
 // Nothing changes before the write has succeeded. So a producer's second batch is checked against its first one here,
 // and not against the state of the log.
-size_t Log::append_together(std::span<const LeaderAppend> appends, std::span<AppendedBatch> appended) {
+size_t LogAppender::append_together(std::span<const LeaderAppend> appends, std::span<AppendedBatch> appended) {
   constexpr size_t kCountMax = limits::kBatchesInWriteMax;
   OTTLA_ASSERT(appends.size() <= std::min(kCountMax, appended.size()), appends.size(), appended.size());
   std::array<BatchHeader, kCountMax> headers;
@@ -129,13 +140,13 @@ size_t Log::append_together(std::span<const LeaderAppend> appends, std::span<App
   };
 
   int64_t size = 0;
-  for (Offset first = log_end_; count < appends.size(); ++count) {
+  for (Offset first = log_.log_end(); count < appends.size(); ++count) {
     const LeaderAppend& append = appends[count];
     const auto batch = BatchView::only(append.batch);
     if (!batch.ok() || batch->last_offset_delta() < 0 || append.origin != BatchOrigin::client) break;
-    if (!has_room(size + static_cast<int64_t>(batch->size()), append) || append.epoch != epochs_.latest()) break;
+    if (!has_room(size + static_cast<int64_t>(batch->size()), append) || append.epoch != log_.epochs().latest()) break;
     const Offset last = first + batch->last_offset_delta();
-    if (last - active().base() > INT32_MAX) break;
+    if (last - log_.segments.active().base() > INT32_MAX) break;
     if (batch->has_producer()) {
       auto producer = ProducerBatch::of(*batch);
       if (!producer.ok() || producer->control || !is_accepted(*producer, append)) break;
@@ -158,15 +169,15 @@ size_t Log::append_together(std::span<const LeaderAppend> appends, std::span<App
   return count;
 }
 
-LogResult<> Log::append_as_follower(const Bytes& batches, Timestamp now) {
-  OTTLA_TRY_DONE(check_open());
+LogResult<> LogAppender::append_as_follower(const Bytes& batches, Timestamp now) {
+  OTTLA_TRY_DONE(log_.check_open());
   // Batches for one segment go out in one write. They are checked first: the valid ones before a bad one are still
   // written.
   BytesView rest = batches;
   while (!rest.empty()) {
     BytesView run(rest.data(), 0);
-    Offset end = log_end_;
-    LeaderEpoch epoch = epochs_.latest();
+    Offset end = log_.log_end();
+    LeaderEpoch epoch = log_.epochs().latest();
     std::optional<LogError> rejection;
     while (run.size() < rest.size()) {
       const auto batch = BatchView::first_of(rest.from(run.size()));
@@ -185,8 +196,9 @@ LogResult<> Log::append_as_follower(const Bytes& batches, Timestamp now) {
       }
       if (run.empty()) {
         OTTLA_TRY_DONE(maybe_roll(size, batch->base_offset(), batch->last_offset(), batch->max_timestamp(), now));
-      } else if (active().size() + static_cast<int64_t>(run.size()) + size > settings_->segment_size_max ||
-                 batch->last_offset() - active().base() > INT32_MAX) {
+      } else if (log_.segments.active().size() + static_cast<int64_t>(run.size()) + size >
+                     log_.settings().segment_size_max ||
+                 batch->last_offset() - log_.segments.active().base() > INT32_MAX) {
         break;
       }
       run = rest.first(run.size() + batch->size());
@@ -213,38 +225,21 @@ LogResult<> Log::append_as_follower(const Bytes& batches, Timestamp now) {
   return {};
 }
 
-void Log::apply_appended(const BatchHeader& header, const std::optional<ProducerBatch>& producer, Bytes body) {
+void LogAppender::apply_appended(const BatchHeader& header, const std::optional<ProducerBatch>& producer, Bytes body) {
   const StoredBatchHeader placed = StoredBatchHeader::of(BytesView(header));
-  OTTLA_ASSERT(placed.base_offset >= log_end_, placed.base_offset, log_end_);
-  Segment& segment = active_segment();
-  OTTLA_ASSERT(segment.dirty && placed.last_offset - segment.base() <= INT32_MAX, segment.base(), placed.last_offset);
-  segment.append(placed, settings_->index_interval);
-  const LeaderEpoch epoch(load_be<int32_t>(header.data() + batch_format::kLeaderEpoch));
-  // The first epoch begins with the log, also if compaction has removed its first batches.
-  const Offset epoch_start = epochs_.empty() && log_start() == log_end_ ? log_end_ : placed.base_offset;
-  if (epoch > epochs_.latest() && epochs_.assign(epoch, epoch_start)) pending_seal_.set_dirty(true);
-  log_end_ = placed.last_offset + 1;
-  replay(producer, producers_, segment.content());
+  log_.segments.add_batch(placed, LeaderEpoch(load_be<int32_t>(header.data() + batch_format::kLeaderEpoch)));
+  replay(producer, producers_, log_.segments.active().content());
   count_producers();
-  producers_.set_map_end(log_end_);
-  if (settings_->persisted) {
-    sync_.batches.push(header, std::move(body), placed.base_offset);
-    constexpr size_t kAlwaysKeptSize = 64 * limits::kKiB;  // so that a quiet log does not pay for the busy ones
-    if (host_.unsynced_memory.size() > host_.unsynced_size_max && sync_.batches.size() > kAlwaysKeptSize &&
-        !is_metadata_log())
-      sync_.batches.forget(placed.base_offset + 1);
-    request_round();
-  } else if (log_end_ - synced_end() >= settings_->flush_records) {
-    request_flush();
-  }
+  producers_.set_map_end(log_.log_end());
+  log_.durability.on_appended(header, std::move(body), placed.base_offset);
 }
 
-LogResult<> Log::write(std::span<const BytesView> parts, int64_t size) {
-  OTTLA_ASSERT(manifest_.status.intent != Intent::truncate);  // a recovery would cut these bytes off
-  Segment& segment = active_segment();
-  const auto file = host_.files.use(segment.file, Access::read_write, [&] { return path_of(segment); });
+LogResult<> LogAppender::write(std::span<const BytesView> parts, int64_t size) {
+  OTTLA_ASSERT(log_.manifest().status.intent != Intent::truncate);  // a recovery would cut these bytes off
+  Segment& segment = log_.segments.active();
+  const auto file = log_.segments.open(segment, Access::read_write);
   if (!file.ok()) {
-    if (!undo_offset_gap_roll()) go_offline(describe(file.error(), path_of(segment)));
+    if (!undo_offset_gap_roll()) log_.go_offline(describe(file.error(), log_.segments.path_of(segment)));
     return Failure(LogError(file.error()));
   }
   preallocate_ahead(**file, segment.size() + size);
@@ -253,25 +248,26 @@ LogResult<> Log::write(std::span<const BytesView> parts, int64_t size) {
   append_failing_ = false;
   host_.written_size += size;
   OTTLA_ASSERT(segment.size() + size <= limits::kSegmentSizeMax, segment.size(), size);
-  mark_dirty(segment);
+  log_.durability.mark_dirty(segment);
   return {};
 }
 
 // In reserved space the file system works once for an extent, not for every page by which the file grows: on ext4 an
 // append of 256 KiB then costs 0.14 s/GB instead of 0.23. A small segment reserves nothing, and no segment more than
 // its own size. A full disk is noticed at the write.
-void Log::preallocate_ahead(File& file, int64_t end) {
-  Segment& segment = active_segment();
-  if (end <= std::max(segment.reserved_end, settings_->reserve_from) || host_.low_on_disk_space) return;
-  segment.reserved_end = std::max(end, std::min(end + std::min(end, kReserveStepMax), settings_->segment_size_max));
+void LogAppender::preallocate_ahead(File& file, int64_t end) {
+  Segment& segment = log_.segments.active();
+  if (end <= std::max(segment.reserved_end, log_.settings().reserve_from) || host_.low_on_disk_space) return;
+  segment.reserved_end =
+      std::max(end, std::min(end + std::min(end, kReserveStepMax), log_.settings().segment_size_max));
   host_.written_size += segment.reserved_end - end;
   if (file.preallocate(segment.reserved_end).ok()) host_.marks.hit(Mark::reserved_ahead);
 }
 
-void Log::release_preallocation() {
-  Segment& segment = active_segment();
+void LogAppender::release_preallocation() {
+  Segment& segment = log_.segments.active();
   if (segment.reserved_end == 0) return;
-  const auto file = host_.files.use(segment.file, Access::read_write, [&] { return path_of(segment); });
+  const auto file = log_.segments.open(segment, Access::read_write);
   if (!file.ok()) return;
   // (If a failed write could not be truncated, the file is longer, and recovery deals with the rest.)
   if (const auto size = (*file)->size(); !size.ok() || *size != segment.size()) return;
@@ -281,84 +277,105 @@ void Log::release_preallocation() {
 // A write failed half way, so some of its bytes may be in the file above the segment's end. Recovery would mistake them
 // for a torn tail, which is harmless. But the next append would write over them, and no byte of a file is ever written
 // twice.
-LogResult<> Log::roll_back_write(File& file, IoError cause) {
-  Segment& segment = active_segment();
+LogResult<> LogAppender::roll_back_write(File& file, IoError cause) {
+  Segment& segment = log_.segments.active();
   ++host_.io_error_count;
   // Logged once: on a full disk every producer tries again and again.
   if (!std::exchange(append_failing_, true)) {
-    host_.sink.warn("cannot append to a log", {{"error", describe(cause, file.path())}, {"offset", log_end_.value()}});
+    host_.sink.warn("cannot append to a log",
+                    {{"error", describe(cause, file.path())}, {"offset", log_.log_end().value()}});
   }
   if (cause == IoError::no_space) host_.on_disk_full();
-  if (segment.base() > log_end_) {
+  if (segment.base() > log_.log_end()) {
     if (undo_offset_gap_roll()) return Failure(LogError(cause));
-    go_offline(describe(cause, file.path()));
+    log_.go_offline(describe(cause, file.path()));
     return Failure(LogError::offline);
   }
   if (file.truncate(segment.size()).ok()) {
     segment.reserved_end = 0;
-    mark_dirty(segment);  // a crash could undo the truncation
+    log_.durability.mark_dirty(segment);  // a crash could undo the truncation
     host_.marks.hit(Mark::failed_write_rolled_back);
     return Failure(LogError(cause));
   }
   // The log continues in a new file, whose base shows where this one ends. An empty segment cannot be rolled, because
   // the new file would have the same name.
-  if (segment.empty() || !begin_segment(log_end_).ok()) {
-    go_offline(describe(cause, file.path()));
+  if (segment.empty() || !begin_segment(log_.log_end()).ok()) {
+    log_.go_offline(describe(cause, file.path()));
     return Failure(LogError::offline);
   }
   host_.marks.hit(Mark::failed_write_rolled);
   return Failure(LogError(cause));
 }
 
-void Log::mark_dirty(Segment& segment) {
-  if (segment.dirty) return;
-  segment.dirty = true;
-  if (host_.may_pin(*this)) host_.files.pin(segment.file);
-  if (std::exchange(sync_.bytes_dirty, true)) return;
-  sync_.sync_all_failures = host_.sync_all_failures;
-  host_.on_dirty(*this);
+// After a failed sync: appends the batches that memory kept to the new file, and the next round makes them durable.
+// Producers that wait for durable_end never notice.
+void LogAppender::rewrite_unsynced() {
+  for (const UnsyncedBatch& batch : log_.durability.take_unsynced()) {
+    const StoredBatchHeader placed = StoredBatchHeader::of(BytesView(batch.header));
+    OTTLA_ASSERT(batch.base_offset >= log_.log_end() || placed.last_offset < log_.log_end(), batch.base_offset,
+                 log_.log_end());
+    if (batch.base_offset < log_.log_end()) continue;  // it is in the log
+    const BytesView parts[] = {BytesView(batch.header), batch.body};
+    auto written = roll_for_offset_gap(batch.base_offset, placed.last_offset);
+    if (written.ok()) written = write(parts, static_cast<int64_t>(batch.header.size() + batch.body.size()));
+    if (!written.ok()) {
+      return log_.go_offline("cannot write batches again after a failed sync: " +
+                             std::string(text(written.error().code())));
+    }
+    apply_appended(batch.header, producer_of(batch), batch.body);
+  }
+  host_.marks.hit(Mark::failed_sync_rescued);
 }
 
 // --- Rolling: when a log begins a new segment
 
-LogResult<> Log::roll() {
-  OTTLA_TRY_DONE(check_open());
-  if (active().empty()) return {};
-  return begin_segment(log_end_);
+LogResult<> LogAppender::roll() {
+  OTTLA_TRY_DONE(log_.check_open());
+  if (log_.segments.active().empty()) return {};
+  return begin_segment(log_.log_end());
 }
 
-LogResult<> Log::maybe_roll(int64_t size, Offset first_offset, Offset last_offset, Timestamp largest, Timestamp now) {
+bool LogAppender::follows_time_advance(RecordPosition batch) const {
+  if (host_.time_advances == nullptr) return false;
+  const RecordAges* ages = log_.segments.record_ages();
+  return ages != nullptr && ages->at(batch) != log_.segments.added_age(log_.log_end() - 1);
+}
+
+LogResult<> LogAppender::maybe_roll(int64_t size, Offset first_offset, Offset last_offset, Timestamp largest,
+                                    Timestamp now) {
   OTTLA_TRY_DONE(roll_for_offset_gap(first_offset, last_offset));
-  if (active().empty()) return {};
+  if (log_.segments.active().empty()) return {};
   const std::optional<Mark> reason = roll_reason(size, largest, now);
   if (!reason.has_value()) return {};
   host_.marks.hit(*reason);
-  OTTLA_TRY_DONE(begin_segment(log_end_));
+  OTTLA_TRY_DONE(begin_segment(log_.log_end()));
   return maybe_roll(size, first_offset, last_offset, largest, now);
 }
 
-std::optional<Mark> Log::roll_reason(int64_t size, Timestamp largest, Timestamp now) const {
-  const SegmentContent& content = active().content();
-  const auto jitter = settings_->segment_jitter_max.ms();
+std::optional<Mark> LogAppender::roll_reason(int64_t size, Timestamp largest, Timestamp now) const {
+  const SegmentContent& content = log_.segments.active().content();
+  const auto jitter = log_.settings().segment_jitter_max.ms();
   // Spread by the log's number and the segment's base, so that partitions that fill alike do not all roll at once.
-  const int64_t earlier = jitter > 0
-                              ? static_cast<int64_t>((number_.value() * 0x9e3779b97f4a7c15U + content.base().value()) %
-                                                     static_cast<uint64_t>(jitter))
-                              : 0;
+  const int64_t earlier =
+      jitter > 0 ? static_cast<int64_t>((log_.number().value() * 0x9e3779b97f4a7c15U + content.base().value()) %
+                                        static_cast<uint64_t>(jitter))
+                 : 0;
   const Timestamp first = content.first_timestamp();
   const Timestamp at = largest.ms() >= 0 ? largest : now;
   // Until the journal knows a new log, it rolls only where it must. A crash could keep the name of the second segment and
   // lose that of the first, and the import would take the log for one that begins later.
-  const bool may_wait = manifest_.status.is_new && segments_.size() == 1 && synced_end() == content.base() &&
-                        !host_.journal.is_durable(awaited_frame_) && content.size() + size <= limits::kSegmentSizeMax;
-  if (!may_wait && content.size() + size > settings_->segment_size_max) return Mark::rolled_by_size;
+  const bool may_wait = log_.manifest().status.is_new && log_.segments.count() == 1 &&
+                        log_.durability.synced_end() == content.base() && !log_.durability.is_journaled() &&
+                        content.size() + size <= limits::kSegmentSizeMax;
+  if (!may_wait && content.size() + size > log_.settings().segment_size_max) return Mark::rolled_by_size;
   if (static_cast<int64_t>(content.indexes()->offsets.encoded_size() + OffsetIndex::kEntrySize) >
-          settings_->segment_index_size_max ||
+          log_.settings().segment_index_size_max ||
       static_cast<int64_t>(content.indexes()->times.encoded_size() + 2 * TimeIndex::kEntrySize) >
-          settings_->segment_index_size_max) {
+          log_.settings().segment_index_size_max) {
     return Mark::rolled_by_index;
   }
-  if (!may_wait && first.ms() >= 0 && at.ms() >= 0 && (at - first).ms() > settings_->segment_age_max.ms() - earlier) {
+  if (!may_wait && first.ms() >= 0 && at.ms() >= 0 &&
+      (at - first).ms() > log_.settings().segment_age_max.ms() - earlier) {
     return Mark::rolled_by_time;
   }
   return std::nullopt;
@@ -367,31 +384,37 @@ std::optional<Mark> Log::roll_reason(int64_t size, Timestamp largest, Timestamp 
 // A follower's batch may lie so far above the segment's base that an index cannot express the distance. It gets a
 // segment of its own. An empty segment before it stays: by that, recovery knows that nothing is missing below the jump
 // (recovery_cases.h).
-LogResult<> Log::roll_for_offset_gap(Offset first_offset, Offset last_offset) {
-  if (last_offset - active().base() <= INT32_MAX) return {};
+LogResult<> LogAppender::roll_for_offset_gap(Offset first_offset, Offset last_offset) {
+  if (last_offset - log_.segments.active().base() <= INT32_MAX) return {};
   host_.marks.hit(Mark::rolled_by_offset);
-  if (!active().empty()) OTTLA_TRY_DONE(begin_segment(log_end_));
-  if (last_offset - active().base() <= INT32_MAX) return {};
+  if (!log_.segments.active().empty()) OTTLA_TRY_DONE(begin_segment(log_.log_end()));
+  if (last_offset - log_.segments.active().base() <= INT32_MAX) return {};
   return begin_segment(first_offset);
 }
 
 // The active segment was begun above the log end, for a batch that could not be written. Nothing else may go into it.
-bool Log::undo_offset_gap_roll() {
-  if (active().base() <= log_end_) return true;
-  OTTLA_ASSERT(active().empty() && segments_.size() > 1);
-  if (!host_.disk.unlink(path_of(active())).ok()) return false;
-  segments_.pop_back();
-  sync_.names_dirty = true;
+bool LogAppender::undo_offset_gap_roll() {
+  if (log_.segments.active().base() <= log_.log_end()) return true;
+  OTTLA_ASSERT(log_.segments.active().empty() && log_.segments.count() > 1);
+  if (!host_.disk.unlink(log_.segments.path_of(log_.segments.active())).ok()) return false;
+  log_.segments.remove_active();
+  log_.durability.on_segment_removed();
   return true;
+}
+
+LogResult<> LogAppender::begin_first_segment(Offset base) {
+  producers_.set_map_end(base);
+  return begin_segment(base);
 }
 
 // The new segment's name and bytes may reach the disk while the old one's tail is unsynced, and a crash then leaves the
 // old one torn below the new one's base. Recovery truncates the old segment and drops the new one with it: a batch
 // counts only when every batch before it is there.
-LogResult<> Log::begin_segment(Offset base) {
-  OTTLA_ASSERT(base >= log_end_ && (segments_.empty() || base > active().base()), base, log_end_);
+LogResult<> LogAppender::begin_segment(Offset base) {
+  OTTLA_ASSERT(base >= log_.log_end() && (log_.segments.empty() || base > log_.segments.active().base()), base,
+               log_.log_end());
   auto segment = std::make_unique<Segment>(base);
-  const std::string path = path_of(*segment);
+  const std::string path = log_.segments.path_of(*segment);
   auto file = host_.files.create(path);
   if (!file.ok() && file.error() == IoError::exists) {
     // An earlier attempt to roll may have left it. It holds nothing of the log: recovery knows every file that counts.
@@ -399,24 +422,104 @@ LogResult<> Log::begin_segment(Offset base) {
     file = host_.files.create(path);
   }
   if (!file.ok()) return Failure(LogError(file.error()));
-  if (settings_->preallocate) {
-    const auto reserved = (*file)->preallocate(settings_->segment_size_max);
+  if (log_.settings().preallocate) {
+    const auto reserved = (*file)->preallocate(log_.settings().segment_size_max);
     if (!reserved.ok() && reserved.error() != IoError::unsupported) {
       host_.sink.warn("cannot preallocate a segment", {{"error", describe(reserved.error(), path)}});
     }
-    segment->reserved_end = settings_->segment_size_max;
+    segment->reserved_end = log_.settings().segment_size_max;
   }
-  if (!segments_.empty()) {
+  if (!log_.segments.empty()) {
     release_preallocation();
-    active_segment().content().complete_time_index();
-    const uint32_t crc = pending_seal_.segment_closed(active().size(), producers_, log_end_);
-    if (base == log_end_) segment->snapshot_crc = crc;
+    log_.segments.active().content().complete_time_index();
+    const uint32_t crc = log_.sealer.on_segment_closed();
+    if (base == log_.log_end()) segment->snapshot_crc = crc;
   }
   host_.files.adopt(segment->file, std::move(*file));
-  segments_.push_back(std::move(segment));
-  sync_.names_dirty = true;
-  host_.on_new_segment(*this);
+  log_.segments.add(std::move(segment));
+  log_.durability.on_segment_created();
   return {};
+}
+
+// --- Producers
+
+// At the bound of one partition, every replica forgets the oldest idle producer for a new one.
+bool LogAppender::has_room_for(ProducerId producer) {
+  if (producers_.contains(producer)) return true;
+  forget_excess_producers();
+  if (producers_.displaces_another(producer)) return producers_.can_forget_below(log_.manifest().status.retries_start);
+  return !host_.producers.refuses(producers_.count(), host_.log_count);
+}
+
+void LogAppender::expire_producers(Timestamp now) {
+  if (log_.state() != LogState::ready) return;
+  ProducerState::AddedAge added;
+  if (log_.segments.record_ages() != nullptr) {
+    added = [this](std::optional<Offset> data, Timestamp stamped) {
+      return data.has_value() ? log_.segments.added_age(*data) : host_.time_advances->added_since(stamped);
+    };
+  }
+  for (size_t left = producers_.expire(now, log_.settings().producer_expiration, added); left > 0; --left) {
+    host_.marks.hit(Mark::producer_expired);
+  }
+  count_producers();
+}
+
+void LogAppender::limit_producers(Instant now) {
+  if (log_.state() != LogState::ready || producers_.empty()) return;
+  raise_retries_start(recent_ends_.advance(log_.manifest().status.retries_start, log_.log_end(), now, host_.producers));
+}
+
+void LogAppender::adopt_retries_start(Offset of_leader) {
+  if (log_.state() == LogState::ready && of_leader > log_.manifest().status.retries_start)
+    raise_retries_start(std::min(of_leader, log_.log_end()));
+}
+
+void LogAppender::raise_retries_start(Offset start) {
+  if (start > log_.manifest().status.retries_start) {
+    // A recovery reads the forgotten producers again, and must know that it may forget them at once.
+    JournalRecord& record = log_.durability.begin_record(RecordKind::status);
+    record.status.retries_start = start;
+    log_.durability.append_record(record, Urgency::later);
+  }
+  forget_excess_producers();
+}
+
+void LogAppender::forget_excess_producers() {
+  count_producers();
+  if (!host_.producers.is_scarce()) return;
+  producers_.forget_below(log_.manifest().status.retries_start, host_.producers.equal_part(host_.log_count));
+  count_producers();
+}
+
+void LogAppender::count_producers() {
+  host_.producers.count += producers_.count() - std::exchange(counted_producers_, producers_.count());
+}
+
+void LogAppender::on_log_start_raised() { producers_.truncate_start(log_.log_start()); }
+
+void LogAppender::on_loaded(LoadedLog& loaded, bool is_truncation, bool is_rewrite) {
+  ProducerState before = std::exchange(producers_, std::move(loaded.producers));
+  if (is_rewrite) rewrite_unsynced();
+  if (log_.state() != LogState::loading) return;
+  // No file has what producers sent before their last batches. So after a rewrite the old state is the better one.
+  if (is_rewrite && before.map_end() == producers_.map_end()) {
+    producers_ = std::move(before);
+  } else if (is_truncation) {
+    producers_.merge_windows(before);
+  }
+  // No later snapshot at this offset would give these windows to the side file.
+  if (is_truncation && loaded.snapshot.has_value() && loaded.snapshot->offset == log_.log_end()) {
+    loaded.snapshot->windows = PendingSeal::Snapshot::of(producers_, log_.log_end()).windows;
+    log_.sealer.reset(PendingSeal(std::move(loaded.snapshot), true));
+  }
+  recent_ends_.truncate_to(log_.log_end());
+  forget_excess_producers();
+}
+
+void LogAppender::unload() {
+  producers_ = ProducerState(log_.settings().producers_max);
+  count_producers();
 }
 
 }  // namespace ottla

@@ -101,7 +101,7 @@ class Segment {
   bool dirty = false;
   bool syncing = false;
   [[nodiscard]] bool is_unsynced() const { return dirty || syncing; }
-  // The file may have space reserved up to here (Log::preallocate_ahead); 0: none was asked for.
+  // The file may have space reserved up to here (LogAppender::preallocate_ahead). 0 means that none was requested.
   int64_t reserved_end = 0;
   uint32_t snapshot_crc = 0;  // as in SegmentEntry
 

@@ -10,8 +10,7 @@ namespace ottla {
 void SyncRounds::on_dirty(Log& log, Instant now) {
   if (log.is_metadata_log()) return metadata_.push_back(log.number());
   const bool is_persisted = log.settings().persisted;
-  if (!std::exchange(log.sync_progress().is_queued_as_dirty, true))
-    (is_persisted ? copied_ : lazy_).push_back(log.number());
+  if (log.durability.enter_dirty_queue()) (is_persisted ? copied_ : lazy_).push_back(log.number());
   if (is_persisted) return;
   const Instant due = now + log.settings().flush_interval;
   if (due == Instant::never()) return;
@@ -21,11 +20,7 @@ void SyncRounds::on_dirty(Log& log, Instant now) {
   flushes_.emplace(listed = due, log.number());
 }
 
-// A closed segment is sealed and compacted only when it is synced. A lazy log waits, because retention may come first.
-void SyncRounds::on_new_segment(Log& log, Instant now) {
-  if (!log.sync_progress().bytes_dirty) on_dirty(log, now);
-  if (log.segment_count() < 2) return;
-  if (log.settings().persisted) return log.request_flush();
+void SyncRounds::on_segment_closed(const Log& log, Instant now) {
   if (closed_.empty()) closed_due_ = now + options_.closed_delay;
   if (closed_.empty() || closed_.back() != log.number()) closed_.push_back(log.number());
 }
@@ -47,18 +42,17 @@ size_t SyncRounds::start(Instant now) {
     flush_times_.erase(flushes_.begin()->second);
     flushes_.erase(flushes_.begin());
   }
-  size_t count = start(metadata, metadata_, Log::SyncScope::all, now);
+  size_t count = start(metadata, metadata_, SyncScope::all, now);
   count += start_frame(now);
-  count += start(persisted, persisted_, Log::SyncScope::all, now);
-  count += start(background, background_, Log::SyncScope::all, now);
-  if (now >= closed_due_) count += start(background, closed_, Log::SyncScope::closed, now);
+  count += start(persisted, persisted_, SyncScope::all, now);
+  count += start(background, background_, SyncScope::all, now);
+  if (now >= closed_due_) count += start(background, closed_, SyncScope::closed, now);
   return count;
 }
 
-bool SyncRounds::should_copy(Log& log, int64_t size) const {
-  if (size > host_.journal.copy_size_max() || !log.sync_progress().batches.complete()) return false;
-  // The producers of these logs would otherwise wait for a sync of the whole disk, or for one in the background.
-  return size <= options_.copy_size_max || !log.active().file.is_pinned() || log.syncing();
+bool SyncRounds::should_copy(const LogDurability& log, int64_t size) const {
+  if (size > host_.journal.copy_size_max() || !log.can_copy()) return false;
+  return size <= options_.copy_size_max || log.would_sync_slowly();
 }
 
 size_t SyncRounds::start_frame(Instant now) {
@@ -68,19 +62,19 @@ size_t SyncRounds::start_frame(Instant now) {
   for (; !appended_.empty() && count < options_.logs_max; appended_.pop_front()) {
     Log* log = host_.find(appended_.front());
     if (log == nullptr) continue;
-    SyncProgress& progress = log->sync_progress();
+    LogDurability& durability = log->durability;
     // A log in a round of its own asks again when that has ended.
-    if (log->needs_round() && (!log->syncing() || progress.is_background)) {
-      const int64_t size = log->unlisted_size();
-      if (!should_copy(*log, size)) {
+    if (durability.needs_round() && !durability.syncing_for_producers()) {
+      const int64_t size = durability.unlisted_size();
+      if (!should_copy(durability, size)) {
         persisted_.push_back(log->number());
         continue;
       }
       if (!journal.has_room(size)) break;  // this frame makes the file grow
-      log->copy_to_journal();
+      durability.copy_to_journal();
       ++count;
     }
-    progress.is_queued_for_round = false;
+    durability.leave_round_queue();
   }
   if (!journal.has_records() && journal.is_idle()) frame_priority_.reset();
   const bool is_wanted = journal.is_idle() && (is_frame_requested() || !appended_.empty());
@@ -90,7 +84,7 @@ size_t SyncRounds::start_frame(Instant now) {
     if (has_copies && !journal.has_room(0)) break;
     const std::optional<LogNumber> number = journal.take_deferred();
     if (!number.has_value()) break;
-    if (Log* log = host_.find(*number)) log->append_deferred_status();
+    if (Log* log = host_.find(*number)) log->durability.append_deferred_status();
   }
   const JobPriority priority = frame_priority_.value_or(JobPriority::sync);
   if (journal.is_idle()) frame_priority_.reset();
@@ -99,7 +93,7 @@ size_t SyncRounds::start_frame(Instant now) {
   return count;
 }
 
-size_t SyncRounds::start(Kind kind, Queue& queue, Log::SyncScope scope, Instant now) {
+size_t SyncRounds::start(Kind kind, Queue& queue, SyncScope scope, Instant now) {
   Round& round = rounds_[kind];
   if (queue.empty() || !round.jobs.empty()) return 0;
   std::vector<SyncItem> items;
@@ -111,17 +105,18 @@ size_t SyncRounds::start(Kind kind, Queue& queue, Log::SyncScope scope, Instant 
     queue.pop_front();
     Log* log = host_.find(number);
     if (log == nullptr) continue;
-    const bool is_wanted =
-        log->state() == LogState::ready && log->has_unsynced(scope) && (kind != persisted || log->needs_round());
-    if (is_wanted && log->syncing()) {
+    LogDurability& durability = log->durability;
+    const bool is_wanted = log->state() == LogState::ready && durability.has_unsynced(scope) &&
+                           (kind != persisted || durability.needs_round());
+    if (is_wanted && durability.syncing()) {
       // Another round has it, so it stays in the queue.
       if (std::exchange(deferred, number) != number) queue.push_back(number);
       continue;
     }
-    if (kind == persisted) log->sync_progress().is_queued_for_round = false;
-    if (&queue == &background_) log->sync_progress().is_queued_as_dirty = false;
+    if (kind == persisted) durability.leave_round_queue();
+    if (&queue == &background_) durability.leave_dirty_queue();
     if (!is_wanted) continue;
-    items.push_back(log->sync_item(scope, kind == background));
+    items.push_back(durability.begin_sync(scope, kind == background));
     file_count += items.back().files.size() + (items.back().directory_is_new ? 2 : 0);
     has_closed_files |= !items.back().closed.paths.empty();
   }
@@ -158,7 +153,7 @@ std::optional<size_t> SyncRounds::completed(JobId id, JobResult& job, Instant no
     }
     if (!frame->waiters.empty()) round_time_ = now - frame_began_;
     for (const JournalWaiter& waiter : frame->waiters) {
-      if (Log* log = host_.find(waiter.log)) log->journaled(waiter);
+      if (Log* log = host_.find(waiter.log)) log->durability.on_frame_durable(waiter);
     }
     return frame->waiters.size();
   }
@@ -170,7 +165,7 @@ std::optional<size_t> SyncRounds::completed(JobId id, JobResult& job, Instant no
     done.release_files();
     for (size_t index = 0; index < done.items().size(); ++index) {
       Log* log = host_.find(done.items()[index].log);
-      if (log != nullptr) log->synced(done.items()[index], done.succeeded(index));
+      if (log != nullptr) log->durability.end_sync(done.items()[index], done.succeeded(index));
     }
     return done.items().size();
   }

@@ -43,7 +43,7 @@ class SyncRounds {
   // --- As in LogHost
   void on_dirty(Log& log, Instant now);
   void on_appended(const Log& log) { appended_.push_back(log.number()); }
-  void on_new_segment(Log& log, Instant now);
+  void on_segment_closed(const Log& log, Instant now);
   void on_flush_due(const Log& log) { (log.is_metadata_log() ? metadata_ : background_).push_back(log.number()); }
 
   // The dirty files become due: those of logs that are not persisted, or those that the journal has copies of.
@@ -73,8 +73,8 @@ class SyncRounds {
   };
   using Queue = std::deque<LogNumber>;  // may name a log several times
 
-  [[nodiscard]] bool should_copy(Log& log, int64_t size) const;
-  size_t start(Kind kind, Queue& queue, Log::SyncScope scope, Instant now);
+  [[nodiscard]] bool should_copy(const LogDurability& log, int64_t size) const;
+  size_t start(Kind kind, Queue& queue, SyncScope scope, Instant now);
 
   LogHost& host_;
   Jobs& jobs_;

@@ -31,10 +31,10 @@ class DamagedRead : public testing::Test {
     return {.offset = offset, .end = log.log_end(), .size_max = 1, .may_block = may_block};
   }
   void expect_not_served() {
-    EXPECT_TRUE(log.read(request(kDamaged)).value().needs_cold_read) << "serves damage";
-    ASSERT_TRUE(log.start_cold_read(request(kDamaged)).ok());
+    EXPECT_TRUE(log.reader.read(request(kDamaged)).value().needs_cold_read) << "serves damage";
+    ASSERT_TRUE(log.reader.start_cold_read(request(kDamaged)).ok());
     world.run_jobs();
-    const auto again = log.read(request(kDamaged, true));
+    const auto again = log.reader.read(request(kDamaged, true));
     EXPECT_TRUE(!again.ok() || again->needs_cold_read) << "serves damage";
     world.run_until_idle();
     EXPECT_EQ(text(log.state()), "quarantined");
@@ -42,7 +42,7 @@ class DamagedRead : public testing::Test {
 
   LogWorld world{1};
   Log& log = world.create();
-  const std::string path = "t-0/" + log.active().file_name();
+  const std::string path = "t-0/" + log.segments.active().file_name();
   int64_t batch_size = 0;
 };
 
@@ -57,8 +57,8 @@ TEST_F(DamagedRead, is_not_served_from_a_segment_with_unsynced_batches) {
 TEST_F(DamagedRead, is_not_served_from_an_unsynced_segment_that_another_reader_has_checked_during_the_cold_read) {
   world.disk.drop_cache();
   for (size_t i = 0; i < LatestBatches::kCount; ++i) world.append(log, {"unsynced"});
-  ASSERT_TRUE(log.start_cold_read(request(kDamaged)).ok());
-  EXPECT_EQ(log.read(request(kDamaged, true)).value().records.size, batch_size);
+  ASSERT_TRUE(log.reader.start_cold_read(request(kDamaged)).ok());
+  EXPECT_EQ(log.reader.read(request(kDamaged, true)).value().records.size, batch_size);
   damage();
   world.run_jobs();
   expect_not_served();
@@ -73,7 +73,7 @@ TEST_F(DamagedRead, is_not_served_after_it_was_read_ahead_for_another_reader) {
 
 TEST_F(DamagedRead, is_not_served_after_it_was_read_ahead_for_a_search) {
   damage();
-  ASSERT_TRUE(log.start_offset_for_time(world.wall, log.log_end()).ok());
+  ASSERT_TRUE(log.reader.start_offset_for_time(world.wall, log.log_end()).ok());
   world.run_jobs();
   read_file(0, log.size());
   expect_not_served();
@@ -81,25 +81,25 @@ TEST_F(DamagedRead, is_not_served_after_it_was_read_ahead_for_a_search) {
 
 TEST_F(DamagedRead, a_reader_that_has_waited_gets_its_batch_although_another_read_has_begun) {
   world.disk.drop_cache();
-  ASSERT_TRUE(log.start_cold_read(request(Offset(20))).ok());
+  ASSERT_TRUE(log.reader.start_cold_read(request(Offset(20))).ok());
   world.run_jobs();
-  ASSERT_TRUE(log.start_cold_read(request(Offset(0))).ok());
-  EXPECT_EQ(log.read(request(Offset(20), true)).value().records.size, batch_size);
+  ASSERT_TRUE(log.reader.start_cold_read(request(Offset(0))).ok());
+  EXPECT_EQ(log.reader.read(request(Offset(20), true)).value().records.size, batch_size);
 }
 
 // A fetch session may come back for its records long after its cold read.
 TEST_F(DamagedRead, is_not_served_to_a_reader_that_has_waited_and_comes_late) {
   world.disk.drop_cache();
-  ASSERT_TRUE(log.start_cold_read(request(kDamaged)).ok());
+  ASSERT_TRUE(log.reader.start_cold_read(request(kDamaged)).ok());
   world.run_jobs();
   damage();
-  EXPECT_TRUE(log.read(request(kDamaged, true)).value().needs_cold_read) << "serves damage";
+  EXPECT_TRUE(log.reader.read(request(kDamaged, true)).value().needs_cold_read) << "serves damage";
   expect_not_served();
 }
 
 TEST_F(DamagedRead, is_not_served_after_it_was_read_ahead_for_a_reader_that_has_waited) {
   damage();
-  EXPECT_EQ(log.read(request(Offset(20), true)).value().records.size, batch_size);
+  EXPECT_EQ(log.reader.read(request(Offset(20), true)).value().records.size, batch_size);
   read_file(0, log.size());
   expect_not_served();
 }

@@ -36,14 +36,14 @@ TEST(EarlierProducers, outlast_a_truncation_when_no_file_has_them) {
   Log& log = world.create();
   for (int32_t sequence = 0; sequence < 5; ++sequence) {
     world.append(log, {"a"}, sent(sequence));
-    ASSERT_TRUE(log.roll().ok());
+    ASSERT_TRUE(log.appender.roll().ok());
     world.run_until_idle();
-    ASSERT_TRUE(log.seal(world.now, false).has_value());
+    ASSERT_TRUE(log.sealer.seal(world.now, false).has_value());
     world.run_until_idle();
   }
-  ASSERT_TRUE(log.raise_log_start(Offset(3)).ok());
+  ASSERT_TRUE(log.segments.raise_log_start(Offset(3)).ok());
   world.run_until_idle();
-  ASSERT_EQ(log.release_below_log_start(world.now), 3U);
+  ASSERT_EQ(log.segments.release_below_log_start(world.now), 3U);
   world.run_until_idle();
   ASSERT_TRUE(world.disk.unlink("t-0/ottla.sums").ok());
   world.truncate(log, Offset(4));
@@ -99,17 +99,17 @@ TEST(EarlierProducers, survive_a_power_cut_at_any_change_once_the_log_was_ready)
         return world.disk.has_power() && log.state() == LogState::ready;
       };
       world.disk.cut_power_after(changes);
-      const bool was_ready = log.restart_at(kStart, whole_window(world)).ok() && settle();
+      const bool was_ready = log.loader.restart_at(kStart, whole_window(world)).ok() && settle();
       is_done = was_ready && world.try_append(log, {"b"}, sent(0, 8)).ok() &&
-                world.try_append(log, {"c"}, sent(1, 8)).ok() && log.roll().ok() && world.try_append(log, {"d"}).ok() &&
-                settle();
+                world.try_append(log, {"c"}, sent(1, 8)).ok() && log.appender.roll().ok() &&
+                world.try_append(log, {"d"}).ok() && settle();
       if (is_done) world.directory().sync_files();
-      if (is_done && settle()) log.seal(world.now, false);
-      is_done = is_done && settle() && log.truncate_to(end).ok() && settle();
+      if (is_done && settle()) log.sealer.seal(world.now, false);
+      is_done = is_done && settle() && log.loader.truncate_to(end).ok() && settle();
       world.crash();
       if (!was_ready && world.ready().producers().empty()) continue;
       expect_whole_window(world);
-      world.ready().seal(world.now, false);
+      world.ready().sealer.seal(world.now, false);
       world.run_until_idle();
       world.kill();
       expect_whole_window(world);
@@ -124,13 +124,13 @@ TEST(EarlierProducers, survive_a_recovery_that_starts_before_the_newest_snapshot
   LogWorld world(1);
   Log& log = world.create();
   for (int32_t sequence = 0; sequence < kStart.value(); ++sequence) world.append(log, {"a"}, sent(sequence));
-  ASSERT_TRUE(log.roll().ok());
+  ASSERT_TRUE(log.appender.roll().ok());
   world.sync_files();
-  log.seal(world.now, false);
+  log.sealer.seal(world.now, false);
   world.run_until_idle();
   world.append(log, {"b"});
-  ASSERT_TRUE(log.roll().ok());
-  log.seal(world.now, false);
+  ASSERT_TRUE(log.appender.roll().ok());
+  log.sealer.seal(world.now, false);
   world.run_jobs();
   world.append(log, {"c"});
   world.disk.faults().add({.operation = IoOperation::write, .permanent = true, .path_contains = "ottla.sums"});
@@ -139,7 +139,7 @@ TEST(EarlierProducers, survive_a_recovery_that_starts_before_the_newest_snapshot
   for (int recovery = 0; recovery < 2; ++recovery) {
     world.kill();
     expect_whole_window(world);
-    world.ready().seal(world.now, false);
+    world.ready().sealer.seal(world.now, false);
     world.run_until_idle();
   }
 }
@@ -150,7 +150,7 @@ TEST(EarlierProducers, are_left_out_if_the_disk_has_no_space_for_them) {
     Log& log = world.create();
     world.disk.faults().add(
         {.operation = IoOperation::write, .code = IoError::no_space, .permanent = true, .path_contains = file});
-    ASSERT_TRUE(log.restart_at(kStart, whole_window(world)).ok());
+    ASSERT_TRUE(log.loader.restart_at(kStart, whole_window(world)).ok());
     world.run_until_idle();
     EXPECT_EQ(world.ready().log_end(), kStart);
     EXPECT_TRUE(log.producers().empty());

@@ -26,18 +26,18 @@ TEST(FlushSchedule, a_log_is_synced_when_flush_ms_has_passed) {
   Log& log = world.create();
   world.append(log, {"a"});
   pass(world, Duration());
-  EXPECT_EQ(log.synced_end(), Offset(0));
+  EXPECT_EQ(log.durability.synced_end(), Offset(0));
   EXPECT_LE(world.directory().next_deadline(), world.now + Duration::from_ms(200));
   pass(world, Duration::from_ms(199));
-  EXPECT_EQ(log.synced_end(), Offset(0));
+  EXPECT_EQ(log.durability.synced_end(), Offset(0));
   pass(world, Duration::from_ms(1));
-  EXPECT_EQ(log.synced_end(), Offset(1));
+  EXPECT_EQ(log.durability.synced_end(), Offset(1));
   // Nothing is unsynced, so nothing is due.
   pass(world, Duration::from_ms(200));
   EXPECT_GT(world.directory().next_deadline(), world.now + Duration::from_ms(200));
   world.append(log, {"b"});
   pass(world, Duration::from_ms(200));
-  EXPECT_EQ(log.synced_end(), Offset(2));
+  EXPECT_EQ(log.durability.synced_end(), Offset(2));
 }
 
 TEST(FlushSchedule, a_log_is_synced_after_flush_messages_records) {
@@ -47,10 +47,10 @@ TEST(FlushSchedule, a_log_is_synced_after_flush_messages_records) {
   Log& log = world.create();
   world.append(log, {"a", "b"});
   pass(world, Duration::from_ms(1));
-  EXPECT_EQ(log.synced_end(), Offset(0));
+  EXPECT_EQ(log.durability.synced_end(), Offset(0));
   world.append(log, {"c"});
   pass(world, Duration::from_ms(1));
-  EXPECT_EQ(log.synced_end(), Offset(3));
+  EXPECT_EQ(log.durability.synced_end(), Offset(3));
 }
 
 TEST(FlushSchedule, a_log_without_these_settings_waits_for_a_checkpoint) {
@@ -58,9 +58,9 @@ TEST(FlushSchedule, a_log_without_these_settings_waits_for_a_checkpoint) {
   Log& log = world.create();
   world.append(log, {"a"});
   pass(world, Duration::from_s(30));
-  EXPECT_EQ(log.synced_end(), Offset(0));
+  EXPECT_EQ(log.durability.synced_end(), Offset(0));
   pass(world, Duration::from_s(31));
-  EXPECT_EQ(log.synced_end(), Offset(1));
+  EXPECT_EQ(log.durability.synced_end(), Offset(1));
 }
 
 }  // namespace

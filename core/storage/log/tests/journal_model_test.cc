@@ -267,7 +267,7 @@ class Steps {
             "free the old journal file", [&] { s_.is_old_file_freed = true; });
   }
 
-  // --- Loads, in the order of Log::advance()
+  // --- Loads, in the order of load_steps.h
   void load() {
     const Memory& log = from_.log;
     const Manifest& manifest = log.manifest;

@@ -69,7 +69,7 @@ TEST(Journal, copies_neither_bulk_data_nor_logs_that_are_not_persisted) {
     Log& log = world.create();
     world.append(log, {std::string(persisted ? 200'000 : 10, 'x')});
     world.run_until_idle();
-    EXPECT_EQ(log.synced_end(), Offset(1));
+    EXPECT_EQ(log.durability.synced_end(), Offset(1));
     EXPECT_EQ(world.directory().journal.metrics().copied_size, 0U);
   }
 }
@@ -129,7 +129,7 @@ TEST(Journal, a_failed_write_back_is_noticed_before_the_copies_are_freed) {
     const Values written{{0, std::string(6000, 'x')}};
     world.append(log, {written.at(0)});
     world.run_until_idle();
-    ASSERT_TRUE(world.disk.fail_write_back("t-0/" + log.active().file_name()));
+    ASSERT_TRUE(world.disk.fail_write_back("t-0/" + log.segments.active().file_name()));
     const JournalFile first = journal_files(world).front();
     world.directory().checkpoint();
     world.run_until_idle();
@@ -168,17 +168,17 @@ TEST(Journal, lets_retention_work_on_a_disk_that_stays_full) {
   Log& log = world.create();
   for (int segment = 0; segment < 200; ++segment) {
     world.append(log, {"a"});
-    ASSERT_TRUE(log.roll().ok());
+    ASSERT_TRUE(log.appender.roll().ok());
   }
   world.run_until_idle();
   for (int64_t start = 1; start <= 200; ++start) {
     // Another program takes all that is free.
     const DiskSpace space = world.disk.space().value();
     world.disk.set_capacity(space.capacity - space.available);
-    ASSERT_TRUE(log.raise_log_start(Offset(start)).ok());
-    ASSERT_EQ(log.release_below_log_start(world.now), 1U);
+    ASSERT_TRUE(log.segments.raise_log_start(Offset(start)).ok());
+    ASSERT_EQ(log.segments.release_below_log_start(world.now), 1U);
     world.run_until_idle();
-    ASSERT_EQ(log.durable_log_start(), Offset(start));
+    ASSERT_EQ(log.durability.durable_log_start(), Offset(start));
     turn(world, Duration::from_ms(1));
     ASSERT_FALSE(world.disk.status("t-0/" + offset_file_name(Offset(start - 1), kLogSuffix)).ok()) << start;
   }
@@ -223,7 +223,7 @@ Log& fill(LogWorld& world) {
   Log& log = world.create();
   for (int index = 0; index < 12; ++index) {
     world.append(log, {"k" + std::to_string(index % 2) + "=" + std::to_string(index)});
-    if (index % 3 == 2 && index < 9) OTTLA_ASSERT(log.roll().ok());
+    if (index % 3 == 2 && index < 9) OTTLA_ASSERT(log.appender.roll().ok());
     world.run_until_idle();
   }
   return log;
@@ -245,18 +245,18 @@ struct Change {
 };
 const Change kChanges[] = {
     {"roll and append",
-     [](LogWorld& world, Log& log) { (void)(log.roll().ok() && world.try_append(log, {"k=new"}).ok()); }},
-    {"truncation", [](LogWorld&, Log& log) { (void)log.truncate_to(Offset(4)).ok(); }},
+     [](LogWorld& world, Log& log) { (void)(log.appender.roll().ok() && world.try_append(log, {"k=new"}).ok()); }},
+    {"truncation", [](LogWorld&, Log& log) { (void)log.loader.truncate_to(Offset(4)).ok(); }},
     {"truncation under a reader",
      [](LogWorld& world, Log& log) {
        (void)world.read(log);
-       (void)log.truncate_to(Offset(10)).ok();
+       (void)log.loader.truncate_to(Offset(10)).ok();
      }},
-    {"restart above", [](LogWorld&, Log& log) { (void)log.restart_at(Offset(12)).ok(); }},
-    {"restart below", [](LogWorld&, Log& log) { (void)log.restart_at(Offset(3)).ok(); }},
+    {"restart above", [](LogWorld&, Log& log) { (void)log.loader.restart_at(Offset(12)).ok(); }},
+    {"restart below", [](LogWorld&, Log& log) { (void)log.loader.restart_at(Offset(3)).ok(); }},
     {"retention",
      [](LogWorld& world, Log& log) {
-       if (log.raise_log_start(Offset(7)).ok()) log.release_below_log_start(world.now);
+       if (log.segments.raise_log_start(Offset(7)).ok()) log.segments.release_below_log_start(world.now);
      }},
     {"compaction", compact},
     {"removal",
@@ -395,7 +395,7 @@ TEST(Journal, a_damaged_block_costs_no_record_that_the_segments_have_and_hides_n
         flipped < 4096 ? (void)(bytes[block + flipped] ^= 4) : (void)bytes.replace(block, 4096, 4096, '\0');
         for (const Log* log : {&first, &second}) {
           if (!has_page_cache)
-            image.files[log->directory() + "/" + log->active().file_name()].resize(
+            image.files[log->directory() + "/" + log->segments.active().file_name()].resize(
                 log->manifest().copies.front().position);
         }
         LogWorld world(1, settings_of(true), small_journal());
@@ -428,7 +428,7 @@ TEST(Journal, a_bad_last_frame_puts_only_its_logs_in_doubt) {
   start_on(world, image);
   EXPECT_FALSE(world.ready("idle").may_lack_records());
   EXPECT_TRUE(world.ready("busy").may_lack_records());
-  world.ready("busy").set_complete();
+  world.ready("busy").durability.set_complete();
   world.restart();
   EXPECT_FALSE(world.ready("busy").may_lack_records());
 }
@@ -466,11 +466,11 @@ TEST(Journal, an_older_or_missing_journal_deletes_nothing_and_brings_nothing_bac
   origin.truncate(log, Offset(4));
   for (int index = 0; index < 9; ++index) {
     origin.append(log, {"k" + std::to_string(index % 3) + "=other"});
-    if (index % 3 == 2) OTTLA_ASSERT(log.roll().ok());
+    if (index % 3 == 2) OTTLA_ASSERT(log.appender.roll().ok());
     origin.run_until_idle();
   }
-  ASSERT_TRUE(log.raise_log_start(Offset(3)).ok());
-  ASSERT_EQ(log.release_below_log_start(origin.now), 1U);
+  ASSERT_TRUE(log.segments.raise_log_start(Offset(3)).ok());
+  ASSERT_EQ(log.segments.release_below_log_start(origin.now), 1U);
   origin.run_until_idle();
   turn(origin, {});
   for (const bool is_compacted : {false, true}) {
@@ -500,11 +500,11 @@ TEST(Journal, an_older_journal_with_copies_of_a_deleted_segment_deletes_nothing)
   origin.run_until_idle();
   DiskImage earlier = DiskImage::of(origin.disk);
   origin.append(log, {"b"});
-  ASSERT_TRUE(log.roll().ok());
+  ASSERT_TRUE(log.appender.roll().ok());
   origin.append(log, {"c"});
   origin.run_until_idle();
-  ASSERT_TRUE(log.raise_log_start(Offset(2)).ok());
-  ASSERT_EQ(log.release_below_log_start(origin.now), 1U);
+  ASSERT_TRUE(log.segments.raise_log_start(Offset(2)).ok());
+  ASSERT_EQ(log.segments.release_below_log_start(origin.now), 1U);
   origin.run_until_idle();
   turn(origin, {});
   DiskImage image = DiskImage::of(origin.disk);
@@ -642,7 +642,7 @@ TEST(Journal, a_retried_batch_is_a_duplicate_after_an_import_and_a_restart) {
   Log& log = origin.create();
   for (int32_t sequence = 0; sequence < 4; ++sequence) {
     if (sequence == 3) {
-      ASSERT_TRUE(log.roll().ok());
+      ASSERT_TRUE(log.appender.roll().ok());
     }
     origin.append(log, {"a"}, sent(sequence));
     origin.run_until_idle();
@@ -676,7 +676,7 @@ TEST(Journal, reserves_space_for_the_manifests_of_an_import) {
   Log& filled = origin.create();
   for (int segment = 0; segment < 3000; ++segment) {
     origin.append(filled, {"a"});
-    ASSERT_TRUE(filled.roll().ok());
+    ASSERT_TRUE(filled.appender.roll().ok());
   }
   origin.run_until_idle();
   DiskImage image = DiskImage::of(origin.disk);
@@ -689,9 +689,9 @@ TEST(Journal, reserves_space_for_the_manifests_of_an_import) {
   for (int64_t start = 1; start <= 20; ++start) {
     const DiskSpace space = world.disk.space().value();
     world.disk.set_capacity(space.capacity - space.available);
-    ASSERT_TRUE(log.raise_log_start(Offset(start)).ok());
+    ASSERT_TRUE(log.segments.raise_log_start(Offset(start)).ok());
     world.run_until_idle();
-    ASSERT_EQ(log.durable_log_start(), Offset(start));
+    ASSERT_EQ(log.durability.durable_log_start(), Offset(start));
   }
   EXPECT_GT(world.directory().journal.metrics().checkpoint_count, 0U);
 }

@@ -32,10 +32,11 @@ void write_one_batch_of_each_codec(LogWorld& world, Log& log) {
   for (size_t codec = 0; codec < kCompressionTypeCount; ++codec) {
     pass_time(world);
     const Timestamp latest = world.wall + Duration::from_ms(3);
-    ASSERT_TRUE(log.append_as_leader({.batch = compressed(world, static_cast<CompressionType>(codec)),
-                                      .epoch = world.epoch,
-                                      .max_timestamp = latest,
-                                      .now = world.wall})
+    ASSERT_TRUE(log.appender
+                    .append_as_leader({.batch = compressed(world, static_cast<CompressionType>(codec)),
+                                       .epoch = world.epoch,
+                                       .max_timestamp = latest,
+                                       .now = world.wall})
                     .ok());
   }
 }
@@ -74,7 +75,7 @@ void write_and_compact(LogWorld& world, Log& log) {
   }
   write_transactions(world, log, ProducerId(25));
   world.append(log, {"k0=new", "k1=new", "k2=-"});
-  ASSERT_TRUE(log.roll().ok());
+  ASSERT_TRUE(log.appender.roll().ok());
   world.append(log, {"k3=active"});
   world.run_until_idle();
 
@@ -130,7 +131,7 @@ TEST(KafkaDirectory, holds_batches_of_every_kind) {
   write_sequences(world, log, ProducerId(11));
   write_transactions(world, log, ProducerId(12));
   world.epoch = LeaderEpoch(4);
-  ASSERT_TRUE(log.begin_epoch(world.epoch).ok());
+  ASSERT_TRUE(log.segments.begin_epoch(world.epoch).ok());
   const Offset kept = log.log_end();
   world.append(log, {"never acknowledged"});
   world.truncate(log, kept);

@@ -12,7 +12,7 @@ using FoundRecord = OffsetForTime::Found;
 
 // Runs the search to its end. There are no other jobs in this world.
 std::optional<FoundRecord> latest_below(LogWorld& world, Log& log, Offset end) {
-  const auto id = log.start_latest_record(end);
+  const auto id = log.reader.start_latest_record(end);
   EXPECT_TRUE(id.ok());
   while (world.jobs.count() > 0) {
     auto done = world.jobs.step();
@@ -85,7 +85,7 @@ TEST(LatestRecord, equals_the_result_of_a_full_scan) {
       ASSERT_EQ(latest_below(world, *log, Offset(end)), expected) << start << " to " << end;
       if (prng.chance(1, 2)) {
         start = static_cast<int64_t>(prng.between(start, size));
-        ASSERT_TRUE(log->raise_log_start(Offset(start)).ok());
+        ASSERT_TRUE(log->segments.raise_log_start(Offset(start)).ok());
       }
     }
   }

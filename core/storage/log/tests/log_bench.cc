@@ -91,7 +91,7 @@ void append_bench(size_t batch_size) {
                       for (int i = 0; i < count; ++i) {
                         // Stands for the check of each incoming batch: one checksum over its bytes.
                         seen = crc32c(batch);
-                        const auto appended = log.append_as_leader(
+                        const auto appended = log.appender.append_as_leader(
                             {.batch = batch, .epoch = LeaderEpoch(0), .max_timestamp = Timestamp::from_ms(1000)});
                         OTTLA_ASSERT(appended.ok());
                       }
@@ -109,11 +109,13 @@ void recovery_bench() {
   {
     Host host(*disk);
     Log& log = host.create(0);
-    while (log.active().size() + static_cast<int64_t>(batch.size()) < int64_t{1} << 30) {
+    while (log.segments.active().size() + static_cast<int64_t>(batch.size()) < int64_t{1} << 30) {
       OTTLA_ASSERT(
-          log.append_as_leader({.batch = batch, .epoch = LeaderEpoch(0), .max_timestamp = Timestamp::from_ms(1)}).ok());
+          log.appender
+              .append_as_leader({.batch = batch, .epoch = LeaderEpoch(0), .max_timestamp = Timestamp::from_ms(1)})
+              .ok());
     }
-    path = log.directory() + "/" + log.active().file_name();
+    path = log.directory() + "/" + log.segments.active().file_name();
     host.logs->sync();
     host.run_jobs();
   }
@@ -134,7 +136,7 @@ void recovery_bench() {
     Host host(*disk);
     Log* log = host.logs->find({"t", PartitionIndex(0)});
     ours = std::min(ours, seconds_of([&] {
-                      log->load();
+                      log->loader.load();
                       host.run_jobs();
                     }));
     OTTLA_ASSERT(log->state() == LogState::ready);

@@ -70,7 +70,7 @@ class CrashRun {
   }
 
   void append() {
-    if (log().state() == LogState::dormant) log().load();
+    if (log().state() == LogState::dormant) log().loader.load();
     if (log().state() != LogState::ready) return some_job_steps();
     if (prng_.chance(1, 10)) world_.epoch = LeaderEpoch(world_.epoch.value() + 1);
     std::vector<std::string> values;
@@ -105,7 +105,7 @@ class CrashRun {
   void truncate() {
     if (log().state() != LogState::ready) return;
     const int64_t end = prng_.between(std::max<int64_t>(0, model_.log_end - 12), model_.log_end);
-    ASSERT_TRUE(log().truncate_to(Offset(end)).ok());
+    ASSERT_TRUE(log().loader.truncate_to(Offset(end)).ok());
     world_.run_jobs();
     for (int i = 0; i < 20 && log().state() == LogState::loading; ++i) {
       // A frame of the journal failed, and is written again.
@@ -201,7 +201,7 @@ class CrashRun {
     const auto all = world_.read(log());
     if (log().state() != LogState::ready) return;  // the log learned of a failed sync while it was read
     // A sync has failed, and the log has not learned of it yet.
-    if (all.error.has_value() && *all.error == LogError::io && log().synced_end() < log().log_end()) return;
+    if (all.error.has_value() && *all.error == LogError::io && log().durability.synced_end() < log().log_end()) return;
     ASSERT_FALSE(all.error.has_value()) << text(all.error->code()) << " " << log().failure_reason() << "\n"
                                         << world_.disk.history();
     ASSERT_EQ(all.values, model_.values) << log().log_end().value() << world_.disk.history();

@@ -68,11 +68,11 @@ TEST(LogDirectory, a_lazy_log_is_durable_at_once_and_synced_later) {
   Log& log = world.create();
   world.append(log, {"a"});
   EXPECT_EQ(log.durable_end(), Offset(1));
-  EXPECT_EQ(log.synced_end(), Offset(0));
+  EXPECT_EQ(log.durability.synced_end(), Offset(0));
   world.now = world.now + Duration::from_s(61);
   world.directory().tick(world.now, world.wall);
   world.run_jobs();
-  EXPECT_EQ(log.synced_end(), Offset(1));
+  EXPECT_EQ(log.durability.synced_end(), Offset(1));
 }
 
 // These rounds and those of persisted logs do not wait for each other.
@@ -89,14 +89,14 @@ TEST(LogDirectory, closed_segments_of_lazy_logs_have_sync_rounds_of_their_own) {
     }
   };
   world.append(log, {"a"});
-  ASSERT_TRUE(log.roll().ok());
+  ASSERT_TRUE(log.appender.roll().ok());
   world.append(log, {"b"});
   world.append(persisted, {"1"});
   world.directory().sync_due();
   EXPECT_EQ(world.jobs.count(), 1U) << "the frame with the batch of the persisted log";
   world.run_jobs();
   EXPECT_EQ(persisted.durable_end(), Offset(1));
-  EXPECT_TRUE(log.has_unsynced(Log::SyncScope::closed));
+  EXPECT_TRUE(log.durability.has_unsynced(SyncScope::closed));
 
   // Some time later. A producer that always has a batch waiting keeps a round over persisted logs running, and the
   // closed segment still has its turn.
@@ -112,15 +112,15 @@ TEST(LogDirectory, closed_segments_of_lazy_logs_have_sync_rounds_of_their_own) {
   world.directory().sync_due();
   EXPECT_EQ(world.jobs.count(), 2U) << "the closed segment's round still runs, and delays nobody";
   finish_oldest();
-  EXPECT_EQ(log.synced_end(), Offset(1)) << "the closed segment";
-  EXPECT_TRUE(log.dirty()) << "the active segment";
+  EXPECT_EQ(log.durability.synced_end(), Offset(1)) << "the closed segment";
+  EXPECT_TRUE(log.durability.dirty()) << "the active segment";
   world.run_jobs();
   world.now = world.now + Duration::from_s(61);
   world.append(persisted, {"4"});
   world.directory().sync_due();
   world.directory().tick(world.now, world.wall);
   world.run_jobs();
-  EXPECT_EQ(log.synced_end(), Offset(2)) << "the checkpoint syncs it, whatever else runs";
+  EXPECT_EQ(log.durability.synced_end(), Offset(2)) << "the checkpoint syncs it, whatever else runs";
 
   // From now on the log is persisted too.
   settings.persisted = true;
@@ -295,7 +295,7 @@ TEST(LogDirectory, finds_records_by_time) {
     world.append(log, {"r" + std::to_string(i)});
   }
   for (const int64_t ms : {-5, 0, 1, 10, 95, 290, 291}) {
-    ASSERT_TRUE(log.start_offset_for_time(start + Duration::from_ms(ms), log.log_end()).ok());
+    ASSERT_TRUE(log.reader.start_offset_for_time(start + Duration::from_ms(ms), log.log_end()).ok());
     std::optional<std::pair<JobId, JobResult>> done;
     while (!done) done = world.jobs.step();
     const auto& search = finished<OffsetForTime>(*done->second);

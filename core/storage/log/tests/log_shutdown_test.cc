@@ -25,12 +25,12 @@ TEST(LogShutdown, appends_and_truncations_are_rejected_during_a_shutdown) {
     const auto appended = world.try_append(log, {"late"});
     ASSERT_FALSE(appended.ok());
     EXPECT_EQ(appended.error(), LogError::not_ready);
-    EXPECT_EQ(log.append_as_follower(world.batch({"late"}, {}, Offset(2), LeaderEpoch(0)), world.wall).error(),
+    EXPECT_EQ(log.appender.append_as_follower(world.batch({"late"}, {}, Offset(2), LeaderEpoch(0)), world.wall).error(),
               LogError::not_ready);
-    EXPECT_EQ(log.truncate_to(Offset(1)).error(), LogError::not_ready);
-    EXPECT_EQ(log.restart_at(Offset(9)).error(), LogError::not_ready);
-    EXPECT_EQ(log.raise_log_start(Offset(1)).error(), LogError::not_ready);
-    EXPECT_EQ(log.begin_epoch(LeaderEpoch(4)).error(), LogError::not_ready);
+    EXPECT_EQ(log.loader.truncate_to(Offset(1)).error(), LogError::not_ready);
+    EXPECT_EQ(log.loader.restart_at(Offset(9)).error(), LogError::not_ready);
+    EXPECT_EQ(log.segments.raise_log_start(Offset(1)).error(), LogError::not_ready);
+    EXPECT_EQ(log.segments.begin_epoch(LeaderEpoch(4)).error(), LogError::not_ready);
     world.run_jobs();
     ASSERT_TRUE(world.directory().stopped());
     world.kill();
@@ -97,7 +97,7 @@ TEST(LogShutdown, a_shutdown_does_not_record_the_end_of_an_offline_log) {
     world.append(world.create(), {"first"});
     world.restart();
     Log& log = world.ready();
-    ASSERT_TRUE(log.roll().ok());
+    ASSERT_TRUE(log.appender.roll().ok());
     world.disk.faults().add({.operation = IoOperation::write, .nth = 1, .path_contains = ".log"});
     world.disk.faults().add({.operation = IoOperation::truncate, .nth = 1, .path_contains = ".log"});
     ASSERT_FALSE(world.try_append(log, {"refused"}).ok());

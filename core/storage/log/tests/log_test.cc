@@ -26,11 +26,12 @@ TEST(Log, a_stored_batch_differs_from_the_sent_one_in_offset_epoch_and_timestamp
   world.append(log, {"x"});
   const Bytes sent = world.batch({"a"});
   const Timestamp stamped = world.wall + Duration::from_s(5);
-  ASSERT_TRUE(log.append_as_leader({.batch = sent,
-                                    .epoch = LeaderEpoch(7),
-                                    .timestamp_type = TimestampType::log_append_time,
-                                    .max_timestamp = stamped,
-                                    .now = stamped})
+  ASSERT_TRUE(log.appender
+                  .append_as_leader({.batch = sent,
+                                     .epoch = LeaderEpoch(7),
+                                     .timestamp_type = TimestampType::log_append_time,
+                                     .max_timestamp = stamped,
+                                     .now = stamped})
                   .ok());
   const auto read = world.read_once(log, {.offset = Offset(1), .end = log.log_end(), .size_max = 1 << 20});
   ASSERT_TRUE(read.ok());
@@ -62,7 +63,8 @@ TEST(Log, a_read_returns_whole_batches_from_the_one_that_holds_the_offset) {
   EXPECT_EQ(read(Offset(3), Offset(9), 1 << 20).records.size, 3 * batch_size) << "8 and 9 are one batch";
   EXPECT_EQ(read(Offset(3), Offset(3), 1 << 20).records.size, 0);
   EXPECT_EQ(read(Offset(20), Offset(20), 1 << 20).records.size, 0);
-  EXPECT_EQ(log.read({.offset = Offset(21), .end = Offset(30), .size_max = 1}).error(), LogError::offset_out_of_range);
+  EXPECT_EQ(log.reader.read({.offset = Offset(21), .end = Offset(30), .size_max = 1}).error(),
+            LogError::offset_out_of_range);
 }
 
 TEST(Log, rolls_by_size_and_reads_across_segments) {
@@ -76,7 +78,7 @@ TEST(Log, rolls_by_size_and_reads_across_segments) {
     world.append(log, {"value " + std::to_string(i)});
     expected[i] = "value " + std::to_string(i);
   }
-  EXPECT_GT(log.segment_count(), 10U);
+  EXPECT_GT(log.segments.count(), 10U);
   EXPECT_EQ(world.read(log).values, expected);
   for (int i = 0; i < 50; ++i) EXPECT_EQ(world.read(log, Offset(i)).values.begin()->first, i);
   EXPECT_EQ(world.try_append(log, {std::string(300, 'x')}).error(), LogError::batch_too_large);
@@ -90,11 +92,11 @@ TEST(Log, rolls_by_time_of_its_batches) {
   world.append(log, {"a"});
   world.wall = world.wall + Duration::from_s(10);
   world.append(log, {"b"});
-  EXPECT_EQ(log.segment_count(), 1U);
+  EXPECT_EQ(log.segments.count(), 1U);
   world.wall = world.wall + Duration::from_ms(1);
   world.append(log, {"c"});
-  EXPECT_EQ(log.segment_count(), 2U);
-  EXPECT_EQ(log.active().base(), Offset(2));
+  EXPECT_EQ(log.segments.count(), 2U);
+  EXPECT_EQ(log.segments.active().base(), Offset(2));
 }
 
 // Otherwise a power loss could keep the second segment's name and lose the first one's, and nothing would seem to be
@@ -106,10 +108,10 @@ TEST(Log, does_not_roll_before_the_journal_knows_it) {
   LogWorld world(1, settings);
   Log& log = world.create_unsynced();
   for (int i = 0; i < 50; ++i) world.append(log, {"value " + std::to_string(i)});
-  EXPECT_EQ(log.segment_count(), 1U);
+  EXPECT_EQ(log.segments.count(), 1U);
   world.run_until_idle();
   for (int i = 0; i < 50; ++i) world.append(log, {"value " + std::to_string(i)});
-  EXPECT_GT(log.segment_count(), 10U);
+  EXPECT_GT(log.segments.count(), 10U);
   for (uint64_t seed = 1; seed < 200; ++seed) {
     LogWorld other(seed, settings);
     Log& young = other.create_unsynced();
@@ -131,13 +133,13 @@ TEST(Log, a_follower_appends_many_batches_at_their_own_offsets) {
   for (int i = 0; i < 6; ++i) {
     fetched.append(world.batch({"v" + std::to_string(i)}, {}, Offset(10 + 2 * i), LeaderEpoch(i / 2)));
   }
-  ASSERT_TRUE(log.append_as_follower(fetched.freeze(), world.wall).ok());
+  ASSERT_TRUE(log.appender.append_as_follower(fetched.freeze(), world.wall).ok());
   EXPECT_EQ(log.log_end(), Offset(21));
   EXPECT_EQ(world.read(log).values.size(), 6U);
-  EXPECT_EQ(log.epoch_end(LeaderEpoch(1)), (EpochEnd{LeaderEpoch(1), Offset(18)}));
-  EXPECT_EQ(log.append_as_follower(world.batch({"x"}, {}, Offset(20), LeaderEpoch(2)), world.wall).error(),
+  EXPECT_EQ(log.segments.epoch_end(LeaderEpoch(1)), (EpochEnd{LeaderEpoch(1), Offset(18)}));
+  EXPECT_EQ(log.appender.append_as_follower(world.batch({"x"}, {}, Offset(20), LeaderEpoch(2)), world.wall).error(),
             LogError::offset_not_after_end);
-  EXPECT_EQ(log.append_as_follower(world.batch({"x"}, {}, Offset(21), LeaderEpoch(1)), world.wall).error(),
+  EXPECT_EQ(log.appender.append_as_follower(world.batch({"x"}, {}, Offset(21), LeaderEpoch(1)), world.wall).error(),
             LogError::epoch_too_old);
 }
 
@@ -167,7 +169,7 @@ TEST(Log, hides_open_transactions_behind_the_stable_end_and_lists_aborted_ones) 
   world.end_transaction(log, false, ProducerId(5), ProducerEpoch(0));
   EXPECT_EQ(log.last_stable_offset(log.log_end()), Offset(3));
   EXPECT_EQ(log.last_stable_offset(Offset(2)), Offset(1)) << "ended, but the marker is not below the high watermark";
-  const auto aborted = log.aborted_in(Offset(0), Offset(3));
+  const auto aborted = log.reader.aborted_in(Offset(0), Offset(3));
   ASSERT_TRUE(aborted.ok());
   ASSERT_EQ(aborted->aborted.size(), 1U);
   EXPECT_EQ(aborted->aborted[0].first_offset, Offset(1));
@@ -180,12 +182,12 @@ TEST(Log, a_marker_of_transaction_version_2_has_an_epoch_of_its_own) {
   world.append(log, {"in it"},
                {.id = ProducerId(5), .epoch = ProducerEpoch(3), .sequence = Sequence(0), .transactional = true});
   const auto end = [&](ProducerEpoch epoch) {
-    return log.append_as_leader({.batch = world.marker(true, ProducerId(5), epoch),
-                                 .epoch = world.epoch,
-                                 .origin = BatchOrigin::coordinator,
-                                 .transaction_version = 2,
-                                 .max_timestamp = world.wall,
-                                 .now = world.wall});
+    return log.appender.append_as_leader({.batch = world.marker(true, ProducerId(5), epoch),
+                                          .epoch = world.epoch,
+                                          .origin = BatchOrigin::coordinator,
+                                          .transaction_version = 2,
+                                          .max_timestamp = world.wall,
+                                          .now = world.wall});
   };
   EXPECT_EQ(end(ProducerEpoch(3)).error(), LogError::producer_fenced) << "the data has this epoch";
   EXPECT_TRUE(end(ProducerEpoch(4)).ok());
@@ -199,7 +201,7 @@ TEST(Log, a_failed_append_changes_nothing) {
   for (const IoError::Code code : {IoError::io, IoError::no_space}) {
     world.disk.faults().add({.operation = IoOperation::write, .code = code});
     EXPECT_EQ(world.try_append(log, {"lost"}).error(), code == IoError::io ? LogError::io : LogError::no_space);
-    EXPECT_EQ(log.log_end(), log.active().end());
+    EXPECT_EQ(log.log_end(), log.segments.active().end());
     world.append(log, {"b"});
   }
   EXPECT_EQ(world.read(log).values, (Values{{0, "a"}, {1, "b"}, {2, "b"}}));
@@ -213,7 +215,7 @@ TEST(Log, continues_in_a_new_file_when_a_failed_append_cannot_be_rolled_back) {
   world.disk.faults().add({.operation = IoOperation::truncate});
   EXPECT_EQ(world.try_append(log, {"lost"}).error(), LogError::io);
   world.append(log, {"b"});
-  EXPECT_EQ(log.segment_count(), 2U);
+  EXPECT_EQ(log.segments.count(), 2U);
   EXPECT_EQ(world.read(log).values, (Values{{0, "a"}, {1, "b"}}));
   world.run_until_idle();
   world.kill();
@@ -247,7 +249,7 @@ TEST(Log, a_slice_keeps_its_bytes_through_truncation_and_new_appends) {
   LogWorld world(1);
   Log& log = world.create();
   for (const char* value : {"a", "b", "c"}) world.append(log, {value});
-  const auto held = log.read({.offset = Offset(0), .end = Offset(3), .size_max = 1 << 20});
+  const auto held = log.reader.read({.offset = Offset(0), .end = Offset(3), .size_max = 1 << 20});
   world.truncate(log, Offset(1));
   EXPECT_EQ(world.marks.count(Mark::truncated_to_new_file), 1U);
   world.append(log, {"d"});
@@ -278,9 +280,9 @@ TEST(Log, a_truncation_forgets_no_batch_that_a_producer_may_send_again) {
   };
   for (int32_t sequence = 0; sequence < 5; ++sequence) {
     world.append(log, {"a"}, producer_fields(sequence));
-    ASSERT_TRUE(log.roll().ok());
+    ASSERT_TRUE(log.appender.roll().ok());
     world.run_until_idle();
-    ASSERT_TRUE(log.seal(world.now, false).has_value());
+    ASSERT_TRUE(log.sealer.seal(world.now, false).has_value());
     world.run_until_idle();
   }
   world.truncate(log, Offset(4));
@@ -302,9 +304,9 @@ TEST(Log, an_append_allocates_nothing) {
   const Bytes batch = world.batch({"a"}, {.id = ProducerId(1), .epoch = ProducerEpoch(0), .sequence = Sequence(0)});
   // The simulated disk allocates too, and always the same for such a write. So this is compared with a bare write.
   const LeaderAppend append{.batch = batch, .epoch = LeaderEpoch(0), .max_timestamp = world.wall, .now = world.wall};
-  for (int i = 0; i < 64; ++i) ASSERT_TRUE(log.append_as_leader(append).ok());
+  for (int i = 0; i < 64; ++i) ASSERT_TRUE(log.appender.append_as_leader(append).ok());
   const AllocCount count;
-  for (int i = 0; i < 64; ++i) ASSERT_TRUE(log.append_as_leader(append).ok());
+  for (int i = 0; i < 64; ++i) ASSERT_TRUE(log.appender.append_as_leader(append).ok());
   EXPECT_EQ(count.so_far(), 0U) << "all are duplicates of the same batch";
 }
 

@@ -112,7 +112,7 @@ Log& LogWorld::create_unsynced(const std::string& topic, int32_t partition) {
 Log& LogWorld::load(const std::string& topic, int32_t partition) {
   Log* log = directory_->find({topic, PartitionIndex(partition)});
   OTTLA_ASSERT(log != nullptr);
-  log->load();
+  log->loader.load();
   run_jobs();
   return *log;
 }
@@ -161,7 +161,7 @@ Bytes LogWorld::marker(bool commit, ProducerId id, ProducerEpoch producer_epoch)
 
 LogResult<AppendedBatch> LogWorld::try_append(Log& log, const std::vector<std::string>& values,
                                               const ProducerFields& producer_fields) {
-  return log.append_as_leader(
+  return log.appender.append_as_leader(
       {.batch = batch(values, producer_fields), .epoch = epoch, .max_timestamp = wall, .now = wall});
 }
 
@@ -173,17 +173,17 @@ AppendedBatch LogWorld::append(Log& log, const std::vector<std::string>& values,
 }
 
 AppendedBatch LogWorld::end_transaction(Log& log, bool commit, ProducerId id, ProducerEpoch producer_epoch) {
-  const auto appended = log.append_as_leader({.batch = marker(commit, id, producer_epoch),
-                                              .epoch = epoch,
-                                              .origin = BatchOrigin::coordinator,
-                                              .max_timestamp = wall,
-                                              .now = wall});
+  const auto appended = log.appender.append_as_leader({.batch = marker(commit, id, producer_epoch),
+                                                       .epoch = epoch,
+                                                       .origin = BatchOrigin::coordinator,
+                                                       .max_timestamp = wall,
+                                                       .now = wall});
   EXPECT_TRUE(appended.ok()) << (appended.ok() ? "" : text(appended.error().code()));
   return appended.ok() ? *appended : AppendedBatch{};
 }
 
 void LogWorld::truncate(Log& log, Offset end) {
-  const auto begun = log.truncate_to(end);
+  const auto begun = log.loader.truncate_to(end);
   EXPECT_TRUE(begun.ok());
   run_jobs();
 }
@@ -191,9 +191,9 @@ void LogWorld::truncate(Log& log, Offset end) {
 LogResult<LogRead> LogWorld::read_once(Log& log, const ReadRequest& request) {
   ReadRequest current = request;
   for (int attempt = 0; attempt < 8; ++attempt) {
-    OTTLA_TRY(LogRead read, log.read(current));
+    OTTLA_TRY(LogRead read, log.reader.read(current));
     if (!read.needs_cold_read) return read;
-    OTTLA_TRY(const JobId id, log.start_cold_read(current));
+    OTTLA_TRY(const JobId id, log.reader.start_cold_read(current));
     (void)id;
     run_jobs();
     current.may_block = true;

@@ -39,7 +39,7 @@ TEST(LogUnload, an_unloaded_log_holds_no_files_and_knows_its_ends) {
   const int64_t size = log.size();
   EXPECT_FALSE(log.unload(world.now)) << "nothing of it is synced";
   unload_log(world, log);
-  EXPECT_EQ(log.segment_count(), 0U);
+  EXPECT_EQ(log.segments.count(), 0U);
   EXPECT_EQ(world.directory().files.open_count(), 0U);
   EXPECT_TRUE(log.ends_known());
   EXPECT_EQ(log.log_end(), Offset(20));
@@ -83,7 +83,7 @@ TEST(LogUnload, a_log_stays_loaded_while_something_is_under_way) {
   Log& log = world.create();
   for (int i = 0; i < 20; ++i) world.append(log, {std::string(50, 'x')});
   world.run_until_idle();
-  ASSERT_TRUE(log.start_scrub(0).ok());
+  ASSERT_TRUE(log.reader.start_scrub(0).ok());
   EXPECT_FALSE(log.unload(world.now)) << "a read is under way";
   world.run_jobs();
   ASSERT_GT(apply_retention(log, log.log_end(), world.wall, world.now, world.marks).value(), 0U);
@@ -133,7 +133,7 @@ TEST(LogUnload, an_unloaded_log_can_be_truncated) {
   Log& log = world.create();
   for (int i = 0; i < 10; ++i) world.append(log, {"v" + std::to_string(i)});
   unload_log(world, log);
-  ASSERT_TRUE(log.truncate_to(Offset(4)).ok());
+  ASSERT_TRUE(log.loader.truncate_to(Offset(4)).ok());
   world.run_jobs();
   EXPECT_EQ(log.state(), LogState::ready);
   EXPECT_EQ(log.log_end(), Offset(4));
@@ -143,10 +143,10 @@ TEST(LogUnload, an_unloaded_log_can_be_truncated) {
 // The failed restart has removed the segments already. The next load must continue with it, not miss them.
 TEST(FullTruncation, to_a_lower_offset_keeps_the_new_records_through_a_crash) {
   LogWorld world(1);
-  ASSERT_TRUE(world.create().restart_at(Offset(2)).ok());
+  ASSERT_TRUE(world.create().loader.restart_at(Offset(2)).ok());
   world.run_until_idle();
   world.restart();
-  ASSERT_TRUE(world.ready().restart_at(Offset(0)).ok());
+  ASSERT_TRUE(world.ready().loader.restart_at(Offset(0)).ok());
   world.run_until_idle();
   for (const char* value : {"a", "b", "c"}) world.append(world.ready(), {value});
   world.kill();
@@ -160,7 +160,7 @@ TEST(LogUnload, a_restart_that_found_a_full_disk_is_finished_by_the_next_load) {
   world.restart();
   Log& log = *world.directory().find({"t", PartitionIndex(0)});
   world.disk.faults().add({.operation = IoOperation::create, .code = IoError::no_space, .path_contains = ".log"});
-  ASSERT_TRUE(log.restart_at(Offset(100)).ok());
+  ASSERT_TRUE(log.loader.restart_at(Offset(100)).ok());
   world.run_jobs();
   ASSERT_EQ(log.state(), LogState::dormant);
   world.ready();

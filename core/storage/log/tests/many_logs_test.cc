@@ -68,7 +68,7 @@ TEST(ManyLogs, writers_do_not_wait_for_descriptors_and_their_records_become_dura
     CrowdedWorld world(persisted);
     EXPECT_LE(world.disk.files_open_count(), 16U);
     persisted ? world.settle() : world.checkpoint();
-    for (int32_t index = 0; index < kManyLogs; ++index) ASSERT_EQ(world.at(index).synced_end(), Offset(1));
+    for (int32_t index = 0; index < kManyLogs; ++index) ASSERT_EQ(world.at(index).durability.synced_end(), Offset(1));
     world.crash();
     for (int32_t index = 0; index < kManyLogs; ++index) ASSERT_EQ(world.ready("t", index).log_end(), Offset(1));
   }
@@ -100,13 +100,13 @@ TEST(ManyLogs, a_log_whose_sync_has_failed_is_not_read_while_its_round_goes_on) 
   for (Log* log : {&failing, &other}) world.append(*log, {"a"});
   world.run_until_idle();
   world.disk.faults().add({.operation = IoOperation::sync, .path_contains = "t-0/"});
-  for (Log* log : {&failing, &other}) log->request_flush();
+  for (Log* log : {&failing, &other}) log->durability.request_flush();
   world.directory().sync();
   while (world.disk.faults().hit_count() == 0) ASSERT_FALSE(world.jobs.step().has_value());
 
   const ReadRequest request{.offset = Offset(0), .end = Offset(1), .size_max = 1000};
-  EXPECT_FALSE(failing.read(request).ok()) << "serves what the page cache has dropped";
-  EXPECT_TRUE(other.read(request).ok());
+  EXPECT_FALSE(failing.reader.read(request).ok()) << "serves what the page cache has dropped";
+  EXPECT_TRUE(other.reader.read(request).ok());
   world.run_until_idle();
   EXPECT_EQ(world.read(failing).values.size(), 1U);
 }
@@ -115,9 +115,9 @@ TEST(ManyLogs, a_truncation_syncs_what_stays_in_a_closed_file) {
   CrowdedWorld world;
   Log& log = world.at(kManyLogs - 1);
   world.append(log, {"b"});
-  ASSERT_FALSE(log.active().file.is_pinned());
+  ASSERT_FALSE(log.segments.active().file.is_pinned());
   world.disk.faults().add({.operation = IoOperation::sync_all});
-  ASSERT_TRUE(log.truncate_to(Offset(1)).ok());
+  ASSERT_TRUE(log.loader.truncate_to(Offset(1)).ok());
   world.directory().flush_journal(log);
   world.run_jobs();
   EXPECT_EQ(log.state(), LogState::offline);
@@ -184,16 +184,16 @@ TEST(ManyLogs, a_load_that_a_request_waits_for_passes_the_others) {
            world.directory().journal.metrics().frame_count;
   };
   const uint64_t syncs = count_syncs();
-  for (int32_t index = 0; index < kManyLogs; ++index) world.at(index).load(JobPriority::background);
+  for (int32_t index = 0; index < kManyLogs; ++index) world.at(index).loader.load(JobPriority::background);
   ASSERT_EQ(world.jobs.count(), 1U);
   EXPECT_EQ(world.jobs.name_of(0), SyncDiskJob::kName);
-  world.at(kManyLogs - 1).load();
+  world.at(kManyLogs - 1).loader.load();
   ASSERT_EQ(world.jobs.count(), 2U);
   EXPECT_EQ(world.jobs.name_of(1), LoadJob::kName);
   world.settle();
   EXPECT_LE(world.most_jobs, 4U) << "three loads and a frame";
   EXPECT_LE(count_syncs() - syncs, 5U) << "four for the request's load, and one for the journal's name";
-  for (int32_t index = 0; index < kManyLogs; ++index) ASSERT_EQ(world.at(index).synced_end(), Offset(1));
+  for (int32_t index = 0; index < kManyLogs; ++index) ASSERT_EQ(world.at(index).durability.synced_end(), Offset(1));
   world.crash();
   for (int32_t index = 0; index < kManyLogs; ++index) ASSERT_EQ(world.ready("t", index).log_end(), Offset(1));
 }
@@ -201,7 +201,7 @@ TEST(ManyLogs, a_load_that_a_request_waits_for_passes_the_others) {
 TEST(ManyLogs, a_stop_does_not_wait_for_loads_and_leaves_their_records_durable) {
   CrowdedWorld world;
   world.kill();
-  for (int32_t index = 0; index < kManyLogs; ++index) world.at(index).load(JobPriority::background);
+  for (int32_t index = 0; index < kManyLogs; ++index) world.at(index).loader.load(JobPriority::background);
   world.directory().stop();
   world.settle();
   ASSERT_TRUE(world.directory().stopped());
@@ -239,11 +239,12 @@ TEST(ManyLogs, readers_keep_few_files_open_and_get_their_records) {
   world.checkpoint();
   std::vector<FileSlice> slices;
   for (int32_t index = 0; index < kManyLogs; ++index) {
-    const auto read = world.at(index).read({.offset = Offset(0), .end = Offset(1), .size_max = 1000, .is_kept = true});
+    const auto read =
+        world.at(index).reader.read({.offset = Offset(0), .end = Offset(1), .size_max = 1000, .is_kept = true});
     ASSERT_TRUE(read.ok()) << index;
     slices.push_back(read->records);
-    ASSERT_TRUE(world.at(index).start_offset_for_time(Timestamp::from_ms(0), Offset(1)).ok());
-    ASSERT_TRUE(world.at(index).start_scrub(0).ok());
+    ASSERT_TRUE(world.at(index).reader.start_offset_for_time(Timestamp::from_ms(0), Offset(1)).ok());
+    ASSERT_TRUE(world.at(index).reader.start_scrub(0).ok());
   }
   EXPECT_LE(world.disk.files_open_count(), 17U) << "the pool and the journal";
   world.run_jobs();

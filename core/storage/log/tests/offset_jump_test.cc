@@ -10,7 +10,7 @@ namespace {
 constexpr Offset kFar{4'000'000'000};
 
 LogResult<> replicate(LogWorld& world, Log& log, const std::string& value, Offset offset) {
-  return log.append_as_follower(world.batch({value}, {}, offset, LeaderEpoch(0)), world.wall);
+  return log.appender.append_as_follower(world.batch({value}, {}, offset, LeaderEpoch(0)), world.wall);
 }
 
 TEST(OffsetJump, survives_the_rewrite_after_a_failed_sync) {
@@ -50,7 +50,7 @@ TEST(OffsetJump, is_undone_if_its_batch_cannot_be_written) {
     world.disk.faults().add({.operation = operation, .nth = 1, .path_contains = ".log"});
     ASSERT_FALSE(replicate(world, log, "c", kFar).ok());
     world.disk.faults().clear();
-    EXPECT_LE(log.active().base(), log.log_end());
+    EXPECT_LE(log.segments.active().base(), log.log_end());
     world.run_until_idle();
     world.directory().checkpoint();
     world.run_until_idle();

@@ -56,18 +56,19 @@ class PosixLog : public ::testing::Test {
 TEST_F(PosixLog, appends_syncs_and_starts_again) {
   Log& log = **logs_->create({"t", PartitionIndex(0)}, LogWorld::topic_id("t"), options_.settings);
   const Bytes sent = batch(1000);
-  for (int i = 0; i < 100; ++i) ASSERT_TRUE(log.append_as_leader(append_of(sent)).ok());
+  for (int i = 0; i < 100; ++i) ASSERT_TRUE(log.appender.append_as_leader(append_of(sent)).ok());
   EXPECT_EQ(log.durable_end(), Offset(0));
   run_until_idle();
   EXPECT_EQ(log.durable_end(), Offset(100));
   start();
   Log* again = logs_->find({"t", PartitionIndex(0)});
   ASSERT_NE(again, nullptr);
-  again->load();
+  again->loader.load();
   run_until_idle();
   ASSERT_EQ(again->state(), LogState::ready) << again->failure_reason();
   EXPECT_EQ(again->log_end(), Offset(100));
-  const auto read = again->read({.offset = Offset(42), .end = Offset(100), .size_max = 1 << 20, .may_block = true});
+  const auto read =
+      again->reader.read({.offset = Offset(42), .end = Offset(100), .size_max = 1 << 20, .may_block = true});
   ASSERT_TRUE(read.ok() && !read->needs_cold_read);
   EXPECT_EQ(LogWorld::values_of(read->records).size(), 58U);
 }
@@ -76,10 +77,10 @@ TEST_F(PosixLog, appends_syncs_and_starts_again) {
 TEST_F(PosixLog, a_slice_whose_middle_has_left_memory_is_cold) {
   Log& log = **logs_->create({"t", PartitionIndex(0)}, LogWorld::topic_id("t"), options_.settings);
   const Bytes sent = batch(4'000'000);  // the system may only forget 2 MiB or more at once
-  for (int i = 0; i < 3; ++i) ASSERT_TRUE(log.append_as_leader(append_of(sent)).ok());
+  for (int i = 0; i < 3; ++i) ASSERT_TRUE(log.appender.append_as_leader(append_of(sent)).ok());
   run_until_idle();
   const ReadRequest request{.offset = Offset(0), .end = Offset(3), .size_max = 16 << 20};
-  const auto warm = log.read(request);
+  const auto warm = log.reader.read(request);
   ASSERT_TRUE(warm.ok() && !warm->needs_cold_read);
   EXPECT_EQ(LogWorld::values_of(warm->records).size(), 3U);
   const File& file = *warm->records.file;
@@ -95,10 +96,10 @@ TEST_F(PosixLog, a_slice_whose_middle_has_left_memory_is_cold) {
   if (!ever_after_eviction([&] { return !file.read_cached(7'500'000, {&byte, 1}).ok(); })) {
     GTEST_SKIP() << "this machine cannot evict a temporary file from memory";
   }
-  EXPECT_TRUE(ever_after_eviction([&] { return log.read(request).value().needs_cold_read; }));
+  EXPECT_TRUE(ever_after_eviction([&] { return log.reader.read(request).value().needs_cold_read; }));
   ReadRequest blocking = request;
   blocking.may_block = true;
-  const auto waited = log.read(blocking);
+  const auto waited = log.reader.read(blocking);
   ASSERT_TRUE(waited.ok() && !waited->needs_cold_read);
   EXPECT_EQ(waited->records.size, warm->records.size);
 }
@@ -116,57 +117,58 @@ TEST_F(PosixLog, reserves_space_ahead_of_a_growing_segment_and_frees_it_when_it_
   };
   const std::string first = "00000000000000000000";
   const Bytes small = batch(1000);
-  ASSERT_TRUE(log.append_as_leader(append_of(small)).ok());
+  ASSERT_TRUE(log.appender.append_as_leader(append_of(small)).ok());
   EXPECT_LT(allocated(first.c_str()), 100'000) << "a small segment reserves nothing";
   const Bytes sent = batch(700'000);
-  for (int i = 0; i < 3; ++i) ASSERT_TRUE(log.append_as_leader(append_of(sent)).ok());
+  for (int i = 0; i < 3; ++i) ASSERT_TRUE(log.appender.append_as_leader(append_of(sent)).ok());
   const auto probe = disk_->create("probe");
   ASSERT_TRUE(probe.ok());
   if (const auto reserved = (*probe)->preallocate(4096); !reserved.ok() && reserved.error() == IoError::unsupported) {
     GTEST_SKIP() << "this machine cannot reserve space in a temporary file";
   }
   EXPECT_GT(marks_.count(Mark::reserved_ahead), 0U);
-  EXPECT_GT(allocated(first.c_str()), log.active().size() + 500'000);
-  EXPECT_LE(allocated(first.c_str()), 2 * log.active().size() + 100'000) << "it reserves no more than its own size";
-  ASSERT_TRUE(log.roll().ok());
-  EXPECT_LT(allocated(first.c_str()), log.segment(0).size() + 100'000);
+  EXPECT_GT(allocated(first.c_str()), log.segments.active().size() + 500'000);
+  EXPECT_LE(allocated(first.c_str()), 2 * log.segments.active().size() + 100'000)
+      << "it reserves no more than its own size";
+  ASSERT_TRUE(log.appender.roll().ok());
+  EXPECT_LT(allocated(first.c_str()), log.segments[0].size() + 100'000);
 
   // Space that a killed process reserved is freed when the segment closes.
-  for (int i = 0; i < 3; ++i) ASSERT_TRUE(log.append_as_leader(append_of(sent)).ok());
+  for (int i = 0; i < 3; ++i) ASSERT_TRUE(log.appender.append_as_leader(append_of(sent)).ok());
   run_until_idle();
   start();
   Log& again = *logs_->find({"t", PartitionIndex(0)});
-  again.load();
+  again.loader.load();
   run_until_idle();
   ASSERT_EQ(again.state(), LogState::ready) << again.failure_reason();
   ASSERT_EQ(again.log_end(), Offset(7));
   const char* second = "00000000000000000004";
-  EXPECT_GT(allocated(second), again.active().size() + 500'000);
-  ASSERT_TRUE(again.roll().ok());
-  EXPECT_LT(allocated(second), again.segment(1).size() + 100'000);
+  EXPECT_GT(allocated(second), again.segments.active().size() + 500'000);
+  ASSERT_TRUE(again.appender.roll().ok());
+  EXPECT_LT(allocated(second), again.segments[1].size() + 100'000);
 
   // A shutdown also gives it back, and so does a full disk.
-  for (int i = 0; i < 3; ++i) ASSERT_TRUE(again.append_as_leader(append_of(sent)).ok());
+  for (int i = 0; i < 3; ++i) ASSERT_TRUE(again.appender.append_as_leader(append_of(sent)).ok());
   const char* third = "00000000000000000007";
-  EXPECT_GT(allocated(third), again.active().size() + 500'000);
+  EXPECT_GT(allocated(third), again.segments.active().size() + 500'000);
   logs_->on_disk_full();
-  EXPECT_LT(allocated(third), again.active().size() + 100'000);
-  ASSERT_TRUE(again.append_as_leader(append_of(sent)).ok());
-  EXPECT_LT(allocated(third), again.active().size() + 100'000) << "nothing is reserved again so soon";
+  EXPECT_LT(allocated(third), again.segments.active().size() + 100'000);
+  ASSERT_TRUE(again.appender.append_as_leader(append_of(sent)).ok());
+  EXPECT_LT(allocated(third), again.segments.active().size() + 100'000) << "nothing is reserved again so soon";
   logs_->tick(Instant() + Duration::from_s(100), Timestamp::from_ms(1000));
   run_until_idle();
-  ASSERT_TRUE(again.append_as_leader(append_of(sent)).ok());
-  EXPECT_GT(allocated(third), again.active().size() + 500'000);
+  ASSERT_TRUE(again.appender.append_as_leader(append_of(sent)).ok());
+  EXPECT_GT(allocated(third), again.segments.active().size() + 500'000);
   run_until_idle();
   start();
   Log& last = *logs_->find({"t", PartitionIndex(0)});
-  last.load();
+  last.loader.load();
   run_until_idle();
-  EXPECT_GT(allocated(third), last.active().size() + 500'000) << "the killed process had reserved space";
+  EXPECT_GT(allocated(third), last.segments.active().size() + 500'000) << "the killed process had reserved space";
   logs_->stop();
   run_until_idle();
   ASSERT_TRUE(logs_->stopped());
-  EXPECT_LT(allocated(third), last.active().size() + 100'000);
+  EXPECT_LT(allocated(third), last.segments.active().size() + 100'000);
 }
 
 TEST_F(PosixLog, an_append_allocates_nothing) {
@@ -174,10 +176,10 @@ TEST_F(PosixLog, an_append_allocates_nothing) {
   const Bytes sent = batch(100);
   // The ring of unsynced batches, the checksums and the indexes grow by doubling. After that an append allocates
   // nothing.
-  for (int i = 0; i < 520; ++i) ASSERT_TRUE(log.append_as_leader(append_of(sent)).ok());
+  for (int i = 0; i < 520; ++i) ASSERT_TRUE(log.appender.append_as_leader(append_of(sent)).ok());
   run_until_idle();
   const AllocCount count;
-  for (int i = 0; i < 500; ++i) ASSERT_TRUE(log.append_as_leader(append_of(sent)).ok());
+  for (int i = 0; i < 500; ++i) ASSERT_TRUE(log.appender.append_as_leader(append_of(sent)).ok());
   // 500 batches of 168 bytes fill 21 intervals of the sparse indexes, so each index's array doubles at most once.
   EXPECT_LE(count.so_far(), 2U);
 }

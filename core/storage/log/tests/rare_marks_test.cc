@@ -37,7 +37,7 @@ class RareCase {
   static constexpr ProducerId kProducer{1};
 
   Log& log() { return *world.directory().find({"t", PartitionIndex(0)}); }
-  std::string path(size_t index) { return log().directory() + "/" + log().segment(index).file_name(); }
+  std::string path(size_t index) { return log().directory() + "/" + log().segments[index].file_name(); }
   std::vector<std::string> files(std::string_view suffix) {
     std::vector<std::string> found;
     const auto entries = world.disk.list("t-0");
@@ -65,7 +65,7 @@ class RareCase {
   }
   // Lets the next batches go to a new segment, so that no roll syncs them.
   void roll() {
-    ASSERT_TRUE(log().roll().ok());
+    ASSERT_TRUE(log().appender.roll().ok());
     recovery_testing::checkpoint(world);
   }
   void expect_all() {
@@ -163,7 +163,7 @@ TEST(RareMarks, new_directory_created) {
 
 TEST(RareMarks, differs_from_journal) {
   take(Mark::differs_from_journal, [](RareCase& rare) {
-    rare.flip(rare.path(rare.log().segment_count() - 1), rare.draw_position(rare.log().active().size()));
+    rare.flip(rare.path(rare.log().segments.count() - 1), rare.draw_position(rare.log().segments.active().size()));
     rare.world.kill();
     rare.expect_quarantined();
   });
@@ -172,10 +172,10 @@ TEST(RareMarks, differs_from_journal) {
 // Kafka's compaction has removed all batches of a segment.
 TEST(RareMarks, gap_explained) {
   take(Mark::gap_explained, [](RareCase& rare) {
-    const size_t index = rare.draw(rare.log().segment_count() - 1);
+    const size_t index = rare.draw(rare.log().segments.count() - 1);
     const std::string path = rare.path(index);
-    rare.expected.erase(rare.expected.find(rare.log().segment(index).base().value()),
-                        rare.expected.find(rare.log().segment(index).end().value()));
+    rare.expected.erase(rare.expected.find(rare.log().segments[index].base().value()),
+                        rare.expected.find(rare.log().segments[index].end().value()));
     recovery_testing::stop(rare.world);
     recovery_testing::mark_used_by_kafka(rare.world.disk);
     ASSERT_TRUE(rare.world.disk.open(path, Access::read_write).value()->truncate(0).ok());
@@ -202,7 +202,7 @@ TEST(RareMarks, import_out_of_order) {
     rare.world.epoch = LeaderEpoch(4);
     rare.world.append(rare.log(), {"of epoch 4"});
     const Bytes older = rare.world.batch({"of a leader that was deposed"}, {}, rare.log().log_end(), LeaderEpoch(3));
-    rare.write(rare.path(rare.log().segment_count() - 1), rare.log().active().size(), older);
+    rare.write(rare.path(rare.log().segments.count() - 1), rare.log().segments.active().size(), older);
     recovery_testing::unlink_journal(rare.world.disk);
     rare.world.kill();
     rare.expect_quarantined();
@@ -239,8 +239,8 @@ TEST(RareMarks, checkpoint_damaged) {
 TEST(RareMarks, index_ahead_of_log) {
   take(Mark::index_ahead_of_log, [](RareCase& rare) {
     SegmentSummary summary;
-    for (size_t index = 0; index + 1 < rare.log().segment_count() && summary.index.size == 0; ++index) {
-      summary = rare.log().segment(index).content().summary();
+    for (size_t index = 0; index + 1 < rare.log().segments.count() && summary.index.size == 0; ++index) {
+      summary = rare.log().segments[index].content().summary();
     }
     ASSERT_GT(summary.index.size, 0U);
     const auto intact = read_indexes(rare.world.disk, rare.world.marks, "t-0", summary);
@@ -264,7 +264,7 @@ TEST(RareMarks, foreign_partition_metadata) {
 // Kafka had merged two segments, and was killed before it renamed the new one.
 TEST(RareMarks, swap_to_finish) {
   take(Mark::swap_to_finish, [](RareCase& rare) {
-    const size_t index = rare.draw(rare.log().segment_count() - 2);
+    const size_t index = rare.draw(rare.log().segments.count() - 2);
     const std::string first = rare.path(index);
     BytesBuffer merged;
     for (const std::string& path : {first, rare.path(index + 1)}) {
@@ -282,9 +282,9 @@ TEST(RareMarks, swap_to_finish) {
 
 TEST(RareMarks, scrub_damage) {
   take(Mark::scrub_damage, [](RareCase& rare) {
-    const size_t index = rare.draw(rare.log().segment_count() - 1);
-    rare.flip(rare.path(index), rare.draw_position(rare.log().segment(index).size()));
-    ASSERT_TRUE(rare.log().start_scrub(index).ok());
+    const size_t index = rare.draw(rare.log().segments.count() - 1);
+    rare.flip(rare.path(index), rare.draw_position(rare.log().segments[index].size()));
+    ASSERT_TRUE(rare.log().reader.start_scrub(index).ok());
     rare.world.run_jobs();
     rare.expect_quarantined();
   });
@@ -293,11 +293,12 @@ TEST(RareMarks, scrub_damage) {
 TEST(RareMarks, rolled_by_offset) {
   take(Mark::rolled_by_offset, [](RareCase& rare) {
     const Offset far = rare.log().log_end() + (int64_t{1} << 31) + static_cast<int64_t>(rare.draw(1'000));
-    const size_t before = rare.log().segment_count();
-    ASSERT_TRUE(
-        rare.log().append_as_follower(rare.world.batch({"far"}, {}, far, LeaderEpoch(0)), rare.world.wall).ok());
+    const size_t before = rare.log().segments.count();
+    ASSERT_TRUE(rare.log()
+                    .appender.append_as_follower(rare.world.batch({"far"}, {}, far, LeaderEpoch(0)), rare.world.wall)
+                    .ok());
     rare.expected[far.value()] = "far";
-    EXPECT_GT(rare.log().segment_count(), before);
+    EXPECT_GT(rare.log().segments.count(), before);
     rare.expect_all();
     rare.world.kill();
     rare.expect_all();
@@ -311,12 +312,12 @@ TEST(RareMarks, released_unsynced) {
     lazy.persisted = false;
     rare.world.set_settings(lazy);
     rare.world.append(rare.log(), {"never synced"});
-    ASSERT_TRUE(rare.log().roll().ok());
+    ASSERT_TRUE(rare.log().appender.roll().ok());
     const Offset start = rare.log().log_end();
     rare.world.append(rare.log(), {"kept"});
     rare.expected = {{start.value(), "kept"}};
-    ASSERT_TRUE(rare.log().raise_log_start(start).ok());
-    rare.log().release_below_log_start(rare.world.now);
+    ASSERT_TRUE(rare.log().segments.raise_log_start(start).ok());
+    rare.log().segments.release_below_log_start(rare.world.now);
     rare.world.run_until_idle();
     rare.world.crash();
     rare.expect_all();
@@ -326,7 +327,8 @@ TEST(RareMarks, released_unsynced) {
 TEST(RareMarks, producer_expired) {
   take(Mark::producer_expired, [](RareCase& rare) {
     EXPECT_TRUE(rare.log().producers().find(RareCase::kProducer).has_value());
-    rare.log().expire_producers(rare.world.wall + rare.world.settings()->producer_expiration + Duration::from_s(60));
+    rare.log().appender.expire_producers(rare.world.wall + rare.world.settings()->producer_expiration +
+                                         Duration::from_s(60));
     EXPECT_FALSE(rare.log().producers().find(RareCase::kProducer).has_value());
   });
 }

@@ -29,7 +29,7 @@ Log& fill_segments(LogWorld& world, int count) {
   Log& log = world.create();
   for (int i = 0; i < count; ++i) {
     world.append(log, {std::to_string(i)});
-    EXPECT_TRUE(log.roll().ok());
+    EXPECT_TRUE(log.appender.roll().ok());
     advance_time(world, Duration());
   }
   return log;
@@ -38,8 +38,8 @@ Log& fill_segments(LogWorld& world, int count) {
 TEST(Release, files_are_unlinked_when_they_are_due_and_not_at_the_next_checkpoint) {
   LogWorld world(1, lazy_settings());
   Log& log = fill_segments(world, 3);
-  ASSERT_TRUE(log.raise_log_start(Offset(2)).ok());
-  ASSERT_EQ(log.release_below_log_start(world.now), 2U);
+  ASSERT_TRUE(log.segments.raise_log_start(Offset(2)).ok());
+  ASSERT_EQ(log.segments.release_below_log_start(world.now), 2U);
   advance_time(world, Duration());  // the journal records the release
   EXPECT_EQ(world.directory().next_deadline(), world.now + Duration::from_ms(50));
   advance_time(world, Duration::from_ms(49));
@@ -47,7 +47,7 @@ TEST(Release, files_are_unlinked_when_they_are_due_and_not_at_the_next_checkpoin
   advance_time(world, Duration::from_ms(1));
   EXPECT_FALSE(has_file(world, 0) || has_file(world, 1));
   EXPECT_TRUE(has_file(world, 2));
-  EXPECT_EQ(log.pending_deletion_count(), 0U);
+  EXPECT_EQ(log.sealer.deletions().count(), 0U);
   // There is no further look, because nothing is left to unlink.
   advance_time(world, Duration::from_s(2));
   EXPECT_GT(world.directory().next_deadline(), world.now + Duration::from_s(5));
@@ -60,8 +60,8 @@ TEST(Release, files_stay_until_the_journal_has_the_release) {
                            .code = IoError::no_space,
                            .permanent = true,
                            .path_contains = "ottla.journal"});
-  ASSERT_TRUE(log.raise_log_start(Offset(2)).ok());
-  ASSERT_EQ(log.release_below_log_start(world.now), 2U);
+  ASSERT_TRUE(log.segments.raise_log_start(Offset(2)).ok());
+  ASSERT_EQ(log.segments.release_below_log_start(world.now), 2U);
   for (int turn = 0; turn < 3; ++turn) advance_time(world, Duration::from_s(61));
   EXPECT_TRUE(has_file(world, 0) && has_file(world, 1));
   world.disk.faults().clear();
@@ -72,15 +72,15 @@ TEST(Release, files_stay_until_the_journal_has_the_release) {
 TEST(Release, lazy_logs_do_not_sync_segments_that_are_deleted_soon) {
   LogWorld world(1, lazy_settings());
   Log& log = fill_segments(world, 3);
-  EXPECT_EQ(log.synced_end(), Offset(0));
+  EXPECT_EQ(log.durability.synced_end(), Offset(0));
   const uint64_t synced = world.disk.counters().of(IoOperation::sync);
-  ASSERT_TRUE(log.raise_log_start(Offset(2)).ok());
-  ASSERT_EQ(log.release_below_log_start(world.now), 2U);
+  ASSERT_TRUE(log.segments.raise_log_start(Offset(2)).ok());
+  ASSERT_EQ(log.segments.release_below_log_start(world.now), 2U);
   EXPECT_EQ(world.disk.counters().of(IoOperation::sync), synced);
   EXPECT_EQ(world.marks.count(Mark::released_unsynced), 2U);
   // Segments that stay are synced some time after they closed.
   advance_time(world, Duration::from_s(11));
-  EXPECT_EQ(log.synced_end(), Offset(3));
+  EXPECT_EQ(log.durability.synced_end(), Offset(3));
 }
 
 TEST(Release, persisted_logs_release_a_segment_only_when_it_is_durable) {
@@ -89,11 +89,11 @@ TEST(Release, persisted_logs_release_a_segment_only_when_it_is_durable) {
   LogWorld world(1, settings);
   Log& log = world.create();
   world.append(log, {"a"});
-  ASSERT_TRUE(log.roll().ok());
-  ASSERT_TRUE(log.raise_log_start(Offset(1)).ok());
-  EXPECT_EQ(log.release_below_log_start(world.now), 0U);
+  ASSERT_TRUE(log.appender.roll().ok());
+  ASSERT_TRUE(log.segments.raise_log_start(Offset(1)).ok());
+  EXPECT_EQ(log.segments.release_below_log_start(world.now), 0U);
   world.run_until_idle();
-  EXPECT_EQ(log.release_below_log_start(world.now), 1U);
+  EXPECT_EQ(log.segments.release_below_log_start(world.now), 1U);
 }
 
 // Cuts the power at every change on the disk: while segments that left the log unsynced are still there, and while some
@@ -112,15 +112,15 @@ TEST(Release, a_power_loss_at_any_change_leaves_a_valid_log) {
       if (const auto appended = world.try_append(log, {value}); appended.ok()) {
         values[appended->first_offset.value()] = value;
       }
-      if (i % 3 == 2) (void)log.roll().ok();
+      if (i % 3 == 2) (void)log.appender.roll().ok();
       if (i % 4 != 3) advance_time(world, Duration::from_ms(20));
       if (i % 5 == 4) {
-        (void)log.raise_log_start(log.log_end() - 4).ok();
-        released += log.release_below_log_start(world.now);
+        (void)log.segments.raise_log_start(log.log_end() - 4).ok();
+        released += log.segments.release_below_log_start(world.now);
       }
       if (i % 11 == 10) world.run_until_idle();
       if (i % 13 == 12) world.directory().checkpoint();
-      if (world.disk.has_power()) acked = log.synced_end();
+      if (world.disk.has_power()) acked = log.durability.synced_end();
     }
     if (world.disk.has_power()) ++done;
     world.crash();

@@ -45,7 +45,7 @@ TEST(LogRobustness, partitions_are_created_and_rolled_with_few_descriptors) {
     Log& log = world.create("t", partition);
     world.append(log, {"x"});
     world.run_until_idle();
-    ASSERT_TRUE(log.roll().ok()) << partition;
+    ASSERT_TRUE(log.appender.roll().ok()) << partition;
     world.run_until_idle();
   }
 }
@@ -59,7 +59,7 @@ void loads_without(std::string_view file_name) {
   Log& log = world.create();
   for (int segment = 0; segment < 100; ++segment) {
     world.append(log, {"v" + std::to_string(segment)});
-    ASSERT_TRUE(log.roll().ok());
+    ASSERT_TRUE(log.appender.roll().ok());
     if (segment % 10 == 9) world.run_until_idle();
   }
   world.run_until_idle();
@@ -135,7 +135,7 @@ TEST(LogRobustness, the_stable_end_is_never_below_the_log_start) {
   for (int more = 0; more < 5; ++more) world.append(log, {"x"});
   world.run_until_idle();
   EXPECT_EQ(log.last_stable_offset(log.log_end()), Offset(0));
-  ASSERT_TRUE(log.raise_log_start(Offset(3)).ok());
+  ASSERT_TRUE(log.segments.raise_log_start(Offset(3)).ok());
   EXPECT_EQ(log.last_stable_offset(log.log_end()), Offset(3));
   EXPECT_EQ(log.last_stable_offset(Offset(2)), Offset(2));
 }
@@ -153,7 +153,7 @@ TEST_P(ProducerWindows, outlive_the_first_seal_after_a_restart) {
   };
   Log* log = &world.create();
   for (int32_t sequence = 0; sequence < 5; ++sequence) world.append(*log, {"v"}, from(1, sequence));
-  ASSERT_TRUE(log->roll().ok());
+  ASSERT_TRUE(log->appender.roll().ok());
   world.run_until_idle();
   minute();
   world.append(*log, {"other"});
@@ -189,12 +189,12 @@ TEST(LogRobustness, a_damaged_snapshot_is_rewritten_before_its_batches_are_delet
   world.kill();
   Log* log = &world.ready();
   ASSERT_TRUE(world.try_append(*log, {"v"}, from(1, 0))->duplicate);
-  ASSERT_TRUE(log->roll().ok());
-  ASSERT_TRUE(log->raise_log_start(Offset(1)).ok());
-  ASSERT_EQ(log->release_below_log_start(world.now), 1U);
+  ASSERT_TRUE(log->appender.roll().ok());
+  ASSERT_TRUE(log->segments.raise_log_start(Offset(1)).ok());
+  ASSERT_EQ(log->segments.release_below_log_start(world.now), 1U);
   world.restart();
   log = &world.ready();
-  ASSERT_EQ(log->segment(0).base(), Offset(1));
+  ASSERT_EQ(log->segments[0].base(), Offset(1));
   const auto again = world.try_append(*log, {"v"}, from(1, 0));
   ASSERT_TRUE(again.ok()) << text(again.error().code());
   EXPECT_TRUE(again->duplicate);
@@ -218,7 +218,7 @@ TEST(LogRobustness, small_segments_do_not_each_get_a_snapshot_of_many_producers)
   LogWorld world(1);
   Log* log = &world.create();
   for (int64_t producer = 0; producer < 2000; ++producer) world.append(*log, {"v"}, from(producer, 0));
-  ASSERT_TRUE(log->roll().ok());
+  ASSERT_TRUE(log->appender.roll().ok());
   world.run_until_idle();
   const auto snapshots = [&] {
     world.now = world.now + Duration::from_s(61);
@@ -231,7 +231,7 @@ TEST(LogRobustness, small_segments_do_not_each_get_a_snapshot_of_many_producers)
   EXPECT_EQ(snapshots(), 0U) << "150 kB are not worth one";
   for (int more = 0; more < 20; ++more) {
     world.append(*log, {std::string(200'000, 'x')});
-    ASSERT_TRUE(log->roll().ok());
+    ASSERT_TRUE(log->appender.roll().ok());
   }
   EXPECT_EQ(snapshots(), 1U) << "every 2 MiB are worth one, and the newest stays";
   world.crash();

@@ -19,7 +19,7 @@ class Extraction : public testing::Test {
     Log& log = world_.create();
     for (const char* value : {"a", "b", "c", "d", "e"}) {
       world_.append(log, {value});
-      EXPECT_TRUE(log.roll().ok());
+      EXPECT_TRUE(log.appender.roll().ok());
       world_.run_until_idle();
     }
   }
@@ -50,7 +50,7 @@ TEST(Survey, keeps_the_batches_behind_a_compaction_gap_at_the_recovery_point) {
   LogWorld world(1);
   Log& log = world.create();
   for (const int64_t base : {0, 3, 4})
-    ASSERT_TRUE(log.append_as_follower(world.batch({"a"}, {}, Offset(base), LeaderEpoch(0)), world.wall).ok());
+    ASSERT_TRUE(log.appender.append_as_follower(world.batch({"a"}, {}, Offset(base), LeaderEpoch(0)), world.wall).ok());
   SurveyJob job(world.disk, world.marks, {"t-0", log.topic_id(), Offset(0), Offset(3), log.epochs(), true});
   run_to_completion(job);
   EXPECT_EQ(job.error(), "");

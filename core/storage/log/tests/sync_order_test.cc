@@ -70,7 +70,7 @@ class TracedProducer {
     builder.start({}, out);
     builder.append({.timestamp = Timestamp::from_ms(1000), .value = BytesView::of(value)});
     builder.finish();
-    const auto appended = log.append_as_leader(
+    const auto appended = log.appender.append_as_leader(
         {.batch = out.freeze(), .epoch = LeaderEpoch(0), .max_timestamp = Timestamp::from_ms(1000)});
     ASSERT_TRUE(appended.ok());
     waiting_[appended_++] = {&log, appended->last_offset + 1};

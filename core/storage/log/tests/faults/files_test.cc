@@ -54,8 +54,8 @@ class FaultFiles : public ::testing::Test {
     for (int i = 0; i < 10; ++i) scenario.produce(1, {"early " + std::to_string(i)});
     scenario.checkpoint();
     // Retention takes the first segment, and the log starts inside the next one.
-    EXPECT_TRUE(scenario.log().raise_log_start(Offset(7)).ok());
-    EXPECT_GT(scenario.log().release_below_log_start(scenario.world.now), 0U);
+    EXPECT_TRUE(scenario.log().segments.raise_log_start(Offset(7)).ok());
+    EXPECT_GT(scenario.log().segments.release_below_log_start(scenario.world.now), 0U);
     scenario.reset_baseline();
 
     scenario.produce(2, {"committed", "also"}, true);
@@ -74,7 +74,7 @@ class FaultFiles : public ::testing::Test {
     for (int i = 0; i < 3; ++i) scenario.produce(1, {"late " + std::to_string(i)});
     scenario.produce(3, {"of an open transaction"}, true);
     scenario.append({"last"});
-    EXPECT_GT(scenario.log().segment_count(), 4U);
+    EXPECT_GT(scenario.log().segments.count(), 4U);
   }
   static LogSettings settings() {
     LogSettings settings;
@@ -233,13 +233,13 @@ class OldFiles : public FaultFiles {
       scenario.end_transaction(2, round % 2 == 0);
     }
     // The newest of the old files know the active segment, but not all of it.
-    const size_t segment_count = scenario.log().segment_count();
-    while (scenario.log().segment_count() == segment_count) scenario.append({"until it rolls"});
+    const size_t segment_count = scenario.log().segments.count();
+    while (scenario.log().segments.count() == segment_count) scenario.append({"until it rolls"});
     for (int round = 0; round < 2; ++round) {
       remember_files();
       scenario.produce(1, {"in the same segment"});
     }
-    EXPECT_EQ(scenario.log().segment_count(), segment_count + 1);
+    EXPECT_EQ(scenario.log().segments.count(), segment_count + 1);
   }
   // As they are while the directory runs, and after a clean shutdown.
   void remember_files() {
@@ -309,8 +309,8 @@ TEST_F(OldFiles, and_what_recovery_truncates_are_logged) {
 // A segment that the old files list has been deleted since. The journal or the side file alone can tell that. If both
 // are old, the segment may as well be lost, so an operator decides.
 TEST_F(OldFiles, that_contradict_the_segments_quarantine_the_log_until_the_journal_is_deleted) {
-  ASSERT_TRUE(scenario.log().raise_log_start(Offset(20)).ok());
-  ASSERT_GT(scenario.log().release_below_log_start(scenario.world.now), 0U);
+  ASSERT_TRUE(scenario.log().segments.raise_log_start(Offset(20)).ok());
+  ASSERT_GT(scenario.log().segments.release_below_log_start(scenario.world.now), 0U);
   scenario.reset_baseline();
   scenario.stop();
   DiskImage image = scenario.image();

@@ -15,7 +15,7 @@ namespace {
 
 // The result of a search by timestamp. Nothing when the search failed.
 std::optional<std::optional<Offset>> search(LogWorld& world, Log& log, Timestamp timestamp) {
-  const auto begun = log.start_offset_for_time(timestamp, log.log_end());
+  const auto begun = log.reader.start_offset_for_time(timestamp, log.log_end());
   if (!begun.ok()) return std::nullopt;
   while (true) {
     auto done = world.jobs.step();
@@ -35,10 +35,10 @@ std::optional<std::optional<Offset>> search(LogWorld& world, Log& log, Timestamp
 
 std::optional<std::vector<AbortedTransaction>> aborted_of(LogWorld& world, Log& log) {
   while (true) {
-    const auto read = log.aborted_in(log.log_start(), log.log_end());
+    const auto read = log.reader.aborted_in(log.log_start(), log.log_end());
     if (!read.ok()) return std::nullopt;
     if (!read->needs_cold_read) return read->aborted;
-    const auto begun = log.start_cold_read({.offset = read->cold_offset, .end = log.log_end(), .size_max = 1});
+    const auto begun = log.reader.start_cold_read({.offset = read->cold_offset, .end = log.log_end(), .size_max = 1});
     if (!begun.ok()) return std::nullopt;
     world.run_jobs();
   }
@@ -111,10 +111,10 @@ RecordedLog::RecordedLog(const LogSettings& settings, uint64_t seed)
 void RecordedLog::append(const std::vector<std::string>& values, const ProducerFields& producer_fields) {
   world.wall = world.wall + Duration::from_ms(10);
   times_.push_back(world.wall);
-  const Offset base = log().active().base();
-  const auto start = static_cast<size_t>(log().active().size());
+  const Offset base = log().segments.active().base();
+  const auto start = static_cast<size_t>(log().segments.active().size());
   world.append(log(), values, producer_fields);
-  note(log().active().base() == base ? start : 0);
+  note(log().segments.active().base() == base ? start : 0);
 }
 
 void RecordedLog::produce(int64_t id, const std::vector<std::string>& values, bool transactional) {
@@ -128,10 +128,10 @@ void RecordedLog::produce(int64_t id, const std::vector<std::string>& values, bo
 
 void RecordedLog::end_transaction(int64_t id, bool commit) {
   world.wall = world.wall + Duration::from_ms(10);
-  const Offset base = log().active().base();
-  const auto start = static_cast<size_t>(log().active().size());
+  const Offset base = log().segments.active().base();
+  const auto start = static_cast<size_t>(log().segments.active().size());
   world.end_transaction(log(), commit, ProducerId(id), ProducerEpoch(0));
-  note(log().active().base() == base ? start : 0);
+  note(log().segments.active().base() == base ? start : 0);
 }
 
 void RecordedLog::truncate(Offset end) {
@@ -164,7 +164,7 @@ void RecordedLog::stop() {
 void RecordedLog::reset_baseline() {
   checkpoint();
   batch_records_.clear();
-  note(static_cast<size_t>(log().active().size()));
+  note(static_cast<size_t>(log().segments.active().size()));
   past_.files.clear();
   for (auto& [path, bytes] : image().files) {
     if (path.starts_with(kPartitionDirectory) && path.ends_with(kLogSuffix))
@@ -178,7 +178,7 @@ std::vector<Timestamp> RecordedLog::sample_timestamps() const {
 }
 
 void RecordedLog::note(size_t start) {
-  BatchRecord batch_record{.path = std::string(kPartitionDirectory) + log().active().file_name(),
+  BatchRecord batch_record{.path = std::string(kPartitionDirectory) + log().segments.active().file_name(),
                            .start = start,
                            .bytes = {},
                            .times = sample_timestamps(),
@@ -250,7 +250,8 @@ Found RecordedLog::start_on(const DiskImage& image) {
     }
   }
   EXPECT_EQ(text(log.state()), "quarantined") << log.failure_reason();
-  EXPECT_EQ(log.read({.offset = log.log_start(), .end = log.log_end(), .size_max = 1}).error(), LogError::quarantined);
+  EXPECT_EQ(log.reader.read({.offset = log.log_start(), .end = log.log_end(), .size_max = 1}).error(),
+            LogError::quarantined);
   EXPECT_EQ(again.try_append(log, {"x"}).error(), LogError::quarantined);
   return {Found::quarantined, Offset(-1), log.failure_reason()};
 }

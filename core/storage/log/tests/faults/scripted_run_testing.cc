@@ -94,7 +94,7 @@ Log* ScriptedRun::ready(const std::string& topic) {
   Log* log = world_.directory().find({topic, PartitionIndex(0)});
   if (log == nullptr) return nullptr;
   for (int attempt = 0; attempt < 2; ++attempt) {
-    log->load();
+    log->loader.load();
     world_.run_jobs();
   }
   return log->state() == LogState::ready ? log : nullptr;
@@ -154,7 +154,7 @@ void ScriptedRun::truncate(const std::string& topic, int64_t end) {
   Log* log = ready(topic);
   Acknowledged& acked = acknowledged_[topic];
   if (log == nullptr || acked.log_end <= end) return;
-  ASSERT_TRUE(log->truncate_to(Offset(end)).ok());
+  ASSERT_TRUE(log->loader.truncate_to(Offset(end)).ok());
   for (int i = 0; i < 20 && log->state() == LogState::loading; ++i) {
     world_.run_jobs();
     world_.now = world_.now + Duration::from_s(2);  // time for failed frames to be written again
@@ -186,8 +186,8 @@ void ScriptedRun::raise_log_start(const std::string& topic, int64_t start) {
   Log* log = ready(topic);
   if (log == nullptr || log->log_end().value() < start) return;
   acknowledged_[topic].log_start = start;
-  ASSERT_TRUE(log->raise_log_start(Offset(start)).ok());
-  log->release_below_log_start(world_.now);
+  ASSERT_TRUE(log->segments.raise_log_start(Offset(start)).ok());
+  log->segments.release_below_log_start(world_.now);
 }
 
 void ScriptedRun::compact(const std::string& topic) {

@@ -75,7 +75,7 @@ class ScriptedRun {
   void raise_log_start(const std::string& topic, int64_t start);
   void compact(const std::string& topic);
   void scrub(const std::string& topic) {
-    if (Log* log = ready(topic); log != nullptr) (void)log->start_scrub(0).ok();
+    if (Log* log = ready(topic); log != nullptr) (void)log->reader.start_scrub(0).ok();
     world_.run_jobs();
   }
   void stop_and_start();

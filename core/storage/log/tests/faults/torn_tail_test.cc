@@ -92,7 +92,7 @@ class TornTail : public ::testing::Test {
     ++(*intact < scenario.log_end() ? counts.truncated : counts.whole);
   }
   static std::string active_path(RecordedLog& scenario) {
-    return std::string(RecordedLog::kPartitionDirectory) + scenario.log().active().file_name();
+    return std::string(RecordedLog::kPartitionDirectory) + scenario.log().segments.active().file_name();
   }
   // Writes several segments, which are synced and checkpointed.
   static void write_history(RecordedLog& scenario) {
@@ -120,7 +120,7 @@ TEST_F(TornTail, after_a_clean_shutdown) {
 TEST_F(TornTail, after_a_crash_before_the_sync) {
   RecordedLog scenario(settings_of(600));
   write_history(scenario);
-  ASSERT_TRUE(scenario.log().roll().ok());
+  ASSERT_TRUE(scenario.log().appender.roll().ok());
   for (int i = 0; i < 3; ++i) scenario.produce(2, {"a", "b"});
   tear_everywhere(scenario, scenario.image(), active_path(scenario));
   EXPECT_EQ(quarantined, 0);
@@ -141,7 +141,7 @@ TEST_F(TornTail, after_a_crash_with_the_synced_end_among_the_last_batches) {
 TEST_F(TornTail, is_written_again_from_the_copies_in_the_journal) {
   RecordedLog scenario(settings_of(600));
   write_history(scenario);
-  ASSERT_TRUE(scenario.log().roll().ok());
+  ASSERT_TRUE(scenario.log().appender.roll().ok());
   scenario.checkpoint();
   for (int i = 0; i < 3; ++i) scenario.produce(2, {"a", "b"});
   scenario.sync();
@@ -162,7 +162,7 @@ TEST_F(TornTail, across_rolls_before_the_sync) {
   RecordedLog scenario(settings_of(150));  // a segment holds one batch
   write_history(scenario);
   for (int i = 0; i < 3; ++i) scenario.produce(1, {"after " + std::to_string(i), "that"});
-  ASSERT_GT(scenario.log().segment_count(), 10U);
+  ASSERT_GT(scenario.log().segments.count(), 10U);
   tear_everywhere(scenario, scenario.image(), active_path(scenario));
   EXPECT_EQ(quarantined, 0);
 }
@@ -172,7 +172,7 @@ TEST_F(TornTail, across_rolls_with_a_seal_before_the_sync) {
   write_history(scenario);
   for (int i = 0; i < 3; ++i) scenario.produce(1, {"after " + std::to_string(i), "that"});
   // Writes a snapshot and the side file, which know batches that are not synced.
-  scenario.log().seal(scenario.world.now, false);
+  scenario.log().sealer.seal(scenario.world.now, false);
   scenario.world.run_jobs();
   tear_everywhere(scenario, scenario.image(), active_path(scenario));
   EXPECT_EQ(quarantined, 0);
@@ -231,7 +231,7 @@ class TornTailOfCompacted : public TornTail {
     }
     scenario.produce(4, {"k1=never"}, true);
     scenario.end_transaction(4, false);
-    EXPECT_TRUE(scenario.log().roll().ok());
+    EXPECT_TRUE(scenario.log().appender.roll().ok());
     scenario.append({"k1=last"});
     scenario.checkpoint();
     const Compactor::Candidate candidate{{"t", PartitionIndex(0)}, scenario.log().log_end()};
@@ -250,7 +250,7 @@ class TornTailOfCompacted : public TornTail {
     return settings;
   }
   std::string compacted_path() {
-    const Segment& last_closed = scenario.log().segment(scenario.log().segment_count() - 2);
+    const Segment& last_closed = scenario.log().segments[scenario.log().segments.count() - 2];
     return std::string(RecordedLog::kPartitionDirectory) + last_closed.file_name();
   }
 

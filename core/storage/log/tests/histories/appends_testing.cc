@@ -83,11 +83,12 @@ void HistoryRun::append_leader(Log& log, ModelBatch batch, const Expected& expec
   if (static_cast<int64_t>(sent.size()) > settings_.segment_size_max) return;
   ++outcome_.appends;
   const Timestamp largest = batch.first_timestamp + Duration::from_ms(batch.last - batch.base);
-  const auto appended = log.append_as_leader({.batch = sent,
-                                              .epoch = epoch_,
-                                              .origin = marker ? BatchOrigin::coordinator : BatchOrigin::client,
-                                              .max_timestamp = largest,
-                                              .now = largest});
+  const auto appended =
+      log.appender.append_as_leader({.batch = sent,
+                                     .epoch = epoch_,
+                                     .origin = marker ? BatchOrigin::coordinator : BatchOrigin::client,
+                                     .max_timestamp = largest,
+                                     .now = largest});
   using Result = Expected::Result;
   if (appended.ok() && appended->duplicate) {
     if (expected.result != Result::duplicate || appended->first_offset != expected.first_offset ||
@@ -219,7 +220,7 @@ void HistoryRun::append_replicated(Log& log, const Operation& operation) {
   }
   if (batches.empty()) return;
   outcome_.appends += batches.size();
-  const auto appended = log.append_as_follower(all.freeze(), batches.front().first_timestamp);
+  const auto appended = log.appender.append_as_follower(all.freeze(), batches.front().first_timestamp);
   if (appended.ok()) {
     for (ModelBatch& batch : batches) model_.append(std::move(batch));
     return;
@@ -244,15 +245,15 @@ void HistoryRun::append_invalid(Log& log, const Operation& operation) {
   if (operation.a % 3 == 0 && model_.log_end > Offset(0)) {
     const Bytes sent = build(batch, model_.log_end - 1);
     if (static_cast<int64_t>(sent.size()) > settings_.segment_size_max) return;
-    return expect(log.append_as_follower(sent, batch.first_timestamp), LogError::offset_not_after_end);
+    return expect(log.appender.append_as_follower(sent, batch.first_timestamp), LogError::offset_not_after_end);
   }
   if (operation.a % 3 == 1 && log.epochs().latest() > LeaderEpoch(0)) {
     batch.epoch = LeaderEpoch(log.epochs().latest().value() - 1);
     const Bytes sent = build(batch, model_.log_end);
     if (static_cast<int64_t>(sent.size()) > settings_.segment_size_max) return;
-    return expect(log.append_as_follower(sent, batch.first_timestamp), LogError::epoch_too_old);
+    return expect(log.appender.append_as_follower(sent, batch.first_timestamp), LogError::epoch_too_old);
   }
-  expect(log.append_as_follower(Bytes::copy_of(BytesView::of("no batch")), batch.first_timestamp),
+  expect(log.appender.append_as_follower(Bytes::copy_of(BytesView::of("no batch")), batch.first_timestamp),
          LogError::batch_malformed);
 }
 

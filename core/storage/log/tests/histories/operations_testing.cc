@@ -76,29 +76,29 @@ void HistoryRun::apply(const Operation& operation) {
     case OperationKind::append_invalid: append_invalid(log, operation); break;
     case OperationKind::begin_epoch:
       epoch_ = LeaderEpoch(epoch_.value() + 1);
-      if (!log.begin_epoch(epoch_).ok()) violate("a new epoch is rejected");
+      if (!log.segments.begin_epoch(epoch_).ok()) violate("a new epoch is rejected");
       break;
     case OperationKind::roll:
-      if (!log.roll().ok() && !had_fault()) violate("rolling fails");
+      if (!log.appender.roll().ok() && !had_fault()) violate("rolling fails");
       break;
     case OperationKind::read: read(log, operation); break;
     case OperationKind::read_held: read_held(false); break;
     case OperationKind::read_aborted: read_aborted(log, operation); break;
     case OperationKind::find_time: find_time(log, operation); break;
-    case OperationKind::scrub: (void)log.start_scrub(a % log.segment_count()); break;
+    case OperationKind::scrub: (void)log.reader.start_scrub(a % log.segments.count()); break;
     case OperationKind::fail_write_back:
-      disk_.fail_write_back(log.directory() + "/" + log.active().file_name());
+      disk_.fail_write_back(log.directory() + "/" + log.segments.active().file_name());
       sync_failed_ = true;
       break;
     case OperationKind::truncate: truncate(log, operation); break;
     case OperationKind::restart_at:
       ++outcome_.truncations;
       model_.restarting = model_.log_end + static_cast<int64_t>(a % 10);
-      if (!log.restart_at(*model_.restarting).ok()) violate("a restart is refused");
+      if (!log.loader.restart_at(*model_.restarting).ok()) violate("a restart is refused");
       break;
     case OperationKind::raise_log_start: {
       const Offset start = model_.log_start + static_cast<int64_t>(a % (model_.log_end - model_.log_start + 1));
-      if (!log.raise_log_start(start).ok()) violate("the log start does not rise");
+      if (!log.segments.raise_log_start(start).ok()) violate("the log start does not rise");
       model_.log_start = start;
       model_.highest_log_start = std::max(model_.highest_log_start, start);
       ++changes_;
@@ -126,13 +126,13 @@ void HistoryRun::truncate(Log& log, const Operation& operation) {
   }
   // The new leader may have more batches of the last epoch that remains.
   if (operation.b % 3 == 1 && log.epochs().at(end - 1) != kNoLeaderEpoch) epoch_ = log.epochs().at(end - 1);
-  if (!log.truncate_to(end).ok()) violate("a truncation is refused");
+  if (!log.loader.truncate_to(end).ok()) violate("a truncation is refused");
 }
 
 void HistoryRun::release(Log& log) {
-  if (log.release_below_log_start(clock_.now()) == 0) return;
+  if (log.segments.release_below_log_start(clock_.now()) == 0) return;
   ++changes_;
-  model_.forget_below(log.segment(0).base());
+  model_.forget_below(log.segments[0].base());
 }
 
 void HistoryRun::retain(Log& log) {
@@ -144,7 +144,7 @@ void HistoryRun::retain(Log& log) {
   if (start == before && (!count.ok() || *count == 0)) return;
   model_.log_start = start;
   model_.highest_log_start = std::max(model_.highest_log_start, start);
-  model_.forget_below(log.segment(0).base());
+  model_.forget_below(log.segments[0].base());
   ++changes_;
 }
 
@@ -158,7 +158,7 @@ void HistoryRun::compact(const Operation& operation) {
     end_transactions(operation.a);
     Log* log = ready_log();
     if (log == nullptr || over()) return;
-    if (!log->roll().ok() && !had_fault()) return violate("rolling fails");
+    if (!log->appender.roll().ok() && !had_fault()) return violate("rolling fails");
     directory_->sync_files();
     run_while([this] { return directory_->syncing(); }, 100);
   }
@@ -168,7 +168,7 @@ void HistoryRun::compact(const Operation& operation) {
     const Log* log = ready_log();
     if (log == nullptr || over()) return;
     if (!cleaner_->compacting()) {
-      const Offset below = std::min(log->last_stable_offset(model_.acknowledged), log->active().base());
+      const Offset below = std::min(log->last_stable_offset(model_.acknowledged), log->segments.active().base());
       model_.compacted_below = std::max(model_.compacted_below, below);
       model_.committed = std::max(model_.committed, model_.acknowledged);
     }

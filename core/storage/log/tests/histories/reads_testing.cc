@@ -16,9 +16,9 @@ std::string bytes_of(const FileSlice& slice) {
 }
 
 bool is_only_in_journal(const Log& log, Offset offset) {
-  size_t index = log.segment_count() - 1;
-  while (index > 0 && log.segment(index).base() > offset) --index;
-  return std::ranges::count(log.manifest().copies, log.segment(index).base(), &JournalCopy::base) > 0;
+  size_t index = log.segments.count() - 1;
+  while (index > 0 && log.segments[index].base() > offset) --index;
+  return std::ranges::count(log.manifest().copies, log.segments[index].base(), &JournalCopy::base) > 0;
 }
 
 }  // namespace
@@ -28,7 +28,7 @@ bool is_only_in_journal(const Log& log, Offset offset) {
 std::optional<LogRead> HistoryRun::read_warm(Log& log, const ReadRequest& request) {
   ReadRequest current = request;
   for (int attempt = 0; attempt < 6; ++attempt) {
-    const auto read = log.read(current);
+    const auto read = log.reader.read(current);
     if (!read.ok()) {
       if (read.error() == LogError::quarantined && quarantine_allowed_) {
         outcome_.quarantined = 1;
@@ -38,7 +38,7 @@ std::optional<LogRead> HistoryRun::read_warm(Log& log, const ReadRequest& reques
       return std::nullopt;
     }
     if (!read->needs_cold_read) return *read;
-    const auto started = log.start_cold_read(current);
+    const auto started = log.reader.start_cold_read(current);
     if (!started.ok()) {
       if (!had_fault()) violate("a cold read does not start");
       return std::nullopt;
@@ -157,10 +157,11 @@ void HistoryRun::read_held(bool all) {
 std::optional<std::vector<AbortedTransaction>> HistoryRun::aborted_warm(Log& log, Offset start, Offset end) {
   const uint64_t changes = changes_;
   for (int attempt = 0; attempt < 60; ++attempt) {
-    const auto read = log.aborted_in(start, end);
+    const auto read = log.reader.aborted_in(start, end);
     if (!read.ok() || changes != changes_) return std::nullopt;
     if (!read->needs_cold_read) return read->aborted;
-    const auto started = log.start_cold_read({.offset = read->cold_offset, .end = model_.log_end, .size_max = 1});
+    const auto started =
+        log.reader.start_cold_read({.offset = read->cold_offset, .end = model_.log_end, .size_max = 1});
     if (!started.ok()) return std::nullopt;
     wait_for(*started);
     if (over() || !disk_.has_power()) return std::nullopt;
@@ -199,7 +200,7 @@ void HistoryRun::find_time(Log& log, const Operation& operation) {
   if (model_.batches.empty()) return;
   const ModelBatch& near = model_.batches[operation.a % model_.batches.size()];
   const Timestamp timestamp = near.first_timestamp + Duration::from_ms(static_cast<int64_t>(operation.b % 7) - 2);
-  const auto started = log.start_offset_for_time(timestamp, model_.log_end);
+  const auto started = log.reader.start_offset_for_time(timestamp, model_.log_end);
   if (started.ok()) searches_.push_back({*started, timestamp, changes_ + outcome_.appends});
 }
 
@@ -210,9 +211,9 @@ void HistoryRun::check_found(const Search& search, Job& job) {
   if (done.damage().has_value()) {
     // A search that opens a segment by its name may get the file that compaction has put there. Its caller repeats it.
     const SegmentSummary& read = done.damaged_segment();
-    bool is_current = read.base == log->active().base();
-    for (size_t index = 0; index < log->segment_count(); ++index)
-      is_current |= log->segment(index).content().checksums().all() == read.chunks;
+    bool is_current = read.base == log->segments.active().base();
+    for (size_t index = 0; index < log->segments.count(); ++index)
+      is_current |= log->segments[index].content().checksums().all() == read.chunks;
     if (is_current && !quarantine_allowed_ && !sync_failed_)
       violate("a search by time finds damage: " + *done.damage());
     return;

@@ -29,11 +29,11 @@ bool HistoryRun::adopt(Log& log) {
   const Offset first = there.empty() ? end : there.front().base;
   std::vector<ModelBatch> all;
   for (ModelBatch& batch : model_.batches) {
-    if (batch.last < first && batch.base >= log.segment(0).base()) all.push_back(std::move(batch));
+    if (batch.last < first && batch.base >= log.segments[0].base()) all.push_back(std::move(batch));
   }
   for (ModelBatch& batch : there) all.push_back(std::move(batch));
   const Offset gone_below = model_.batches.empty() ? start : model_.batches.front().base;
-  if (log.segment(0).base() > gone_below) model_.forget_below(log.segment(0).base());
+  if (log.segments[0].base() > gone_below) model_.forget_below(log.segments[0].base());
   model_.released.clear();
   model_.batches = std::move(all);
   model_.indeterminate.clear();

@@ -98,7 +98,7 @@ bool HistoryRun::run_to_stop() {
   const auto stopped = [this] { return directory_->stopped(); };
   if (!step_until(stopped) || !disk_.has_power()) return false;
   Log* found = log();
-  return found != nullptr && found->state() == LogState::ready && found->synced_end() == found->log_end();
+  return found != nullptr && found->state() == LogState::ready && found->durability.synced_end() == found->log_end();
 }
 
 void HistoryRun::recover(bool exact) {
@@ -134,7 +134,7 @@ bool HistoryRun::start_and_load(bool exact) {
     violate("the log end is not known after a clean shutdown");
     return true;
   }
-  log.load();
+  log.loader.load();
   (void)step_until([&] { return log.state() != LogState::loading; });
   if (!disk_.has_power()) return false;
   if (over()) return true;
@@ -148,7 +148,7 @@ bool HistoryRun::start_and_load(bool exact) {
     violate("the log is " + std::string(text(log.state())) + " after a restart: " + log.failure_reason());
     return true;
   }
-  log.set_complete();
+  log.durability.set_complete();
   if (exact && log.log_end() != model_.log_end) violate("a clean shutdown lost batches");
   if (exact && log.log_start() != model_.log_start) violate("a clean shutdown lost the start");
   const std::vector<std::pair<ProducerId, size_t>> sure = [&] {
@@ -187,7 +187,7 @@ void HistoryRun::maybe_unload(uint32_t draw) {
 void HistoryRun::reload() {
   Log* log = this->log();
   if (log == nullptr || log->state() != LogState::dormant || !disk_.has_power()) return;
-  log->load();
+  log->loader.load();
   (void)step_until([&] { return log->state() != LogState::loading; });
   if (!disk_.has_power() || over()) return;
   if (log->state() == LogState::ready) {

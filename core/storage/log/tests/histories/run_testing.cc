@@ -192,11 +192,11 @@ void HistoryRun::observe() {
   if (log.log_start() != model_.log_start) return violate("the log start moved");
   if (log.log_start() > log.log_end()) return violate("the log start is above the log end");
   if (log.durable_end() > log.log_end()) return violate("the durable end is above the log end");
-  const Offset reported = settings_.persisted ? log.durable_end() : log.synced_end();
+  const Offset reported = settings_.persisted ? log.durable_end() : log.durability.synced_end();
   if (reported < model_.acknowledged) return violate("the durable end went back");
   model_.acknowledged = reported;
-  model_.durable_log_start = log.durable_log_start();
-  if (log.synced_end() > Offset(0)) directory_durable_ = true;
+  model_.durable_log_start = log.durability.durable_log_start();
+  if (log.durability.synced_end() > Offset(0)) directory_durable_ = true;
 }
 
 // A truncation has ended.
@@ -210,10 +210,10 @@ void HistoryRun::changed(Log& log) {
     model_.truncate_model(*model_.truncating);
     model_.truncating.reset();
     // If the truncation is inside a gap between two batches, the log ends below the gap.
-    const Offset least = model_.batches.empty() ? log.segment(0).base() : model_.batches.back().last + 1;
+    const Offset least = model_.batches.empty() ? log.segments[0].base() : model_.batches.back().last + 1;
     if (log.log_end() >= least && log.log_end() < model_.log_end) model_.log_end = log.log_end();
     model_.acknowledged = std::min(model_.acknowledged, model_.log_end);
-    model_.forget_below(log.segment(0).base());
+    model_.forget_below(log.segments[0].base());
     model_.rebuild_producers();
     for (auto& [id, producer] : model_.producers) producer.restore_window(before.at(id));
   }

@@ -36,8 +36,8 @@ TEST(RecoveryEdgeCases, a_log_start_is_durable_before_the_segments_below_it_are_
     SCOPED_TRACE(seed);
     LogWorld world(seed, edge_case_settings(), recovery_testing::small_journal());
     const Values expected = fill_and_checkpoint(world, 30);
-    ASSERT_TRUE(world.ready().raise_log_start(Offset(20)).ok());
-    ASSERT_GT(world.ready().release_below_log_start(world.now), 0U);
+    ASSERT_TRUE(world.ready().segments.raise_log_start(Offset(20)).ok());
+    ASSERT_GT(world.ready().segments.release_below_log_start(world.now), 0U);
     world.disk.faults().add({.operation = IoOperation::sync, .permanent = true, .path_contains = "ottla.journal"});
     world.directory().sync();
     world.run_jobs();
@@ -47,7 +47,7 @@ TEST(RecoveryEdgeCases, a_log_start_is_durable_before_the_segments_below_it_are_
     const Offset log_start = found.log_start();
     ASSERT_TRUE(log_start == Offset(0) || log_start == Offset(20)) << log_start.value();
     raised_count += log_start == Offset(20) ? 1 : 0;
-    found.load();
+    found.loader.load();
     for (uint64_t steps = seed; steps > 0 && world.jobs.count() > 0; --steps) {
       if (auto done = world.jobs.step()) world.directory().completed(done->first, std::move(done->second));
     }
@@ -93,14 +93,14 @@ TEST(RecoveryEdgeCases, old_damage_is_no_torn_tail_after_a_truncation) {
     LogWorld world(1, settings);
     fill_and_checkpoint(world, 300);
     Log& log = world.ready();
-    ASSERT_TRUE(world.disk.flip_bit("t-0/" + log.active().file_name(), 70, 0));
+    ASSERT_TRUE(world.disk.flip_bit("t-0/" + log.segments.active().file_name(), 70, 0));
     world.disk.drop_cache();
     if (sync_fails) {
       world.disk.faults().add({.operation = IoOperation::sync, .nth = 1, .path_contains = ".log"});
       world.append(log, {"unsynced"});
       world.directory().sync_files();
     } else {
-      ASSERT_TRUE(log.truncate_to(Offset(290)).ok());
+      ASSERT_TRUE(log.loader.truncate_to(Offset(290)).ok());
     }
     world.run_until_idle();
     ASSERT_EQ(world.disk.faults().hit_count(), sync_fails ? 1U : 0U);
@@ -115,13 +115,13 @@ TEST(RecoveryEdgeCases, old_damage_is_no_torn_tail_after_the_log_start_rose) {
     SCOPED_TRACE(crash_count);
     LogWorld world(1);
     fill_and_checkpoint(world, 300);
-    ASSERT_TRUE(world.ready().raise_log_start(Offset(1)).ok());
-    const std::string path = "t-0/" + world.ready().active().file_name();
+    ASSERT_TRUE(world.ready().segments.raise_log_start(Offset(1)).ok());
+    const std::string path = "t-0/" + world.ready().segments.active().file_name();
     for (int crash = 0; crash <= crash_count; ++crash) {
       ASSERT_EQ(world.ready().epochs().lines().front().start_offset, Offset(1));
       world.run_until_idle();
       if (crash == crash_count) {
-        ASSERT_TRUE(world.disk.flip_bit(path, world.ready().active().size() - 1, 0));
+        ASSERT_TRUE(world.disk.flip_bit(path, world.ready().segments.active().size() - 1, 0));
       }
       world.crash();
     }
@@ -138,10 +138,10 @@ TEST(RecoveryEdgeCases, records_whose_deletion_a_crash_undoes_have_their_epochs)
     LogWorld world(1, settings);
     fill_and_checkpoint(world, 30);
     Log& log = world.ready();
-    ASSERT_TRUE(log.roll().ok());
+    ASSERT_TRUE(log.appender.roll().ok());
     world.run_until_idle();
-    ASSERT_TRUE(log.raise_log_start(Offset(start)).ok());
-    ASSERT_TRUE(log.seal(world.now, false).has_value());
+    ASSERT_TRUE(log.segments.raise_log_start(Offset(start)).ok());
+    ASSERT_TRUE(log.sealer.seal(world.now, false).has_value());
     world.run_jobs();
     world.kill();
     ASSERT_EQ(world.ready().log_start(), Offset(0));
@@ -158,11 +158,11 @@ TEST(RecoveryEdgeCases, a_tail_continues_the_epoch_before_one_without_batches) {
     world.append(log, {"a"});
     world.epoch = LeaderEpoch(4);
     world.append(log, {"b"});
-    ASSERT_TRUE(log.begin_epoch(LeaderEpoch(5)).ok());
+    ASSERT_TRUE(log.segments.begin_epoch(LeaderEpoch(5)).ok());
     world.sync_files();
     ASSERT_EQ(log.manifest().epochs.latest(), LeaderEpoch(5));
     world.truncate(log, log.log_end());
-    ASSERT_TRUE(log.append_as_follower(world.batch({"c"}, {}, Offset(2 + gap), world.epoch), world.wall).ok());
+    ASSERT_TRUE(log.appender.append_as_follower(world.batch({"c"}, {}, Offset(2 + gap), world.epoch), world.wall).ok());
     world.kill();
     ASSERT_EQ(world.ready().log_end(), Offset(3 + gap));
     EXPECT_EQ(world.ready().epochs().at(Offset(1)), world.epoch) << "records have another epoch";
@@ -177,7 +177,7 @@ TEST(RecoveryEdgeCases, records_behind_a_rewritten_log_start_have_their_epoch) {
   LogWorld world(1, {}, options);
   Log& log = world.create();
   world.append(log, {"a", "b"});
-  ASSERT_TRUE(log.raise_log_start(Offset(2)).ok());
+  ASSERT_TRUE(log.segments.raise_log_start(Offset(2)).ok());
   world.disk.faults().add({.operation = IoOperation::sync, .path_contains = ".log"});
   world.sync_files();
   ASSERT_EQ(world.marks.count(Mark::failed_sync_rescued), 1U);
@@ -192,9 +192,9 @@ TEST(RecoveryEdgeCases, a_truncation_does_not_end_at_a_damaged_offset) {
   LogWorld world(1);
   fill_and_checkpoint(world, 300);
   Log& log = world.ready();
-  ASSERT_TRUE(world.disk.flip_bit("t-0/" + log.active().file_name(), 5, 0));
+  ASSERT_TRUE(world.disk.flip_bit("t-0/" + log.segments.active().file_name(), 5, 0));
   world.disk.drop_cache();
-  ASSERT_TRUE(log.truncate_to(Offset(290)).ok());
+  ASSERT_TRUE(log.loader.truncate_to(Offset(290)).ok());
   world.run_until_idle();
   EXPECT_EQ(text(log.state()), "quarantined") << "the log ends at " << log.log_end().value();
 }
@@ -215,7 +215,7 @@ TEST(RecoveryEdgeCases, a_truncation_in_the_active_segment_survives_a_power_loss
       if (offset % 2 == 0) world.read(world.ready());  // the log then continues in a new file
       Log& loaded = world.ready();
       world.disk.cut_power_after(changes);
-      ASSERT_TRUE(loaded.truncate_to(Offset(offset)).ok());
+      ASSERT_TRUE(loaded.loader.truncate_to(Offset(offset)).ok());
       world.run_until_idle();
       ASSERT_NE(text(loaded.state()), "quarantined") << loaded.failure_reason();
       if (world.disk.has_power()) (void)world.try_append(loaded, {"new"}).ok();
@@ -239,11 +239,11 @@ TEST(RecoveryEdgeCases, a_full_truncation_at_the_log_end_keeps_that_end_in_a_pow
       LogWorld world(seed, edge_case_settings(), recovery_testing::small_journal());
       const int count = seed <= 4 ? 3 : 14;
       fill_and_checkpoint(world, count);
-      ASSERT_TRUE(seed % 2 == 0 || world.ready().roll().ok());
+      ASSERT_TRUE(seed % 2 == 0 || world.ready().appender.roll().ok());
       world.run_until_idle();
       if (seed % 4 < 2) world.restart();  // the log is dormant then
       world.disk.cut_power_after(changes);
-      ASSERT_TRUE(world.directory().find({"t", PartitionIndex(0)})->restart_at(Offset(count)).ok());
+      ASSERT_TRUE(world.directory().find({"t", PartitionIndex(0)})->loader.restart_at(Offset(count)).ok());
       world.run_until_idle();
       const bool is_done = world.disk.has_power();
       world.crash();
@@ -260,9 +260,9 @@ TEST(RecoveryEdgeCases, a_full_truncation_at_the_log_end_keeps_that_end_in_a_pow
 TEST(RecoveryEdgeCases, an_empty_swap_takes_the_place_of_one_segment) {
   LogWorld world(1, edge_case_settings());
   Values expected = fill_and_checkpoint(world, 30);
-  const std::string first = "t-0/" + world.ready().segment(0).file_name();
-  const Offset second = world.ready().segment(1).base();
-  const size_t segment_count = world.ready().segment_count();
+  const std::string first = "t-0/" + world.ready().segments[0].file_name();
+  const Offset second = world.ready().segments[1].base();
+  const size_t segment_count = world.ready().segments.count();
   recovery_testing::stop(world);
   recovery_testing::mark_used_by_kafka(world.disk);
   ASSERT_TRUE(world.disk.unlink(kCleanShutdownFile).ok());
@@ -273,7 +273,7 @@ TEST(RecoveryEdgeCases, an_empty_swap_takes_the_place_of_one_segment) {
     SCOPED_TRACE(start);
     ASSERT_EQ(text(world.load().state()), "ready") << world.load().failure_reason();
     EXPECT_EQ(world.read(world.ready()).values, expected);
-    EXPECT_EQ(world.ready().segment_count(), segment_count);
+    EXPECT_EQ(world.ready().segments.count(), segment_count);
     ASSERT_TRUE(world.disk.status(first).ok());
     EXPECT_EQ(world.disk.status(first)->size, 0);
     world.restart();
@@ -291,17 +291,17 @@ TEST(RecoveryEdgeCases, a_compacted_segment_that_is_active_again_does_not_contra
     CompactedLog compacted(changes + 1, settings);
     for (int i = 0; i < 12; ++i) compacted.put({"k=" + std::to_string(i)});
     recovery_testing::checkpoint(compacted.world);
-    const int64_t size = compacted.log().active().size();
-    ASSERT_TRUE(compacted.log().roll().ok());
+    const int64_t size = compacted.log().segments.active().size();
+    ASSERT_TRUE(compacted.log().appender.roll().ok());
     compacted.put({"k=last"});
     compacted.put({"other=1"});
     compacted.world.run_until_idle();
     compacted.compact();
-    ASSERT_LT(compacted.log().segment(0).size(), size);
-    compacted.log().seal(compacted.world.now, false);
+    ASSERT_LT(compacted.log().segments[0].size(), size);
+    compacted.log().sealer.seal(compacted.world.now, false);
     compacted.world.run_jobs();
     compacted.world.disk.cut_power_after(changes);
-    if (compacted.log().truncate_to(Offset(12)).ok()) compacted.world.run_until_idle();
+    if (compacted.log().loader.truncate_to(Offset(12)).ok()) compacted.world.run_until_idle();
     if (compacted.world.disk.has_power()) (void)compacted.world.try_append(compacted.log(), {"k=after the cut"}).ok();
     compacted.world.run_until_idle();
     if (compacted.world.disk.has_power()) compacted.world.directory().checkpoint();

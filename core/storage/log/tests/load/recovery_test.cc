@@ -63,7 +63,7 @@ class Recovery : public ::testing::Test {
     if (found.state() == LogState::ready) world.read(found);
     EXPECT_EQ(text(found.state()), "quarantined");
     EXPECT_FALSE(found.failure_reason().empty());
-    EXPECT_FALSE(found.read({.offset = Offset(0), .end = Offset(1), .size_max = 1}).ok());
+    EXPECT_FALSE(found.reader.read({.offset = Offset(0), .end = Offset(1), .size_max = 1}).ok());
   }
 
   LogWorld world;
@@ -95,8 +95,8 @@ TEST_F(Recovery, a_killed_process_loses_nothing_that_was_written) {
 TEST_F(Recovery, a_torn_tail_is_truncated) {
   fill();
   world.append(log(), {"lost"});
-  const std::string path = log().directory() + "/" + log().active().file_name();
-  const int64_t size = log().active().size();
+  const std::string path = log().directory() + "/" + log().segments.active().file_name();
+  const int64_t size = log().segments.active().size();
   world.kill();
   {
     const FilePtr file = world.disk.open(path, Access::read_write).value();
@@ -105,13 +105,13 @@ TEST_F(Recovery, a_torn_tail_is_truncated) {
   expect_all();
   EXPECT_EQ(count(Mark::short_tail), 1U);
   EXPECT_FALSE(log().may_lack_records());
-  EXPECT_EQ(log().active().size(), world.disk.status(path)->size);
+  EXPECT_EQ(log().segments.active().size(), world.disk.status(path)->size);
 }
 
 TEST_F(Recovery, a_tail_of_zeros_is_truncated) {
   fill();
-  const std::string path = log().directory() + "/" + log().active().file_name();
-  const int64_t size = log().active().size();
+  const std::string path = log().directory() + "/" + log().segments.active().file_name();
+  const int64_t size = log().segments.active().size();
   world.kill();
   {
     const FilePtr file = world.disk.open(path, Access::read_write).value();
@@ -126,8 +126,8 @@ TEST_F(Recovery, a_tail_of_zeros_is_truncated) {
 TEST_F(Recovery, a_tail_whose_epoch_decreases_is_truncated) {
   world.epoch = LeaderEpoch(4);
   fill();
-  const std::string path = log().directory() + "/" + log().active().file_name();
-  const int64_t size = log().active().size();
+  const std::string path = log().directory() + "/" + log().segments.active().file_name();
+  const int64_t size = log().segments.active().size();
   const Bytes older = world.batch({"of a leader that was deposed"}, {}, log().log_end(), LeaderEpoch(3));
   world.kill();
   ASSERT_TRUE(world.disk.open(path, Access::read_write).value()->write(size, older).ok());
@@ -184,11 +184,11 @@ TEST_F(Recovery, a_scrub_finds_damage_in_the_background) {
   fill();
   world.restart();
   Log& found = world.ready();
-  ASSERT_TRUE(found.start_scrub(0).ok());
+  ASSERT_TRUE(found.reader.start_scrub(0).ok());
   world.run_jobs();
   EXPECT_EQ(found.state(), LogState::ready);
   flip(names(".log")[1], 100);
-  ASSERT_TRUE(found.start_scrub(1).ok());
+  ASSERT_TRUE(found.reader.start_scrub(1).ok());
   world.run_jobs();
   EXPECT_EQ(found.state(), LogState::quarantined);
   EXPECT_EQ(count(Mark::scrub_damage), 1U);
@@ -256,9 +256,9 @@ TEST_F(Recovery, indexes_are_rebuilt_when_they_are_missing_or_wrong) {
 TEST_F(Recovery, snapshots_may_be_missing_or_damaged) {
   fill();
   // A log that begins at offset 0 needs no snapshot.
-  const Offset start = log().segment(1).base();
-  ASSERT_TRUE(log().raise_log_start(start).ok());
-  ASSERT_EQ(log().release_below_log_start(world.now), 1U);
+  const Offset start = log().segments[1].base();
+  ASSERT_TRUE(log().segments.raise_log_start(start).ok());
+  ASSERT_EQ(log().segments.release_below_log_start(world.now), 1U);
   expected.erase(expected.begin(), expected.find(start.value()));
   world.restart();
   for (const std::string& name : names(kSnapshotSuffix)) flip(name, 3);
@@ -339,7 +339,7 @@ TEST_F(Recovery, an_import_reads_the_checkpoint_and_the_replacement_note_of_the_
   fill();
   const std::string first = names(kLogSuffix)[0];
   const std::string second = names(kLogSuffix)[1];
-  const Offset merged_end = log().segment(2).base();
+  const Offset merged_end = log().segments[2].base();
   recovery_testing::unlink_journal(world.disk);
   ASSERT_TRUE(world.disk.unlink("t-0/" + std::string(kSideFile)).ok());
 

@@ -1,0 +1,94 @@
+// Loads and truncates a Log. It runs the jobs that change the log's files one at a time, in the order that load_steps.h
+// defines. The host is notified when the log is ready again.
+#pragma once
+
+#include <memory>
+#include <optional>
+
+#include "core/storage/log/log_types.h"
+#include "core/storage/log/sync/pending_seal.h"
+
+namespace ottla {
+
+class ChangeJob;
+class LoadJob;
+class RedoJob;
+struct LoadedLog;
+
+class LogLoader {
+ public:
+  LogLoader(Log& log, LogHost& host, const LogManifest& manifest);
+  ~LogLoader();
+
+  // Sets the topic id that a dormant log is expected to have. If the load finds another id in the partition directory,
+  // that counts as damage. If the manifest describes another topic, the log discards it.
+  void expect_topic(const TopicId& topic_id);
+  // Begins to load a dormant log. The host runs a few loads at a time, `request` before `background`. A load that is
+  // still waiting takes the higher of its priorities. In any other state this does nothing.
+  void load(JobPriority priority = JobPriority::request);
+  // The host calls this when it has room for a load that it did not admit before.
+  void resume_load();
+  // Removes everything at and above `end`. A batch that contains `end` is removed entirely, and the log then ends at its
+  // base. The log is loading until the truncation is done, and is then durable up to its end.
+  LogResult<> truncate_to(Offset end);
+  // Drops everything and starts empty at `start`, for a follower whose log ends below its leader's log start.
+  // `producers` are those of the batches below `start`. When the log is ready again it has all of them durably. It has
+  // none of them after a crash, or if the disk had no space for them.
+  LogResult<> restart_at(Offset start, const ProducerState& producers = ProducerState());
+  // A failed log first writes the journal's copies into its files, so that a repair finds them there.
+  [[nodiscard]] bool needs_redo() const { return plan_.needs_redo; }
+
+  // --- For the other parts of the log
+
+  // Takes the next step. A part calls this whenever something ends that a step may be waiting for.
+  void advance();
+  bool completed(JobId id, Job& job);
+  // After a failed sync: truncates the log to its manifest, and appends the unsynced batches to a new file.
+  void begin_rewrite();
+  void on_failed();
+  void cancel_redo() { plan_.needs_redo = false; }
+  void on_unloading();
+  [[nodiscard]] bool has_job() const { return job_.has_value(); }
+  [[nodiscard]] bool is_rewriting() const { return plan_.rewrites; }
+  [[nodiscard]] bool will_restart() const { return plan_.restart_at.has_value(); }
+  [[nodiscard]] bool is_exact() const { return is_exact_; }
+
+ private:
+  // What remains to be done before the log is ready.
+  struct Plan {
+    bool needs_redo = false;      // the journal's copies must be written into the segments
+    bool repeats_intent = false;  // the manifest's intent is from an earlier process
+    bool reads = false;           // a LoadJob must run
+    bool rewrites = false;        // see begin_rewrite()
+    std::optional<Offset> restart_at;
+    std::unique_ptr<PendingSeal::Snapshot> earlier_producers;  // with which the log restarts
+    std::optional<Offset> truncate_to;
+    std::optional<Offset> then_truncate_to;  // after this load
+    std::unique_ptr<LoadedLog> result;       // the log takes it when the files and the journal agree with it
+  };
+
+  void begin_load(std::optional<Offset> truncate_to);
+  [[nodiscard]] bool admit_job();
+  void start_job(std::unique_ptr<Job> job);
+  void start_load_job();
+  void announce_truncation(LogManifest manifest);
+  void announce_restart();
+  void on_redone(const RedoJob& job);
+  void on_changed(const ChangeJob& job);
+  void on_read(LoadJob& job);
+  void report_load(const LoadedLog& loaded);
+  void load_failed(IoError error);
+  void finish_load();
+
+  Log& log_;
+  LogHost& host_;
+  Plan plan_;
+  std::optional<JobId> job_;
+  JobPriority priority_ = JobPriority::request;
+  bool is_queued_ = false;   // the host has not admitted the next job yet
+  bool is_first_ = true;     // no LoadJob of this log has started yet
+  bool is_exact_;            // the files of the dormant log end where its manifest does
+  bool was_served_ = false;  // readers may still hold slices from before an unload
+};
+
+}  // namespace ottla

@@ -1,0 +1,56 @@
+// Decides what the next seal of a Log does (seal_job.h), and applies its result. A seal writes the files beside the
+// segments, and unlinks the segments that retention has released.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "core/storage/log/log_types.h"
+#include "core/storage/log/segment/segment_deletion_queue.h"
+#include "core/storage/log/sync/pending_seal.h"
+
+namespace ottla {
+
+class SealJob;
+
+class LogSealer {
+ public:
+  LogSealer(Log& log, LogHost& host) : log_(log), host_(host) {}
+
+  // Writes what is missing beside closed segments, and unlinks the released ones that are due. At a shutdown (`all`) it
+  // also covers the active segment, with a snapshot at the log end. Starts no job if there is nothing to do, or if the
+  // log cannot be sealed now.
+  std::optional<JobId> seal(Instant now, bool all);
+  // The same for a caller that starts the job itself, and reports it with on_seal_started().
+  std::unique_ptr<SealJob> make_seal(Instant now, bool all);
+  void on_seal_started(JobId id) { job_ = id; }
+  [[nodiscard]] const SegmentDeletionQueue& deletions() const { return deletions_; }
+
+  // --- For the other parts of the log
+
+  [[nodiscard]] bool has_job() const { return job_.has_value(); }
+  bool completed(JobId id, Job& job);
+  void mark_dirty() { pending_.set_dirty(true); }  // the epochs or the list of segments have changed
+  // Takes a producer snapshot for the end of the active segment. Returns its checksum, or 0 if none was taken.
+  uint32_t on_segment_closed();
+  void reset(PendingSeal pending) { pending_ = std::move(pending); }
+  void set_has_auxiliary_files(bool has) { has_auxiliary_files_ = has; }
+  // Queues a segment whose release will be in the journal's next frame. confirm_deletions() follows each durable frame.
+  void delete_segment(Offset base, Instant now);
+  void confirm_deletions();
+  void drop_deletions() { deletions_ = {}; }
+
+ private:
+  [[nodiscard]] bool skips_seals() const;
+  void sealed(const SealJob& job);
+
+  Log& log_;
+  LogHost& host_;
+  PendingSeal pending_;
+  SegmentDeletionQueue deletions_;
+  std::optional<JobId> job_;
+  bool has_auxiliary_files_ = false;  // the directory may have more than segments and partition.metadata
+};
+
+}  // namespace ottla
