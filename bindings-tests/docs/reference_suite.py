@@ -64,7 +64,7 @@ def failure_count(classes):
 def figure():
     """A test with a race counts as failed."""
     total = sum(COUNTS.values())
-    return f"{total - failure_count(COUNTS):,} of {total:,} integration tests of Apache Kafka {VERSION} pass"
+    return f"{total - failure_count(COUNTS):,} of the {total:,} integration tests in Apache Kafka {VERSION} pass"
 
 
 def set_row(group):
