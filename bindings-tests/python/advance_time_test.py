@@ -149,7 +149,7 @@ def test_a_transaction_times_out_and_holds_nothing_back(cluster):
     topic = create(cluster, settings=COMPACT)
     with (
         cluster.transactional("x") as producer,
-        pytest.raises(ottla.Error, match="the transaction of x is not committed"),
+        pytest.raises(ottla.Error, match="the transaction of x was not committed"),
     ):
         with producer.transaction() as transaction:
             transaction.send(topic, "aborted", key="a").result()

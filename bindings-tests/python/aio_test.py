@@ -138,10 +138,10 @@ def test_failures_are_reported(run, caplog):
         with pytest.raises(ottla.Error, match="MESSAGE_TOO_LARGE"):
             await small.send(bytes(5000))
         small.send(bytes(5000))
-        with pytest.raises(ottla.DeliveryError, match="1 records are not stored"):
+        with pytest.raises(ottla.DeliveryError, match="1 records were not stored"):
             await kafka.flush()
         with pytest.raises(
-            ottla.DeliveryError, match="record 2 of send_many is not stored: MESSAGE_TOO_LARGE"
+            ottla.DeliveryError, match="record 2 of send_many was not stored: MESSAGE_TOO_LARGE"
         ) as caught:
             await small.send_many([b"a", b"b", bytes(5000), b"d"])
         assert caught.value.stored == 2

@@ -208,7 +208,7 @@ def test_a_table_may_be_larger_than_the_buffer(servers, topic, consumer):
 def test_a_record_that_is_not_stored_fails_the_call_or_the_commit(kafka, name):
     kafka.create_topic(name, settings={"max.message.bytes": 1000})
     table = polars.DataFrame({"value": [b"a", bytes(2000)]})
-    with pytest.raises(ottla.DeliveryError, match="record 1 of send_arrow is not stored: MESSAGE_TOO_LARGE"):
+    with pytest.raises(ottla.DeliveryError, match="record 1 of send_arrow was not stored: MESSAGE_TOO_LARGE"):
         kafka.topic(name).send_arrow(table)
     with kafka.transactional(name) as producer:
         with pytest.raises(ottla.Error, match="MESSAGE_TOO_LARGE"), producer.transaction() as out:

@@ -48,7 +48,7 @@ def test_a_cluster_takes_a_port_and_topics(tmp_path, secure):
         ({"port": "9092"}, "port: expects a whole number"),
         ({"port": 70_000}, "port: expects a number up to 65535"),
         ({"port": 9092, "listeners": "PLAINTEXT://127.0.0.1:0"}, "listeners is given twice"),
-        ({"topics": "orders"}, "topics: expects several"),
+        ({"topics": "orders"}, "topics: expects a list or a dictionary"),
         ({"topics": {"orders": 0}}, "partitions: expects a whole number"),
     ],
 )
@@ -119,7 +119,7 @@ def test_a_topic_serves_in_place_of_its_name(cluster):
     for job in numbers.queue("workers", follow=False, dead_letters=letters):
         job.reject()
     assert values(letters.read(count=3)) == [0, 1, 2]
-    with pytest.raises(ValueError, match="dead_letters: expects another topic"):
+    with pytest.raises(ValueError, match="dead_letters: expects a topic other than"):
         numbers.queue("workers", dead_letters=numbers)
     cluster.delete_topic(numbers)
     assert "numbers" not in cluster.topics()
@@ -179,7 +179,7 @@ def test_a_second_fault_does_not_wait_for_records_that_the_first_holds_back(clus
         delivery, began = cluster.topic("orders").send(b"tea"), time.monotonic()
         cluster.inject("Fetch", delay=1).heal()
         assert time.monotonic() - began < SECONDS - 5 and not delivery.done()
-        with pytest.raises(ottla.TimedOutError, match="sent before are not acknowledged within 0.1 s"):
+        with pytest.raises(ottla.TimedOutError, match="previously sent records were not acknowledged within 0.1 s"):
             cluster.advance_time(days=1, timeout=0.1)
         eventually(lambda: cluster.requests("Produce", failed=True))
     delivery.result(SECONDS)

@@ -86,12 +86,12 @@ def test_a_path_in_use_is_refused(tmp_path):
 @pytest.mark.parametrize("nodes", [1, 3])
 def test_the_error_names_this_process_if_it_uses_the_path(tmp_path, script, nodes):
     with ottla.Cluster(tmp_path / "data", nodes=nodes):
-        with pytest.raises(ottla.InUseError, match=r"this very process has it open; call its close\(\)"):
+        with pytest.raises(ottla.InUseError, match=r"another cluster in this process has it open; call its close\(\)"):
             ottla.Cluster(tmp_path / "data", nodes=nodes)
         _, output = script(
             f"import ottla; other = ottla.Cluster(); ottla.Cluster('{tmp_path}/data', nodes={nodes})"
         ).end(1)
-        assert "InUseError" in output and "this very process" not in output
+        assert "InUseError" in output and "another cluster in this process" not in output
 
 
 def test_a_cluster_has_every_name_of_a_connection():
@@ -214,7 +214,7 @@ def test_a_setting_that_is_given_twice_is_refused(tmp_path):
 
 
 def test_a_path_with_blanks_at_an_end_is_refused():
-    assert "blanks" in str(open_error(ValueError, " here"))
+    assert "whitespace" in str(open_error(ValueError, " here"))
 
 
 def test_arguments_of_wrong_types_are_refused():

@@ -157,7 +157,7 @@ def test_send_many_reports_how_many_are_stored(kafka, name):
     kafka.create_topic(name, partitions=1, settings={"max.message.bytes": 1000})
     small = kafka.topic(name)
     small.send_many([b"x"] * 3)
-    with pytest.raises(ottla.DeliveryError, match="record 2 of send_many is not stored: MESSAGE_TOO_LARGE") as caught:
+    with pytest.raises(ottla.DeliveryError, match="record 2 of send_many was not stored: MESSAGE_TOO_LARGE") as caught:
         small.send_many([b"a", b"b", b"x" * 5_000, b"d"])
     assert caught.value.stored == 2
 
@@ -168,10 +168,10 @@ def test_a_failure_that_nobody_has_read_is_logged_and_raised(kafka, name, caplog
     with caplog.at_level(logging.ERROR, "ottla"):
         tiny.send(b"x" * 5_000)
         with pytest.raises(
-            ottla.DeliveryError, match=f"1 records are not stored; the first was for topic {name}: MESSAGE_TOO_LARGE"
+            ottla.DeliveryError, match=f"1 records were not stored; the first was for topic {name}: MESSAGE_TOO_LARGE"
         ):
             kafka.flush()
-    assert f"a record for topic {name} is not stored: MESSAGE_TOO_LARGE" in caplog.text
+    assert f"a record for topic {name} was not stored: MESSAGE_TOO_LARGE" in caplog.text
     kafka.flush()  # it is raised once
     failed = tiny.send(b"x" * 5_000)
     assert failed.exception(SECONDS).code == ottla.ErrorCode.MESSAGE_TOO_LARGE

@@ -77,7 +77,7 @@ def test_partitions_are_assigned_manually(kafka, numbers):
         consumer.assign([even, odd])
         assert consumer.assignment() == {even, odd}
         assert poll_until(consumer, 10) == list(range(1, 20, 2))
-        with pytest.raises(ottla.Error, match="this consumer has no group that could keep its offsets"):
+        with pytest.raises(ottla.Error, match="this consumer has no group to store its offsets"):
             consumer.commit()
         with pytest.raises(ottla.Error, match="INVALID_STATE: this consumer does not have .*-7"):
             consumer.seek((numbers.name, 7), 0)

@@ -52,7 +52,7 @@ def test_a_topic_shows_where_its_partitions_begin_and_end(cluster):
 
 def test_a_group_shows_how_far_it_has_read(cluster):
     orders = cluster.topic("orders", value="int")
-    assert str(cluster.group("billing")) == "Group billing: it has committed nothing"
+    assert str(cluster.group("billing")) == "Group billing: it has no committed offsets"
     with orders.consume("billing") as records:
         for record in records:
             if record.value == 6:
@@ -204,5 +204,5 @@ def test_histories_can_be_plotted(failover, pyplot):
     assert [line.get_label() for line in failover.history("orders").plot("log_end").lines] == [
         f"log_end, node {node}" for node in (1, 2, 3)
     ]
-    with pytest.raises(TypeError, match="there is no plot of a table with the columns record, "):
+    with pytest.raises(TypeError, match="cannot plot a table with the columns record, "):
         writer.deliveries.plot()

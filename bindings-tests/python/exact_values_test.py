@@ -108,7 +108,7 @@ def test_numbers_of_numpy(kafka, orders):
     assert [record.value for record in floats.read()] == [float(numpy.float32(0.1))]
     with pytest.raises(ValueError, match="a float cannot hold"):
         floats.send_many(numpy.array([2**53 + 1]))
-    with pytest.raises(TypeError, match="JSON has no form"):
+    with pytest.raises(TypeError, match="JSON cannot represent"):
         orders.send(numpy.datetime64(1, "ns"))
 
 
@@ -127,7 +127,7 @@ def test_dataclasses_and_uuids_in_json(orders):
     order, name = dataclasses.make_dataclass("Order", ["id", "part"]), uuid.uuid4()
     orders.send_many([order(name, None), order(7, [order(8, MONEY)])], key="id")
     for wrong in (order, order(1, {2: 3})):
-        with pytest.raises(TypeError, match="JSON has no form"):
+        with pytest.raises(TypeError, match="JSON cannot represent"):
             orders.send(wrong)
     assert [(record.key, record.value_bytes.decode()) for record in orders.read()] == [
         (str(name), f'{{"id":"{name}","part":null}}'),
@@ -158,7 +158,7 @@ def test_names_and_partitions_are_not_cut_short(kafka, orders):
         orders.send(1, headers={"a\0b": b""})
     with pytest.raises(ValueError, match="null character"):
         kafka.topic(orders.name + "\0other")
-    with pytest.raises(ValueError, match="no topic has a partition"):
+    with pytest.raises(ValueError, match="is not a valid partition number"):
         orders.send(1, partition=2**32)
     with pytest.raises(TypeError, match="not a single bytearray"):
         orders.send_many(bytearray(b"ab"))
@@ -182,12 +182,12 @@ def test_timestamps_are_exact(orders):
     "timestamp", [-1, -2, 2**63, EPOCH - datetime.timedelta(milliseconds=1), "1969-07-20T20:17:00+00:00", "-9999w"]
 )
 def test_a_timestamp_that_no_record_can_have_is_refused(orders, timestamp):
-    with pytest.raises(ValueError, match="timestamp: expects a time from 1970 on"):
+    with pytest.raises(ValueError, match="timestamp: expects a time in 1970 or later"):
         orders.send(1, timestamp=timestamp)
 
 
 def test_less_than_a_millisecond_is_dropped_with_a_warning(orders):
-    with pytest.warns(UserWarning, match="keeps whole milliseconds") as caught:
+    with pytest.warns(UserWarning, match="have millisecond precision") as caught:
         orders.send(1, timestamp=EPOCH + datetime.timedelta(microseconds=1_999))
     assert caught[0].filename == __file__ and [record.timestamp_ms for record in orders.read()] == [1]
 
@@ -242,7 +242,7 @@ def test_the_timestamps_of_a_table(servers, orders):
         orders.send_many(frame, timestamp="at")
     with pytest.raises(ottla.Error, match="row 1: its timestamp is before 1970"):
         asyncio.run(from_loop(frame))
-    with pytest.raises(ValueError, match="expects a time from 1970 on"):
+    with pytest.raises(ValueError, match="expects a time in 1970 or later"):
         asyncio.run(from_loop(frame, key=lambda row: None))
     assert [(record.timestamp_ms, record.value) for record in orders.read()] == 3 * [
         (86_400_001, {"at": "1970-01-02T00:00:00.001999"})

@@ -140,7 +140,7 @@ kafka.topic("t").send(b"x").result()
 cluster.close()
 kafka.topic("t").send(b"y")
 """)
-    assert "is not stored" in program.end()[1]
+    assert "was not stored" in program.end()[1]
 
 
 READING = """
@@ -201,5 +201,5 @@ def test_a_failure_is_logged_although_nobody_waits(caplog):
         end = time.monotonic() + SECONDS
         while not caplog.records and time.monotonic() < end:
             time.sleep(0.05)
-    assert "a record for topic orders is not stored: TIMED_OUT" in caplog.text
+    assert "a record for topic orders was not stored: TIMED_OUT" in caplog.text
     connection._release()

@@ -77,7 +77,7 @@ def test_threads_acknowledge_records_in_any_order(numbers):
         assert sorted(record.value for record in records) == [13, 16, 19, 22, 25, 28], (
             "nothing beyond the first unacknowledged record"
         )
-        with pytest.raises(ottla.Error, match="consume\\(auto_ack=False\\) leaves it to you"):
+        with pytest.raises(ottla.Error, match="yourself, use consume\\(auto_ack=False\\)"):
             records.ack(taken[0])
 
 
@@ -88,9 +88,11 @@ def test_ack_takes_only_a_record_of_its_topic(kafka, numbers):
     with numbers.consume(numbers.name, follow=False, auto_ack=False) as records:
         taken = list(records)
         for wrong in (3, taken):
-            with pytest.raises(TypeError, match=f"record: expects one record .*, not {type(wrong).__name__}"):
+            with pytest.raises(TypeError, match=f"record: expects a single record .*, not {type(wrong).__name__}"):
                 records.ack(wrong)
-        with pytest.raises(ValueError, match=f"record: expects one of topic {numbers.name}, not of {other.name}"):
+        with pytest.raises(
+            ValueError, match=f"record: expects a record from topic {numbers.name}, not from {other.name}"
+        ):
             records.ack(foreign)
     with numbers.consume(numbers.name, follow=False) as records:
         assert len(list(records)) == 30
@@ -146,7 +148,7 @@ def test_the_lag_of_a_group(kafka, numbers):
     group = kafka.group(numbers.name)
     assert group.offsets() == {} and group.lag() == 0 and group.lag(numbers.name) == 30
     with pytest.raises(
-        TimeoutError, match=f"group {numbers.name} has not caught up within 0 s: it has committed nothing"
+        TimeoutError, match=f"group {numbers.name} did not catch up within 0 s: it has no committed offsets"
     ):
         group.wait_until_caught_up(timeout=0)
     with numbers.consume(numbers.name, follow=False) as records:
@@ -177,8 +179,8 @@ def test_a_second_thread_is_refused(numbers):
         thread.start()
         thread.join(SECONDS)
     assert caught == [
-        f"INVALID_STATE: group {numbers.name}: another thread reads these records; "
-        "each thread needs a consume() of its own"
+        f"INVALID_STATE: group {numbers.name}: another thread is reading these records; "
+        "each thread needs its own consume()"
     ]
     with pytest.raises(ottla.ClosedError, match=f"group {numbers.name}: this member has left"):
         next(iter(records))

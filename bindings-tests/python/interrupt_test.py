@@ -118,7 +118,7 @@ with cluster.transactional("t").transaction(records):
     assert program.line() == "waits"
     time.sleep(0.2)
     program.interrupt()
-    assert "another Ctrl-C ends the wait" in program.line()
+    assert "press Ctrl-C again to stop waiting" in program.line()
     time.sleep(0.2)
     program.interrupt()
     assert "could not be aborted: CLOSED" in program.line()

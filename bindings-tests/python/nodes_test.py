@@ -236,4 +236,4 @@ def test_a_close_logs_why_it_waits_and_can_time_out(caplog):
         patient.topic("orders").send(b"milk")
         with pytest.raises(ottla.DeliveryError):
             patient.close()
-        assert "closing waits for records" in caplog.text
+        assert "close is waiting up to delivery.timeout.ms for records" in caplog.text

@@ -49,7 +49,7 @@ def test_a_group_takes_no_offsets_into_the_next_test(run):
             assert len(list(records)) == 1
 
     def test_second(ottla_cluster, ottla_topic):
-        with pytest.raises(TimeoutError, match="it has committed nothing"):
+        with pytest.raises(TimeoutError, match="it has no committed offsets"):
             ottla_cluster.group("billing").wait_until_caught_up(timeout=0.1)
     """)
 

@@ -52,7 +52,7 @@ def test_a_job_is_retried_until_its_attempts_are_spent(jobs, name):
                 job.retry()
             if job.value == 2:
                 job.reject()
-                with pytest.raises(ottla.Error, match=f"{name}/0@2 is rejected already"):
+                with pytest.raises(ottla.Error, match=f"{name}/0@2 is already rejected"):
                     job.done()
         queue.commit()
     assert sorted(seen) == [(0, 1), (1, 1), (1, 2), (1, 3), (2, 1), (3, 1)]
@@ -73,7 +73,7 @@ def test_a_queue_that_nobody_uses_releases_its_job(jobs, name):
         if job.value == 3:
             break
     assert rest(jobs) == [(3, 2)]
-    with pytest.raises(ottla.ClosedError, match="comes again"):
+    with pytest.raises(ottla.ClosedError, match="will be redelivered"):
         job.done()
 
 
@@ -87,7 +87,7 @@ def test_one_loop_cannot_accept_the_job_of_another(jobs, name):
     with jobs.queue(name) as queue:
         first, second = iter(queue), iter(queue)
         next(first), next(second)
-        with pytest.raises(ottla.Error, match="another loop takes these jobs"):
+        with pytest.raises(ottla.Error, match="another loop is taking these jobs"):
             next(first)
     assert [value for value, _ in rest(jobs)] == [0, 1, 2, 3]
 
@@ -193,7 +193,7 @@ def test_a_job_that_fails_after_the_loop_has_accepted_it_is_logged(jobs, name, c
         first, *_ = queue
     with pytest.raises(OSError), first:
         raise OSError
-    assert f"{name}/0@0 has failed with OSError(), but is done already; without auto_ack=False" in caplog.text
+    assert f"{name}/0@0 failed with OSError(), but is already done; without auto_ack=False" in caplog.text
 
 
 def test_a_consumer_group_is_no_queue(jobs, name):

@@ -24,7 +24,7 @@ def values(records):
 def test_a_range_has_a_truth_a_length_and_an_index(kafka, name):
     numbers = kafka.create_topic(name, 1, value="int")
     assert not numbers.read() and len(numbers.read()) == 0 and numbers.read() == []
-    with pytest.raises(IndexError, match="has no record with the index 0; it has 0"):
+    with pytest.raises(IndexError, match="has no record at index 0; it has 0"):
         numbers.read()[0]
     numbers.send_many(range(5))
     records = numbers.read(start=1)
@@ -97,14 +97,14 @@ def test_count_takes_no_record_below_a_start_that_is_not_reached_yet(cluster):
 
 def test_a_timeout_shows_what_has_come(kafka, name):
     orders = kafka.topic(name, value="json")
-    with pytest.raises(ottla.TimedOutError, match=f"no record has come within 0.1 s: .*{name}"):
+    with pytest.raises(ottla.TimedOutError, match=f"no record arrived within 0.1 s: .*{name}"):
         orders.read(count=1, timeout=0.1)
     kafka.create_topic(orders, 1).send({"id": 1}, key="eu")
     kafka.topic(orders, value="bytes").send(b"not JSON")
     with pytest.raises(ottla.TimedOutError) as failure:
         orders.read(count=3, timeout=0.1)
     assert failure.value.message.splitlines() == [
-        f"topic {name}: only 2 of 3 records have come within 0.1 s:",
+        f"topic {name}: only 2 of 3 records arrived within 0.1 s:",
         "partition  offset  key   value",
         "        0       0  'eu'  {'id': 1}",
         "        0       1  None  b'not JSON'",

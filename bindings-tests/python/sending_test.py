@@ -210,7 +210,7 @@ def lose(sent=None):
 
 
 def test_a_child_logs_what_it_could_not_store(program):
-    assert "a record for topic t is not stored: TIMED_OUT" in program("run(context, lose)", more=WITHOUT_CLUSTER)[1]
+    assert "a record for topic t was not stored: TIMED_OUT" in program("run(context, lose)", more=WITHOUT_CLUSTER)[1]
 
 
 def test_a_terminated_child_logs_what_it_could_not_store(program):
@@ -218,7 +218,7 @@ def test_a_terminated_child_logs_what_it_could_not_store(program):
         "child = start_waiting(context, lose)\nchild.terminate()\nchild.join()\nprint(child.exitcode)",
         more=WITHOUT_CLUSTER,
     )
-    assert out == f"{-signal.SIGTERM}\n" and "terminated with records that are not acknowledged" in err
+    assert out == f"{-signal.SIGTERM}\n" and "terminating with unacknowledged records" in err
 
 
 ENDS = {
@@ -294,7 +294,7 @@ def test_an_event_loop_sends_a_value_as_it_was(servers, kafka, topic):
             for number in range(3):  # they wait until the topic's leader is known
                 value["id"] = number
                 some.send(value)
-            with pytest.raises(TypeError, match="JSON has no form"):
+            with pytest.raises(TypeError, match="JSON cannot represent"):
                 some.send(object())
 
     asyncio.run(asyncio.wait_for(main(), SECONDS))

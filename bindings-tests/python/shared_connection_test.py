@@ -223,7 +223,7 @@ def test_a_flush_raises_all_failures_at_once(run):
         with pytest.raises(ottla.TimedOutError):
             await kafka.topic("out").send(b"tea", partition=99).result(0)
         kafka.topic("out").send(TOO_LARGE)
-        with pytest.raises(ottla.DeliveryError, match="2 records are not stored"):
+        with pytest.raises(ottla.DeliveryError, match="2 records were not stored"):
             await kafka.flush()
 
     run(test)

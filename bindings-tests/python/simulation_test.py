@@ -155,9 +155,9 @@ def test_an_error_says_what_is_expected():
         sim.run(ms=-1)
     with pytest.raises(ottla.Error, match="can only rewind to the past"):
         sim.at(ms=1_000)
-    with pytest.raises(ValueError, match="topic: expects a word without blanks, not 'my orders'"):
+    with pytest.raises(ValueError, match="topic: expects a single word without spaces, not 'my orders'"):
         sim.create_topic("my orders")
-    with pytest.raises(KeyError, match="there is no column 'hw'; there is ms, node"):
+    with pytest.raises(KeyError, match="there is no column 'hw'; the columns are ms, node"):
         sim.history("orders")["hw"]
     with pytest.raises(ottla.SettingError):
         ottla.Simulation(log_retention_hour=1)
@@ -220,7 +220,7 @@ def test_a_run_of_the_simulators_tests_is_repeated():
     for call in (run.lost, run.nodes[0].kill, lambda: run.run(ms=1), lambda: run.at(ms=0)):
         with pytest.raises(ottla.Error, match="only its events can be listed"):
             call()
-    with pytest.raises(ValueError, match="a seed is a whole number"):
+    with pytest.raises(ValueError, match="a seed must be a whole number"):
         ottla.Simulation(workload="records", seed=1.5)
     with pytest.raises(
         ottla.Error,
@@ -259,9 +259,9 @@ def test_the_command_says_what_is_wrong():
     assert "there is no node 4" in shell("ottla sim 'kill 4'", code=1)
     assert "--set: expects NAME=VALUE, not tea" in shell("ottla sim --set tea", code=2)
     assert "needs --workload" in shell("ottla sim --replication-factor 1", code=2)
-    assert "takes no lines" in shell("ottla sim --workload records lost", code=2)
+    assert "cannot be combined with LINE" in shell("ottla sim --workload records lost", code=2)
     assert "takes no settings" in shell("ottla sim --workload records --set min.insync.replicas=2", code=2)
-    assert "a seed is a whole number from 0" in shell("ottla sim --workload records --seed -1", code=2)
+    assert "a seed must be a whole number from 0" in shell("ottla sim --workload records --seed -1", code=2)
 
 
 def test_the_command_ends_quietly_when_its_pipe_is_closed():

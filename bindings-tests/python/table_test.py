@@ -67,7 +67,7 @@ def test_bytes_stay_bytes_and_damaged_text_is_an_error(kafka, orders):
 
 
 def test_a_range_that_follows_is_no_table(orders):
-    with pytest.raises(ValueError, match="has no end, so it is no table"):
+    with pytest.raises(ValueError, match="has no end, so it cannot be used as a table"):
         polars.DataFrame(orders.read(follow=True))
 
 

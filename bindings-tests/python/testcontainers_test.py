@@ -44,7 +44,7 @@ def test_what_it_cannot_do_is_an_error():
         KafkaContainer().with_env("KAFKA_NUM_PARTITION", 3).start()
     with pytest.raises(AttributeError, match="no with_network: .* not in Docker"):
         KafkaContainer().with_network(None)
-    with pytest.raises(ValueError, match="only the port 9093"):
+    with pytest.raises(ValueError, match="exposes only port 9093"):
         KafkaContainer().with_bind_ports(9092, 9092)
     with pytest.raises(RuntimeError, match="call start"):
         KafkaContainer().get_bootstrap_server()

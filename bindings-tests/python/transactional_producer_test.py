@@ -160,7 +160,10 @@ def test_a_transaction_does_not_commit_past_records_that_wait_for_ack(kafka, top
 def test_a_transaction_takes_only_what_consume_returns(kafka):
     with kafka.transactional("wrong") as producer, kafka.consumer("wrong") as consumer:
         for wrong in (consumer, []):
-            with pytest.raises(TypeError, match="records: expects what Topic.consume"), producer.transaction(wrong):
+            with (
+                pytest.raises(TypeError, match="records: expects the result of Topic.consume"),
+                producer.transaction(wrong),
+            ):
                 pass
 
 

@@ -149,7 +149,7 @@ def test_a_frame_becomes_its_rows(kafka, way, frame, rows):
         (Frame({"a": [1]}, index=pandas.Index([2], name="a")), "index a differs from its column a"),
         (Frame([[1, 2]], columns=[1, "1"]), "several columns with the same name"),
         (Frame({("a", "b"): [1]}), "several levels"),
-        (pyarrow.table(Frame({"a": [pandas.Period("2024-01")]})), "column a has periods"),
+        (pyarrow.table(Frame({"a": [pandas.Period("2024-01")]})), "column a has pandas periods"),
     ],
 )
 def test_a_frame_that_would_change_is_refused(kafka, way, frame, text):

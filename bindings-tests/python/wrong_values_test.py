@@ -31,16 +31,20 @@ def things(kafka):
             ValueError,
             "Kafka's name for queue.buffering.max.ms is linger.ms",
         ),
-        ("kafka.topic(5)", TypeError, "topic: expects its name, not 5"),
+        ("kafka.topic(5)", TypeError, "topic: expects a name, not 5"),
         (
             'kafka.topic("t", key="utf8")',
             ValueError,
             "key: expects bytes, str, json, int, float or a pair of functions (encode, decode), not 'utf8'",
         ),
-        ('kafka.create_topic("x", partitions=0)', ValueError, "partitions: expects a whole number from 1 on, not 0"),
-        ('kafka.create_topic("x", partitions="3")', TypeError, "partitions: expects a whole number from 1 on, not '3'"),
+        ('kafka.create_topic("x", partitions=0)', ValueError, "partitions: expects a whole number of 1 or more, not 0"),
+        (
+            'kafka.create_topic("x", partitions="3")',
+            TypeError,
+            "partitions: expects a whole number of 1 or more, not '3'",
+        ),
         ('kafka.create_topic("x", settings=[5])', TypeError, "settings must be a dictionary, not list"),
-        ('kafka.group("")', ValueError, "group: expects its name, not ''"),
+        ('kafka.group("")', ValueError, "group: expects a name, not ''"),
         ('plain.send(b"x").result("soon")', TypeError, "timeout: expects a number of seconds, not str"),
         ('plain.send("x")', TypeError, "value: expects bytes, not 'x'; topic(..., value=\"str\") takes other values"),
         ('plain.send(b"x", key=5)', TypeError, "key: expects a str, not 5"),
@@ -57,33 +61,37 @@ def things(kafka):
             "headers: expects a dictionary or pairs of a name and bytes",
         ),
         ('plain.send(b"x", headers=5)', TypeError, "headers: expects a dictionary or pairs of a name and bytes"),
-        ('plain.send(b"x", partition="0")', TypeError, "partition: expects a whole number from 0 on, not '0'"),
+        ('plain.send(b"x", partition="0")', TypeError, "partition: expects a whole number of 0 or more, not '0'"),
         (
             'plain.send(b"x", partition=7)',
             LookupError,
             "topic wrong-values has no partition 7; it has 2, counted from 0",
         ),
         ('plain.send(b"x", timestamp="soon")', ValueError, "timestamp: expects milliseconds, a datetime"),
-        ('plain.send(b"x").add_done_callback(5)', TypeError, "callback: expects a function of a delivery, not 5"),
+        (
+            'plain.send(b"x").add_done_callback(5)',
+            TypeError,
+            "callback: expects a function that takes a delivery, not 5",
+        ),
         (
             'plain.send_many(b"abc")',
             TypeError,
-            "send_many expects several values, not a single bytes; send() takes one",
+            "send_many expects several values, not a single bytes; use send() for one value",
         ),
         (
             'plain.send_many([b"a"], key=5)',
             TypeError,
-            "key: expects a function of a value, or the name of a field, not 5",
+            "key: expects a function that takes a value, or the name of a field, not 5",
         ),
-        ('plain.read(last="3")', TypeError, "last: expects a whole number from 1 on, not '3'"),
+        ('plain.read(last="3")', TypeError, "last: expects a whole number of 1 or more, not '3'"),
         ("plain.read(partition=7)", LookupError, "topic wrong-values has no partition 7; it has 2, counted from 0"),
         (
             "plain.read(start=1.5)",
             TypeError,
-            "start: expects an offset as an int, a datetime, a timedelta or a text, not float",
+            "start: expects an offset as an int, a datetime, a timedelta or a string, not float",
         ),
-        ("plain.read(start=-1)", ValueError, 'there are "earliest", "latest" and last=10'),
-        ("plain.read(start=1_800_000_000_000)", ValueError, "looks like a timestamp; give that as a datetime"),
+        ("plain.read(start=-1)", ValueError, 'you can also use "earliest", "latest" or last=10'),
+        ("plain.read(start=1_800_000_000_000)", ValueError, "looks like a timestamp; pass it as a datetime"),
         ('plain.send(b"x", key=b"k")', TypeError, 'topic(..., key="bytes") takes other values'),
         ('plain.send(b"x", timestamp=1.5)', TypeError, "timestamp: expects milliseconds"),
         ('plain.send(b"x").get()', AttributeError, "result() waits for a delivery"),
@@ -96,30 +104,30 @@ def things(kafka):
         (
             'plain.consume("g", auto_offset_reset="latest")',
             TypeError,
-            "it takes group, follow, auto_ack. A client's settings go to ottla.connect()",
+            "it takes group, follow, auto_ack. Pass client settings to ottla.connect()",
         ),
-        ('kafka.consumer("g").subscribe(["^a.*"])', ValueError, "a pattern is written re.compile('a.*')"),
+        ('kafka.consumer("g").subscribe(["^a.*"])', ValueError, "for a pattern, pass re.compile('a.*')"),
         ('kafka.consumer("g").commit(5)', TypeError, "{(record.topic, record.partition): record.offset + 1}"),
-        ("plain.consume(None)", TypeError, "group: expects its name, not None"),
+        ("plain.consume(None)", TypeError, "group: expects a name, not None"),
         (
             "pickle.dumps(kafka)",
             TypeError,
-            "a connection belongs to its process and cannot be pickled; open another one there",
+            "a connection belongs to its process and cannot be pickled; open a new one in the other process",
         ),
         (
             'pickle.dumps(plain.send(b"x"))',
             TypeError,
-            "a delivery belongs to its process and cannot be pickled; what its result() returns can",
+            "a delivery belongs to its process and cannot be pickled; pickle its result() instead",
         ),
         (
             'pickle.loads(pickle.dumps(plain)).send(b"x")',
             ottla.Error,
-            "what was pickled has no connection; open one and ask it for the topic",
+            "an unpickled object has no connection; open one and get the topic from it",
         ),
         (
             "list(pickle.loads(pickle.dumps(plain.read())))",
             ottla.Error,
-            "what was pickled has no connection; open one and ask it for the topic",
+            "an unpickled object has no connection; open one and get the topic from it",
         ),
     ],
 )
@@ -139,8 +147,8 @@ def test_the_commit_of_one_record_gets_a_hint(kafka, name):
 def test_a_member_of_a_group_cannot_be_pickled_and_its_batches_have_a_size(things):
     with things["plain"].consume("wrong-values") as records:
         with pytest.raises(
-            TypeError, match="a member of a group belongs to its process and cannot be pickled; the records can"
+            TypeError, match="a group member belongs to its process and cannot be pickled; pickle its records instead"
         ):
             pickle.dumps(records)
-        with pytest.raises(ValueError, match="size: expects a whole number from 1 on, not 0"):
+        with pytest.raises(ValueError, match="size: expects a whole number of 1 or more, not 0"):
             next(records.batches(0))

@@ -301,9 +301,9 @@ def test_avro_drops_no_field_of_a_subclass(kafka, name):
 @pytest.mark.parametrize(
     "cls, text",
     [
-        (model(dict[str, Any]), "no form for Pydantic's type 'any'"),
-        (model(pydantic.Json[list[int]]), "no form for Pydantic's type 'json'"),
-        (model(int, Field(validation_alias=pydantic.AliasPath("b", 0))), "no form for an AliasPath"),
+        (model(dict[str, Any]), "cannot represent Pydantic's type 'any'"),
+        (model(pydantic.Json[list[int]]), "cannot represent Pydantic's type 'json'"),
+        (model(int, Field(validation_alias=pydantic.AliasPath("b", 0))), "cannot represent an AliasPath"),
         (model(Annotated[str, pydantic.PlainSerializer(lambda _: "*", when_used="json")]), "runs only for JSON"),
     ],
 )

@@ -198,7 +198,7 @@ def test_protobuf_takes_no_null_of_a_table_for_a_default(kafka, name):
     [
         ("bytes", "'YQ=='", "expects bytes"),
         ({"type": "int", "logicalType": "date"}, "'2026-01-01'", "expects a date"),
-        ("float", "0.123456789012::double", "a float of 32 bits cannot hold"),
+        ("float", "0.123456789012::double", "a 32-bit float cannot hold"),
         ("double", "9007199254740993", "a float cannot hold"),
         ({"type": "long", "logicalType": "timestamp-millis"}, "timestamp '2026-01-01'", "with a time zone"),
         ("int", "1 x, 2", "several columns with the same name"),

@@ -341,11 +341,11 @@ def test_a_value_of_another_class_registers_nothing(kafka, name):
 @pytest.mark.parametrize(
     "spec, text",
     [
-        (str, 'the serde is called "str", in quotes'),
-        (record_of(a=(set[int],)), r"One.a: Avro has no form for set\[int\]; expects bool"),
-        (record_of(a=(dict[int, int],)), "One.a: Avro has no form"),
+        (str, 'for the serde, write "str" in quotes'),
+        (record_of(a=(set[int],)), r"One.a: Avro cannot represent set\[int\]; expects bool"),
+        (record_of(a=(dict[int, int],)), "One.a: Avro cannot represent"),
         (record_of(a=(int, None)), "One.a: its default None does not fit"),
-        (record_of(a=(Union[list[int], list[str]],)), "Avro has no form for One"),
+        (record_of(a=(Union[list[int], list[str]],)), "Avro cannot represent One"),
         (record_of(a=(Order,), b=(NewOrder,)), "two types are called Order"),
         (record_of(a=(Annotated[int, ottla.Avro(logicalType="date")],)), "One.a: a int cannot be"),
         (record_of(a=("Missing",)), "Missing.*top level"),

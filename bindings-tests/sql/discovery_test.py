@@ -69,7 +69,7 @@ def test_other_values_are_one_column(kafka):
     assert columns_of(kafka, "tea", b"\xff", name="bytes") == {"value": "BLOB"}
     assert columns_of(kafka, (7).to_bytes(8, "big"), name="numbers") == {"value": "BLOB"}
     assert rows_of(kafka, discover(kafka, "texts")) == [("tea",), ("[1]",), ("{}",)]
-    with pytest.raises(ottla.SqlError, match="no JSON objects"):
+    with pytest.raises(ottla.SqlError, match="not JSON objects"):
         discover(kafka, "texts", "json")
     with pytest.raises(ottla.SqlError, match="no subject texts-value"):
         discover(kafka, "texts", "avro")

@@ -207,7 +207,9 @@ def test_flink_writes_what_ottla_writes(kafka, gateway, name):
 
 def test_a_topic_that_exists_is_not_written_again(kafka, gateway):
     query = kafka.sql("CREATE STREAM again AS SELECT id FROM orders", run=False)
-    with pytest.raises(ottla.TopicExistsError, match="the topic orders exists, and a job would write all again"):
+    with pytest.raises(
+        ottla.TopicExistsError, match="the topic orders already exists, and a new job would write everything again"
+    ):
         query.submit_to_flink(gateway, topic="orders")
 
 
@@ -226,7 +228,7 @@ def test_a_job_has_the_credentials_of_a_secure_cluster(gateway):
 def test_an_error_of_flink_is_its_root_cause(gateway):
     with flink.session(gateway) as execute, pytest.raises(ottla.Error) as raised:
         execute("SELECT * FROM nowhere")
-    assert raised.value.message == "Flink says: Object 'nowhere' not found"
+    assert raised.value.message == "Flink reported: Object 'nowhere' not found"
 
 
 def test_the_script_of_the_guide_runs(gateway):

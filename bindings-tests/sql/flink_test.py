@@ -69,7 +69,7 @@ REFUSED = {
     "LIKE(VARCHAR, VARCHAR)": "STREAM AS SELECT n FROM samples WHERE s LIKE s",
     "a cast from VARCHAR to INTEGER": "STREAM AS SELECT customer::INTEGER AS r FROM orders",
     "a cast with try cast": "STREAM AS SELECT try_cast(id AS TINYINT) AS r FROM orders",
-    "a DOUBLE as a text": "STREAM AS SELECT d::VARCHAR AS r FROM samples",
+    "a DOUBLE as a string": "STREAM AS SELECT d::VARCHAR AS r FROM samples",
     "an interval of months": "STREAM AS SELECT ts + INTERVAL 1 MONTH AS r FROM orders",
     "* with a result of the type DECIMAL(38,8)": "STREAM AS SELECT m::DECIMAL(38,4) * 0.0001 AS r FROM samples",
     "the column data of the type BLOB": "STREAM AS SELECT * FROM samples",
@@ -155,7 +155,7 @@ def test_a_refused_job_leaves_no_topic_and_its_error_has_no_secret(declared, mon
         with pytest.raises(ottla.Error) as raised:
             query.submit_to_flink(url)
         server.shutdown()
-    assert raised.value.message == "Flink says: no '<secret>',"
+    assert raised.value.message == "Flink reported: no '<secret>',"
     assert "'org.apache.flink.kafka.shaded.org.apache.kafka.common.security.scram.Scram" in "".join(server.seen)
     assert server.seen[-1] == "DELETE"
     assert "unwanted_flink" not in declared.topics()

@@ -287,7 +287,7 @@ def test_what_no_format_can_hold_is_refused():
         formats.check(stream({"u": "UNION(a INTEGER)[]"}))
     with pytest.raises(SqlError, match="kafka holds one column, but s has 2"):
         formats.check(stream({"a": "INTEGER", "b": "INTEGER"}, value_format="kafka"))
-    with pytest.raises(SqlError, match=r"Avro has no field with the name count_star\(\); rename it"):
+    with pytest.raises(SqlError, match=r"count_star\(\) is not a valid Avro field name; rename it"):
         formats.check(stream({"count_star()": "BIGINT"}, value_format="avro"))
 
 

@@ -242,7 +242,7 @@ def test_insert_needs_the_names_of_its_stream_and_a_schema_that_exists(ksql):
     ksql.sql(
         f"{SALES} CREATE STREAM p (a INT) WITH (VALUE_FORMAT='PROTOBUF'); {declared('t', 'id INT KEY, a INT, b INT')}"
     )
-    with pytest.raises(ottla.SqlError, match="has the columns ID, B, A, and T has ID, A, B"):
+    with pytest.raises(ottla.SqlError, match="has the columns ID, B, A, but T has ID, A, B"):
         ksql.sql("INSERT INTO t SELECT id, amount AS b, 0 AS a FROM sales")
     with pytest.raises(ottla.SqlError, match="needs a schema in the subject P-value"):
         ksql.sql("INSERT INTO p VALUES (1)")
@@ -321,17 +321,17 @@ VALUES = {
 }
 REFUSED = {
     "SELECT list_sum(ARRAY[1]) FROM s": "ksqlDB has no function LIST_SUM",
-    "SELECT i FROM s ORDER BY i": "SET dialect = 'duckdb' has them",
+    "SELECT i FROM s ORDER BY i": "to use them, SET dialect = 'duckdb'",
     "SELECT FORMAT_TIMESTAMP(ROWTIME, 'yyyy') FROM s": "FROM_UNIXTIME",
     "SELECT a.i FROM s a JOIN s b ON a.i = b.i": "needs WITHIN",
     "SELECT (SELECT 1) FROM s": "no such expression",
     "SELECT COUNT(*) FROM s": "needs GROUP BY",
-    "SELECT REGEXP_REPLACE(s, 'a(?=b)', '') FROM s": "the syntax of RE2",
+    "SELECT REGEXP_REPLACE(s, 'a(?=b)', '') FROM s": "use RE2 syntax",
     "SELECT REGEXP_REPLACE(s, 'a', '', 'i') FROM s": "does not take 4 arguments",
     "SELECT CAST(ARRAY[1] AS STRING) FROM s": "to_json_string",
     "SELECT i FROM s a JOIN s b WITHIN 1 HOUR ON a.i = b.i": "write A.I",
     "SELECT a.i FROM s a LEFT JOIN s b WITHIN 1 HOUR ON a.i = b.i": "without GRACE PERIOD",
-    "CREATE TABLE t AS SELECT COUNT(*) FROM s GROUP BY i": "select S.I, too",
+    "CREATE TABLE t AS SELECT COUNT(*) FROM s GROUP BY i": "also select S.I",
     "CREATE STREAM t AS SELECT ROWTIME, i FROM s": "rename this one with AS",
     "SELECT " + "SUBSTRING(" * 12 + "s" + ", 1, 1)" * 12 + " FROM s": "nested too deeply",
 }

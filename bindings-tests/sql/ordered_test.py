@@ -127,7 +127,7 @@ def test_a_backlog_through_a_chain_gives_the_batch_answer(kafka, options, key):
     final.wait()
     assert (changes.status().late, final.status().late) == (0, 0), "a record is late"
     assert sum(changes.rows()["n"]) == 200_000 and sorted(final) == sorted(changes)[:-1]
-    assert "waits until the queries that write mixed have the watermark" in final.status().waits_for
+    assert "waits until the queries that write mixed reach the watermark" in final.status().waits_for
 
 
 def test_a_chain_waits_for_the_slowest_source_of_its_first_query(kafka):

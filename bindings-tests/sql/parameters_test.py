@@ -149,15 +149,15 @@ def test_nothing_is_executed_if_the_parameters_do_not_fit(kafka):
         ("?", [{1}], "not builtins.set"),
         ("?", [2**128], "128 bits"),
         ("?", [decimal.Decimal("1e38")], "38 digits"),
-        ("?", [decimal.Decimal("nan")], "is finite"),
+        ("?", [decimal.Decimal("nan")], "must be finite"),
         ("?", [[1, "2"]], "one type"),
-        ("?", [[2**60 + 1, 0.5]], "all digits"),
-        ("?", [[{"a": [2**60 + 1]}, {"a": [0.5]}]], "all digits"),
-        ("?", [[decimal.Decimal("1e30"), decimal.Decimal("1e-30")]], "all digits"),
+        ("?", [[2**60 + 1, 0.5]], "all the digits"),
+        ("?", [[{"a": [2**60 + 1]}, {"a": [0.5]}]], "all the digits"),
+        ("?", [[decimal.Decimal("1e30"), decimal.Decimal("1e-30")]], "all the digits"),
         ("1; CREATE STREAM s (a INT) WITH (kafka_topic = ?)", [None], "but found NULL"),
-        ("?", [{1: 2}], "keys are names"),
+        ("?", [{1: 2}], "keys must be names"),
         ("?", ["\ud800"], "surrogates"),
-        ("?", [datetime.time(tzinfo=datetime.timezone.utc)], "no time zone"),
+        ("?", [datetime.time(tzinfo=datetime.timezone.utc)], "cannot have a time zone"),
     ]:
         with pytest.raises(ottla.SqlError, match=re.escape(reason)):
             kafka.sql(f"{ORDERS}; SELECT {items}", parameters)

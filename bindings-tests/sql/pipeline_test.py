@@ -334,7 +334,7 @@ def test_a_snapshot_keeps_what_parquet_would_round(start, tmp_path):
     run.restart()
     run.pipeline.load(str(tmp_path / "snapshot"), saved)
     assert run.send("a", {"v": 2**62}) == [f"({2**63 + 1}, '00:00:00.000005')"]
-    with pytest.raises(Paused, match="does not fit"):
+    with pytest.raises(Paused, match="is incompatible"):
         start("SELECT sum(k) FROM a").pipeline.load(str(tmp_path / "snapshot"), saved)
 
 

@@ -175,7 +175,7 @@ def test_a_misspelled_column_gets_the_nearest_name(kafka):
         rows["custmer"]
     with pytest.raises(AttributeError, match="did you mean customer"):
         _ = next(iter(rows)).custmer
-    with pytest.raises(ottla.SqlError, match="there is no column xyz; there is id, page, customer, "):
+    with pytest.raises(ottla.SqlError, match="there is no column xyz; the columns are id, page, customer, "):
         kafka.sql("SELECT xyz FROM visits")
     for text in [
         "SELECT custmer FROM visits",

@@ -269,7 +269,7 @@ def test_an_output_that_is_too_large_pauses_until_the_topic_takes_it(kafka):
     source.send_many([{"n": 500}] * 20)  # only together they are too large
     query.wait()
     source.send_many([{"n": 1}, {"n": 1_500_000}])
-    with pytest.raises(ottla.Error, match=r"paused.*raise max\.message\.bytes of topic texts"):
+    with pytest.raises(ottla.Error, match=r"paused.*increase max\.message\.bytes of topic texts"):
         query.wait()
     change = {"name": "max.message.bytes", "configOperation": 0, "value": "2000000"}
     kafka.admin.send_request(
@@ -306,7 +306,7 @@ def test_a_program_replays_no_steps_with_the_revision_of_another(kafka, other, m
     numbers(kafka).send_many([{"n": 1}, {"n": 2}])
     text = "CREATE OR REPLACE TABLE total AS SELECT sum(n) AS total FROM numbers WHERE n > {}".format
     other.sql(text(0)).wait()
-    with pytest.raises(ottla.Error, match=f"which this program has not given.*{re.escape(text(0))}"):
+    with pytest.raises(ottla.Error, match=f"which this program has not defined.*{re.escape(text(0))}"):
         kafka.sql(text(1)).wait()
     kafka.sql(text(0)).wait()
     kafka.sql(f"{text(1)}; INSERT INTO numbers VALUES (1), (4); RESUME total").wait()
@@ -349,7 +349,7 @@ def test_wait_follows_all_queries_that_lead_to_a_topic(kafka, other):
 def test_a_query_without_a_worker_says_so(kafka):
     numbers(kafka).send_many([{"n": 1}])
     query = kafka.sql("CREATE STREAM copied AS SELECT n FROM numbers", run=False)
-    with pytest.raises(ottla.TimedOutError, match="no worker runs it"):
+    with pytest.raises(ottla.TimedOutError, match="no worker is running it"):
         query.wait(timeout=0.1)
     assert (query.status().state, query.status().lag) == ("stopped", 1)
 

@@ -250,7 +250,7 @@ def test_the_environment_names_the_cluster_unless_the_command_line_does(servers,
         (["--serve", "SELECT 1"], 2, "not allowed with"),
         (["--flink-gateway", "http://localhost"], 2, "needs --flink"),
         (["--read-only", "--serve"], 2, "not to --serve"),
-        (["-b", "", "SELECT 1"], 2, "not empty"),
+        (["-b", "", "SELECT 1"], 2, "must not be empty"),
         (["--param", "who"], 2, "expects NAME=TEXT"),
         (["--param", "who:=ann"], 2, "ann is not JSON"),
         (["--set", "tea"], 2, "expects NAME=VALUE"),
@@ -306,7 +306,7 @@ def test_the_prompt_survives_errors_and_ctrl_c_and_runs_queries_until_it_ends(se
 
 def test_the_prompt_warns_of_all_dead_letters_and_a_script_of_those_that_it_misses(servers, kafka, orders):
     orders.send({"customer": "cy", "amount": "much"}).result()
-    with pytest.warns(RuntimeWarning, match=(told := "query spent: its result lacks 1 bad record")):
+    with pytest.warns(RuntimeWarning, match=(told := "query spent: its result is missing 1 bad record")):
         kafka.sql(SPENT).wait()
     with terminal(servers) as shell:
         assert [told in shell.type("SELECT 1;\n") for _ in range(2)] == [True, False]

@@ -47,13 +47,13 @@ def test_a_declaration_creates_its_topic_and_every_connection_knows_it(kafka, ot
     assert list(other.sql("DESCRIBE customers")) == [("id", "VARCHAR", "key"), ("country", "VARCHAR", None)]
     assert ("rowtime", "TIMESTAMP", "event time, pseudocolumn") in list(other.sql("DESCRIBE ORDERS EXTENDED"))
 
-    error = refused(other, "CREATE STREAM ORDERS (id INT)", "stream orders exists already")
+    error = refused(other, "CREATE STREAM ORDERS (id INT)", "stream orders already exists")
     assert error.position == len("CREATE STREAM ")
-    assert str(other.sql("CREATE STREAM IF NOT EXISTS orders (id INT)")) == "Stream orders exists already"
+    assert str(other.sql("CREATE STREAM IF NOT EXISTS orders (id INT)")) == "Stream orders already exists"
     refused(other, "CREATE STREAM more (id INT) WITH (kafka_topic = 'orders', partitions = 3)", "with 2 partitions")
     refused(other, "CREATE STREAM x (id INT) WITH (kafka_topic = '_ottla_sql')", "is internal")
     refused(other, "CREATE STREAM unknown", "there is no topic unknown")
-    refused(other, "DROP TABLE orders", "say DROP STREAM orders")
+    refused(other, "DROP TABLE orders", "use DROP STREAM orders")
     other.sql("DROP STREAM orders; DROP STREAM IF EXISTS orders; DROP TABLE customers DELETE TOPIC")
     assert "CRM" not in kafka.topics() and len(kafka.sql("FROM orders")) == 3
     refused(kafka, "DROP STREAM orders", "DELETE TOPIC would delete its topic")
@@ -135,14 +135,14 @@ def test_a_query_gets_a_topic_of_its_own_and_keeps_its_sources(kafka):
     kafka.sql(SPENT, run=False)
     assert policy(kafka, "spent") == "compact" and len(kafka.topic("spent").partitions()) == 2
     assert [(row.name, row.state, row.lag) for row in kafka.sql("SHOW QUERIES")] == [("spent", "stopped", 3)]
-    refused(kafka, "INSERT INTO spent VALUES ('ann', 1)", "only its query writes")
+    refused(kafka, "INSERT INTO spent VALUES ('ann', 1)", "can be written only by its query")
     refused(kafka, "DROP STREAM orders", "orders is in use; first DROP TABLE spent")
     refused(kafka, "CREATE OR REPLACE STREAM orders (id BIGINT)", "while it is in use")
     kafka.sql("CREATE OR REPLACE STREAM orders (id BIGINT, customer VARCHAR, amount INT, note VARCHAR)")
     refused(kafka, "CREATE STREAM x WITH (kafka_topic = 'orders') AS FROM orders", "cannot read what it writes")
-    refused(kafka, SPENT.replace("spent", "x WITH (kafka_topic = 'spent')"), "query spent writes topic spent already")
+    refused(kafka, SPENT.replace("spent", "x WITH (kafka_topic = 'spent')"), "query spent already writes topic spent")
     kafka.topic("foreign").send_many([b"{}"])
-    refused(kafka, 'CREATE OR REPLACE STREAM "foreign" AS FROM orders', "records that this query has not written")
+    refused(kafka, 'CREATE OR REPLACE STREAM "foreign" AS FROM orders', "records that this query did not write")
     kafka.create_topic("plain")
     refused(kafka, SPENT.replace("spent", "plain"), "cleanup.policy=delete")
     error = refused(kafka, "CREATE STREAM x AS SELECT idd FROM orders", "idd")
@@ -178,23 +178,23 @@ def test_or_replace_refuses_what_the_state_cannot_give(kafka):
     lose_orders(kafka)
     text = SPENT.replace("(amount)", "(amount + id)")
     changes = {
-        "another state": [
+        "different state": [
             ("+", "-"),
             ("sum", "max"),
             ("total", "total, count(*)"),
             ("BY customer", "BY customer, id > 1"),
         ],
-        "another condition": [("BY customer", "BY customer HAVING total > 10")],
+        "a different condition": [("BY customer", "BY customer HAVING total > 10")],
         "its column total is DOUBLE": [("id)", "id)::DOUBLE")],
         "its key_format is json": [("spent", "spent WITH (format = 'json')")],
         "its topic is": [("spent", "spent WITH (kafka_topic = 'other')")],
-        "another start": [("spent", "spent WITH (start = 'latest')")],
+        "a different start": [("spent", "spent WITH (start = 'latest')")],
     }
     for reason, replacements in changes.items():
         for old, new in replacements:
             changed = text.replace(old, new).replace("SELECT", "SELECT id > 1," if "id > 1" in new else "SELECT")
             error = refused(kafka, changed, reason)
-            assert "first say DROP TABLE spent DELETE TOPIC. The oldest records of orders are gone" in str(error)
+            assert "first run DROP TABLE spent DELETE TOPIC. The oldest records of orders are gone" in str(error)
     kafka.sql(text.replace("GROUP", "WHERE id > 0 GROUP") + "; INSERT INTO orders VALUES (4, 'ann', 1)")
     spent.wait()
     assert sorted(spent) == [("ann", 51), ("bob", 7)]
@@ -224,9 +224,9 @@ def test_a_program_runs_no_other_definition_than_its_own(kafka, other):
     catalog.put(dataclasses.replace(own, select=dataclasses.replace(own.select, sql="SELECT -id AS id FROM orders")))
     until(lambda: query.status().state == "stopped", "the program has left the query")
     catalog.put(dataclasses.replace(own, sources=(source,), id="0123abcd"))
-    with pytest.warns(RuntimeWarning, match="exists with another definition, so this program does not run it"):
+    with pytest.warns(RuntimeWarning, match="exists with a different definition, so this program does not run it"):
         assert kafka.sql(text).status().state == "stopped"
-    refused(kafka, "CREATE OR REPLACE STREAM ids AS SELECT id FROM orders", "it reads other sources")
+    refused(kafka, "CREATE OR REPLACE STREAM ids AS SELECT id FROM orders", "it reads different sources")
     narrow = dataclasses.replace(own.sources[0], columns=own.sources[0].columns[:1])  # a name may then mean an alias
     for change in ({"sources": (narrow,)}, {"options": dataclasses.replace(own.options, on_error="stop")}):
         catalog.put(dataclasses.replace(own, **change))
@@ -239,7 +239,7 @@ def test_or_replace_refuses_a_filter_that_has_moved_and_a_key_in_another_case(ka
     join = "CREATE OR REPLACE TABLE j AS SELECT t.id, u.v FROM t LEFT JOIN {} u ON t.id = u.id {}".format
     pairs = "CREATE OR REPLACE TABLE p AS SELECT id AS {}, v, count(*) FROM t GROUP BY ALL".format
     kafka.sql(f"{join('(FROM u WHERE v > 0)', '')}; {pairs('x')}", run=False)
-    refused(kafka, join("u", "WHERE u.v > 0"), "another condition")
+    refused(kafka, join("u", "WHERE u.v > 0"), "a different condition")
     refused(kafka, pairs("X"), "its key is")
 
 
@@ -247,7 +247,7 @@ def test_late_bad_and_stale_rows_are_told_without_being_asked_for(kafka, other):
     kafka.sql(ORDERS)
     query = kafka.sql(SPENT)
     kafka.topic("orders").send(b"tea")
-    told = "query spent: its result lacks 1 bad record; see topic spent_dead_letters"
+    told = "query spent: its result is missing 1 bad record; see topic spent_dead_letters"
     with pytest.warns(RuntimeWarning, match=told):
         query.wait()
     assert query.status().warning in told and "1 bad record" in str(query)
@@ -258,14 +258,14 @@ def test_late_bad_and_stale_rows_are_told_without_being_asked_for(kafka, other):
         other.sql("FROM spent")
     kafka.sql("INSERT INTO orders VALUES (4, 'cy', 1)")
     for read in (lambda: other.sql("FROM spent"), lambda: query["ann"]):
-        with pytest.warns(RuntimeWarning, match="not up to date: query spent is paused, with a lag of 1: say RESUME"):
+        with pytest.warns(RuntimeWarning, match="not up to date: query spent is paused, with a lag of 1: run RESUME"):
             read()
 
 
 def test_create_and_explain_say_that_a_backlog_is_joined_with_the_present_rows(kafka):
     kafka.sql(f"{ORDERS}; CREATE TABLE lands (customer VARCHAR PRIMARY KEY, land VARCHAR)")
     text = "CREATE STREAM {} AS SELECT id, land FROM orders JOIN lands USING (customer)".format
-    with pytest.warns(RuntimeWarning, match="the rows that lands has now.*ASOF JOIN"):
+    with pytest.warns(RuntimeWarning, match="the current rows of lands.*ASOF JOIN"):
         kafka.sql(text("early"), run=False)
     assert "ASOF JOIN" in kafka.sql("EXPLAIN early")["does"][-1]
     with warnings.catch_warnings(action="error"):
@@ -291,7 +291,7 @@ def test_of_two_creates_of_one_name_the_second_is_refused(kafka, other, monkeypa
         other.sql("CREATE STREAM ids AS SELECT id FROM orders WHERE id = 2").wait()
 
     monkeypatch.setattr(worker, "prepare", overtaken)
-    refused(kafka, "CREATE STREAM ids AS SELECT id FROM orders", "exists already")
+    refused(kafka, "CREATE STREAM ids AS SELECT id FROM orders", "already exists")
     assert kafka.sql("FROM ids")["id"] == [2] and len(state_topics(kafka)) == 1
     assert kafka.group("_ottla_sql_ids").lag("orders") == 0
 
@@ -363,7 +363,7 @@ def test_a_new_lookup_join_waits_for_the_query_that_writes_its_table(kafka):
     for _ in worker._attempts(time.monotonic() + 30):
         if (status := joined.status()).reason:
             break
-    assert status.state == "starting" and "waits until query spent" in status.reason
+    assert status.state == "starting" and "is waiting for query spent" in status.reason
     joined.pause()
     assert not [thread for thread in threading.enumerate() if thread.name == "ottla-sql-joined"]
     joined.resume()

@@ -17,7 +17,9 @@ def module(name: str) -> Any:
     """A module of `ottla.sql`. Raises an ImportError that says how to get what SQL needs."""
     if sys.version_info < (3, 11):
         version = f"{sys.version_info[0]}.{sys.version_info[1]}"
-        raise ImportError(f"SQL needs Python 3.11 or newer, and this is {version}; there, pip install 'ottla[sql]'")
+        raise ImportError(
+            f"SQL needs Python 3.11 or newer, but this is {version}; upgrade, then pip install 'ottla[sql]'"
+        )
     try:
         version = importlib.import_module("duckdb").__version__
     except ModuleNotFoundError as error:
@@ -57,7 +59,7 @@ def register_magic() -> None:
         }
         name = name or (next(iter(found)) if len(found) == 1 else "kafka")
         if name not in found:
-            known = f"there is {', '.join(found)}" if found else "first say kafka = ottla.connect(...)"
+            known = f"found {', '.join(found)}" if found else "first run kafka = ottla.connect(...)"
             raise ValueError(f"%%ottla_sql expects the variable of a connection or a cluster, not {name!r}; {known}")
         session = found[name]._sql_session()
         result = session.execute(cell, {} if session.is_read_only else variables, variables=variables)

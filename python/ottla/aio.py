@@ -129,7 +129,9 @@ class _Closeable(_Openable[T]):
         try:
             await asyncio.wait_for(self.close(), _CANCELLED_CLOSE_S)
         except asyncio.TimeoutError:
-            _log.warning("a cancelled task stops waiting for %r; what is not committed comes again", self._opened)
+            _log.warning(
+                "a cancelled task stopped waiting for %r; uncommitted records will be redelivered", self._opened
+            )
 
 
 class _Iterator(Generic[T]):

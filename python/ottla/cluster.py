@@ -137,7 +137,9 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         pairs = [pair for pair in pairs if pair[0] not in of_client]
         self._client_settings = dict(pairs_of(None, client, of_client))
         if "bootstrap.servers" in self._client_settings:
-            raise TypeError("bootstrap.servers: a Cluster starts its own nodes; ottla.connect() reaches others")
+            raise TypeError(
+                "bootstrap.servers: a Cluster starts its own nodes; to reach another cluster, use ottla.connect()"
+            )
         self._log_dirs: set[str] = {
             os.path.realpath(directory)
             for name, value in pairs
@@ -158,8 +160,8 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
             ):
                 raise
             advice = (
-                "a cluster of this very process has it open; call its close() first, as in cluster.close(), "
-                "or restart the notebook's kernel"
+                "another cluster in this process has it open; call its close() first, as in cluster.close(), or "
+                "restart the notebook's kernel"
             )
             raise InUseError(error.code, f"{', '.join(sorted(self._log_dirs))} is in use: {advice}") from None
         self._closed = False
@@ -463,7 +465,7 @@ def _listener_at(port: int, settings: Mapping[str, str]) -> tuple[str, str]:
 
 def _partitions_by_name(topics: Iterable[TopicOrName] | Mapping[str, int]) -> dict[str, int | None]:
     if isinstance(topics, (str, NamedTopic)) or not isinstance(topics, Iterable):
-        raise TypeError(f'topics: expects several, as in ["orders"] or {{"orders": 3}}, not {topics!r}')
+        raise TypeError(f'topics: expects a list or a dictionary, as in ["orders"] or {{"orders": 3}}, not {topics!r}')
     given: Mapping[Any, int | None] = topics if isinstance(topics, Mapping) else dict.fromkeys(topics)
     return {topic_name(topic, "topics"): partitions for topic, partitions in given.items()}
 
@@ -495,9 +497,7 @@ def _close_all() -> None:
             try:
                 cluster.close()
             except Error as error:
-                warnings.warn(
-                    f"cannot close {cluster!r} at the end of the interpreter: {error}", ResourceWarning, stacklevel=1
-                )
+                warnings.warn(f"cannot close {cluster!r} at interpreter exit: {error}", ResourceWarning, stacklevel=1)
     while _native.detached_call_count():
         time.sleep(0.01)
 

@@ -39,11 +39,11 @@ class ClientApi(AttributeHints):
     """The methods that `Connection` and `Cluster` share."""
 
     _own_hints = {
-        **{name: f"it is admin.{name}()" for name in vars(Admin) if not name.startswith("_")},
+        **{name: f"use admin.{name}()" for name in vars(Admin) if not name.startswith("_")},
         **dict.fromkeys(("create_user", "add_user"), "admin.set_password() adds a user"),
-        "set_quota": "it is admin.change_quotas()",
-        **{name: f"it is ottla.Archive(path).{name}(cluster)" for name in ("backup", "restore")},
-        "mirror": "it is ottla.Mirror(source, target)",
+        "set_quota": "use admin.change_quotas()",
+        **{name: f"use ottla.Archive(path).{name}(cluster)" for name in ("backup", "restore")},
+        "mirror": "use ottla.Mirror(source, target)",
         "request": "admin.send_request() sends a request",
     }
 
@@ -375,7 +375,9 @@ class Connection(ClientApi, BaseConnection, Displayable):
         return f"<ottla.Connection to {dict(self._settings)['bootstrap.servers']}{', closed' if self._closed else ''}>"
 
     def __reduce__(self) -> str | tuple[Any, ...]:
-        raise TypeError("a connection belongs to its process and cannot be pickled; open another one there")
+        raise TypeError(
+            "a connection belongs to its process and cannot be pickled; open a new one in the other process"
+        )
 
 
 def connect(

@@ -101,7 +101,7 @@ class TimedOutError(Error, TimeoutError):
 
     >>> kafka.group("billing").wait_until_caught_up(timeout=0)
     Traceback (most recent call last):
-    ottla.errors.TimedOutError: TIMED_OUT: group billing has not caught up ...
+    ottla.errors.TimedOutError: TIMED_OUT: group billing did not catch up ...
     """
 
 
@@ -141,7 +141,7 @@ class DeliveryError(Error):
     >>> _ = kafka.create_topic("small", settings={"max.message.bytes": 1000})
     >>> kafka.topic("small").send_many([bytes(2000)])
     Traceback (most recent call last):
-    ottla.errors.DeliveryError: MESSAGE_TOO_LARGE: topic small: record 0 of send_many is not stored: ...
+    ottla.errors.DeliveryError: MESSAGE_TOO_LARGE: topic small: record 0 of send_many was not stored: ...
     """
 
     def __init__(

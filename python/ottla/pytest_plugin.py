@@ -26,29 +26,31 @@ NAME_MAX = 200  # a topic's name may have 249 characters, and a random suffix fo
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addini(
         "ottla_settings",
-        "settings of the cluster that the fixture ottla_cluster opens, one on each line: log.retention.ms=1000",
+        "settings for the ottla_cluster fixture, one per line: log.retention.ms=1000",
         type="linelist",
         default=[],
     )
-    parser.addini("ottla_nodes", "how many nodes the cluster of the fixture ottla_cluster has", default="1")
-    parser.addini("ottla_restore", "a backup from which the cluster of the fixture ottla_cluster starts", default="")
-    parser.addini("ottla_scope", f"the scope of the fixture ottla_cluster: {', '.join(SCOPES)}", default="session")
+    parser.addini("ottla_nodes", "the number of nodes in the ottla_cluster fixture", default="1")
+    parser.addini("ottla_restore", "a backup that the ottla_cluster fixture starts from", default="")
+    parser.addini("ottla_scope", f"the scope of the ottla_cluster fixture: {', '.join(SCOPES)}", default="session")
     options = parser.getgroup("ottla")
-    options.addoption("--ottla-chaos", action="store_true", help="run the tests of ottla_cluster under random faults")
+    options.addoption(
+        "--ottla-chaos", action="store_true", help="run the tests that use ottla_cluster under random faults"
+    )
     options.addoption(
         "--ottla-chaos-seed",
         type=int,
         metavar="SEED",
-        help="the same with this seed, which repeats the faults, not the client's timing",
+        help="like --ottla-chaos, with this seed; it repeats the faults but not the client's timing",
     )
 
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line(
         "markers",
-        "ottla_topic(partitions=None, settings=None): options of the topic that the fixture ottla_topic creates",
+        "ottla_topic(partitions=None, settings=None): options for the topic that the ottla_topic fixture creates",
     )
-    config.addinivalue_line("markers", "ottla_no_chaos: --ottla-chaos leaves this test alone")
+    config.addinivalue_line("markers", "ottla_no_chaos: run this test without faults, even with --ottla-chaos")
 
 
 def _isolate(item: Any, cluster: object = None) -> Isolation | None:
@@ -162,7 +164,7 @@ def ottla_topic(request: pytest.FixtureRequest, ottla_cluster: Cluster) -> Itera
     """
     mark = request.node.get_closest_marker("ottla_topic")
     if mark is not None and mark.args:
-        raise pytest.UsageError("the mark ottla_topic takes keyword arguments only: partitions=3")
+        raise pytest.UsageError("the ottla_topic mark takes keyword arguments only: partitions=3")
     prefix = re.sub(r"[^a-zA-Z0-9._-]+", "-", request.node.name).strip("-")[:NAME_MAX]
     name = f"{prefix}-{secrets.token_hex(4)}"
     ottla_cluster.create_topic(name, **(mark.kwargs if mark else {}))

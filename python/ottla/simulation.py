@@ -28,7 +28,7 @@ def _text(what: str, value: object, unwanted: str = " ") -> str:
         return f"{value:.3f}"
     text = str(value)
     if not text or text.split() != [text] or any(character in text for character in unwanted):
-        raise ValueError(f"{what}: expects a word without blanks, not {text!r}")
+        raise ValueError(f"{what}: expects a single word without spaces, not {text!r}")
     return text
 
 
@@ -272,9 +272,9 @@ class Simulation:
         **keywords: SettingValue,
     ) -> None:
         if replication_factor is not None and workload is None:
-            raise ValueError("replication_factor needs a workload; without one, give it to create_topic()")
+            raise ValueError("replication_factor needs a workload; without one, pass it to create_topic()")
         if not 0 <= seed < 2**64 or seed != int(seed):
-            raise ValueError(f"a seed is a whole number from 0 to 2**64 - 1, not {seed}")
+            raise ValueError(f"a seed must be a whole number from 0 to 2**64 - 1, not {seed}")
         pairs = list(pairs_of(None, settings, keywords))
         self._set(_native.Simulation(pairs, nodes, seed), seed, nodes)
         if workload is not None:
@@ -359,7 +359,7 @@ class Simulation:
     def _for_links(self, command: str, node: int, others: tuple[int, ...], *words: object) -> list[str]:
         peers = others or [peer.number for peer in self.nodes if peer.number != node]
         if not peers and command == "latency":
-            raise ValueError("latency: a single node has no links; slow() delays what it does for its clients")
+            raise ValueError("latency: a single node has no links; use slow() to delay its responses to clients")
         return [_line(command, node, peer, *words) for peer in peers]
 
     def create_topic(
@@ -599,4 +599,4 @@ class Simulation:
         return f"<ottla.Simulation seed={self.seed}, {len(self.nodes)} nodes, {when}>"
 
     def __reduce__(self) -> str | tuple[Any, ...]:
-        raise TypeError("a simulation cannot be pickled; make another one with the same seed and steps")
+        raise TypeError("a simulation cannot be pickled; create another one with the same seed and steps")

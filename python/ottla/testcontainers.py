@@ -144,7 +144,7 @@ class KafkaContainer:
     def cluster(self) -> Cluster:
         """The running `ottla.Cluster`, which has the faults and the schema registry."""
         if self._cluster is None:
-            raise RuntimeError("the container does not run; call start(), or use a with block")
+            raise RuntimeError("the container is not running; call start(), or use a with block")
         return self._cluster
 
     @property
@@ -174,7 +174,7 @@ class KafkaContainer:
 
     def _check_port(self, port: str | int) -> None:
         if str(port).partition("/")[0] != str(self.port):
-            raise ValueError(f"the container has only the port {self.port}, not {port}")
+            raise ValueError(f"the container exposes only port {self.port}, not {port}")
 
     def _settings(self) -> dict[str, Any]:
         given: dict[str, Any] = {}
@@ -203,7 +203,7 @@ class KafkaContainer:
         try:
             return str(self._cluster.fault("report", since=int(since * 1000))["text"])
         except Error as error:  # it must not hide the test's own failure
-            return f"no report of the faults: {error}"
+            return f"the faults cannot be reported: {error}"
 
 
 def _reports(since: float) -> list[tuple[str, str]]:

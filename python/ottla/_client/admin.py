@@ -26,12 +26,12 @@ class Admin(AttributeHints):
     """
 
     _own_hints = {
-        **{name: f"the connection has {name}()" for name in ("create_topic", "alter_topic", "delete_topic")},
+        **{name: f"use the connection's {name}()" for name in ("create_topic", "alter_topic", "delete_topic")},
         **dict.fromkeys(("create_user", "add_user"), "set_password() adds a user"),
-        "set_quota": "it is called change_quotas()",
-        "list_topics": "the connection has topics()",
-        "list_groups": "the connection has groups()",
-        "request": "it is called send_request()",
+        "set_quota": "use change_quotas()",
+        "list_topics": "use the connection's topics()",
+        "list_groups": "use the connection's groups()",
+        "request": "use send_request()",
     }
 
     def __init__(self, connection: BaseConnection) -> None:

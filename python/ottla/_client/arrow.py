@@ -63,7 +63,7 @@ class Records(AttributeHints):
         if not isinstance(serdes, TopicSerdes) or not serdes._typed:
             raise TypeError(f'topic: expects a typed topic, such as kafka.topic(name, value="registry"), not {topic!r}')
         if serdes.name != self.topic:
-            raise ValueError(f"topic: these are records of topic {self.topic}, not of {serdes.name}")
+            raise ValueError(f"topic: these records are from topic {self.topic}, not from {serdes.name}")
         keys, values = (typed.batch_decoder() if typed else None for typed in (serdes._typed_key, serdes._typed_value))
         wait_ms = serdes._typed[0]._registry().wait_ms
         return Records(self._batches.decode(self.topic, keys, values, wait_ms), self.topic, self._count)
@@ -78,7 +78,9 @@ class Records(AttributeHints):
         return _native.schema_of_stream(self.__arrow_c_stream__())
 
     def __reduce__(self) -> tuple[Any, ...]:
-        raise TypeError("polled records belong to their process and cannot be pickled; a data frame of them can")
+        raise TypeError(
+            "polled records belong to their process and cannot be pickled; convert them to a data frame first"
+        )
 
     def __repr__(self) -> str:
         return f"<ottla.Records of {self.topic}: {self._count}>"

@@ -72,7 +72,7 @@ class OffsetBounds(NamedTuple):
 
 
 def no_response(timeout: float | None) -> tuple[int, str]:
-    return ErrorCode.TIMED_OUT, f"the cluster has not responded within {timeout:.3g} s"
+    return ErrorCode.TIMED_OUT, f"the cluster did not respond within {timeout:.3g} s"
 
 
 class Disconnected:
@@ -81,7 +81,9 @@ class Disconnected:
     def __getattr__(self, name: str) -> Any:
         if name.startswith("__"):
             raise AttributeError(name)
-        raise Error(ErrorCode.INVALID_STATE, "what was pickled has no connection; open one and ask it for the topic")
+        raise Error(
+            ErrorCode.INVALID_STATE, "an unpickled object has no connection; open one and get the topic from it"
+        )
 
 
 def _json_of(arguments: Mapping[str, Any]) -> str:
@@ -230,7 +232,7 @@ class BaseConnection:
             except Error as error:  # the records that are not committed come again
                 _log.error("%s", error)
             except Exception:
-                _log.exception("a rebalance listener has raised")
+                _log.exception("a rebalance listener raised an exception")
 
     def _flush_at_exit(self, timeout: float | None) -> None:
         """Any thread may call this when the process exits."""

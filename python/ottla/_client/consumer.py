@@ -73,7 +73,7 @@ class BaseConsumer:
         self._thread: int | None = None
 
     def _closed_error(self) -> ClosedError:
-        text = f"{self._name}: this member has left, because it or its connection was closed"
+        text = f"{self._name}: this member has left the group because it or its connection was closed"
         return ClosedError(ErrorCode.CLOSED, text, fatal=True)
 
     def _check_usable(self) -> None:
@@ -83,7 +83,7 @@ class BaseConsumer:
         if self._thread is None:
             self._thread = current
         if self._thread != current:
-            text = f"{self._name}: another thread reads these records; each thread needs a {self._factory} of its own"
+            text = f"{self._name}: another thread is reading these records; each thread needs its own {self._factory}"
             raise Error(ErrorCode.INVALID_STATE, text)
 
     def _open(self, native: Readable) -> None:
@@ -134,7 +134,7 @@ class BaseConsumer:
         await self._close()
 
     def __reduce__(self) -> tuple[Any, ...]:
-        raise TypeError("a member of a group belongs to its process and cannot be pickled; the records can")
+        raise TypeError("a group member belongs to its process and cannot be pickled; pickle its records instead")
 
     def __enter__(self: Self) -> Self:
         return self
@@ -205,7 +205,7 @@ def checked_offsets(what: str, offsets: Mapping[TopicPartition, int]) -> list[tu
         raise TypeError(f'{what}: expects an offset for each partition, as in {{("orders", 0): 17}}, not {offsets!r}')
     for partition, offset in offsets.items():
         if type(offset) is not int or not 0 <= offset < 2**63:
-            raise ValueError(f"{what}: expects an offset from 0 on for {partition!r}, not {offset!r}")
+            raise ValueError(f"{what}: expects an offset of 0 or more for {partition!r}, not {offset!r}")
     return [(*_checked(partition), offset) for partition, offset in offsets.items()]
 
 
@@ -284,7 +284,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
             self._topics.adopt(given)
             for name in names:
                 if name.startswith("^"):
-                    raise ValueError(f"topics: expects names; a pattern is written re.compile({name[1:]!r})")
+                    raise ValueError(f"topics: expects names; for a pattern, pass re.compile({name[1:]!r})")
             self._native.subscribe(names)
         self._listeners = {_ASSIGNED: on_assigned, _REVOKED: on_revoked, _LOST: on_lost or on_revoked}
 
@@ -445,7 +445,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
         """
         self._check_usable()
         if self._group is None:
-            text = "this consumer has no group that could keep its offsets; name one when you make it"
+            text = "this consumer has no group to store its offsets; specify one when you create it"
             raise Error(ErrorCode.INVALID_GROUP_ID, text)
         if offsets is None:
             self._ack_polled()
@@ -614,13 +614,14 @@ class Consumption(BaseConsumer, Generic[K, V]):
         """
         if self._auto_ack:
             text = (
-                "a record is acknowledged when the loop asks for the next one; consume(auto_ack=False) leaves it to you"
+                "a record is acknowledged when the loop asks for the next one; to acknowledge records yourself, use "
+                "consume(auto_ack=False)"
             )
             raise Error(ErrorCode.INVALID_STATE, f"group {self._group}: {text}")
         if not isinstance(record, Record):
-            raise TypeError(f"record: expects one record that the loop has returned, not {type(record).__name__}")
+            raise TypeError(f"record: expects a single record from the loop, not {type(record).__name__}")
         if record.topic != self._topic.name:  # its offset would acknowledge another record
-            raise ValueError(f"record: expects one of topic {self._topic.name}, not of {record.topic}")
+            raise ValueError(f"record: expects a record from topic {self._topic.name}, not from {record.topic}")
         self._native.ack(self._topic.name, record.partition, record.offset)
 
     def stop(self) -> None:
@@ -759,10 +760,14 @@ class Consumption(BaseConsumer, Generic[K, V]):
         self._check_usable()
         if not self._auto_ack:
             # The transaction would commit past unacknowledged records, and ack() would commit outside of it.
-            text = "a transaction acknowledges its records itself, so it cannot take those of consume(auto_ack=False)"
+            text = (
+                "a transaction acknowledges its records itself, so it cannot take records from consume(auto_ack=False)"
+            )
             raise Error(ErrorCode.INVALID_STATE, f"group {self._group}: {text}")
         if self._in_transaction:
-            raise Error(ErrorCode.INVALID_STATE, f"group {self._group}: another transaction has these records")
+            raise Error(
+                ErrorCode.INVALID_STATE, f"group {self._group}: these records already belong to another transaction"
+            )
         await self._ack_processed()  # an abort must not bring back those before the current ones
         self._in_transaction = True
 
@@ -794,5 +799,5 @@ def close_idle_members(connection: BaseConnection, topic: str, group: str) -> No
             and (member._topic.name, member._group) == (topic, group)
             and member._is_idle()
         ):
-            _log.warning("group %s: closes a member that an earlier loop over topic %s has left open", group, topic)
+            _log.warning("group %s: closing a member that an earlier loop over topic %s left open", group, topic)
             member._abandon()

@@ -249,7 +249,7 @@ class LoopConnection(Connection):
                     break
                 failure = error
             except Exception as error:  # it must not block the records behind this one
-                failure = Error(ErrorCode.INVALID_ARGUMENT, f"the record is not stored: {error}")
+                failure = Error(ErrorCode.INVALID_ARGUMENT, f"the record was not stored: {error}")
             self._backlog.popleft()
             self._dequeued_count += 1
             if failure is not None and isinstance(producer, LoopProducer):
@@ -283,7 +283,9 @@ class LoopConnection(Connection):
                 await self._run(producer._native.notify_writable, timeout=deadline - self.loop.time())
         while waits and not sending.wait(0):
             if producer._closed:
-                raise ClosedError(ErrorCode.CLOSED, "the producer was closed; some records may be stored", fatal=True)
+                raise ClosedError(
+                    ErrorCode.CLOSED, "the producer was closed; some records may have been stored", fatal=True
+                )
             await self.wait_for_progress(None)
 
     def flush_soon(self) -> None:
@@ -368,9 +370,7 @@ class LoopConnection(Connection):
         if timeout is None and not self.loop.is_running():
             self._send_backlog_blocking()
         elif self._backlog:  # it belongs to the thread of the event loop
-            _log.error(
-                "the process ends with %d records that are not sent yet; they may not be stored", len(self._backlog)
-            )
+            _log.error("the process is exiting with %d unsent records; they may not be stored", len(self._backlog))
         super()._flush_at_exit(timeout)
 
     def _send_backlog_blocking(self) -> None:

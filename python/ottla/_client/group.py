@@ -146,10 +146,10 @@ class Group(Displayable):
             if lag == 0:
                 return
             if monotonic() >= deadline:
-                reason = "it has committed nothing" if lag is None else f"it is {lag} offsets behind"
+                reason = "it has no committed offsets" if lag is None else f"it is {lag} offsets behind"
                 raise TimedOutError(
                     ErrorCode.TIMED_OUT,
-                    f"group {self.name} has not caught up within {timeout} s: {reason}",
+                    f"group {self.name} did not catch up within {timeout} s: {reason}",
                     retriable=True,
                 )
             await self._connection._sleep(0.01)

@@ -71,9 +71,12 @@ _FIXED: dict[str, tuple[tuple[str, ...], str]] = {
     "enable.partition.eof": (_FALSE, "consume(follow=False) stops at the end"),
     "enable.ssl.certificate.verification": (_TRUE, "certificates are always verified; set ssl.ca.location"),
     "oauth_cb": ((), "the client gets its tokens from sasl.oauthbearer.token.endpoint.url"),
-    "on_commit": ((), "commit() raises if it fails"),
-    "on_delivery": ((), "send(...).add_done_callback() takes it"),
-    "sasl.oauthbearer.grant.type": (("client_credentials",), "the client gets its tokens by a client id and a secret"),
+    "on_commit": ((), "commit() raises an exception if it fails"),
+    "on_delivery": ((), "pass it to send(...).add_done_callback()"),
+    "sasl.oauthbearer.grant.type": (
+        ("client_credentials",),
+        "the client gets its tokens with a client id and a secret",
+    ),
     "sasl.oauthbearer.method": (("oidc",), "the client gets its tokens from sasl.oauthbearer.token.endpoint.url"),
     **{
         f"{part}.{role}": ((), f"topic(name, {part}=...) takes a serializer")
@@ -124,7 +127,7 @@ _VALUES: dict[str, Callable[[Any], Any]] = {
 def _take_credentials(given: dict[str, Any]) -> dict[str, Any]:
     parts = {name: str(given.pop(f"sasl.{name}")) for name in ("username", "password") if f"sasl.{name}" in given}
     if len(parts) == 1:
-        raise SettingError(ErrorCode.BAD_SETTING, "sasl.username and sasl.password need each other")
+        raise SettingError(ErrorCode.BAD_SETTING, "sasl.username and sasl.password must be set together")
     if (trusted := given.pop("https.ca.location", "probe")) != "probe":
         parts["ssl.truststore.location"] = str(trusted)  # of the token endpoint
     escapes = str.maketrans({"\\": "\\\\", '"': '\\"'})
@@ -140,7 +143,10 @@ def _add(settings: dict[str, Any], name: str, value: Any) -> None:
         except (OSError, OverflowError, TypeError, ValueError) as error:
             raise SettingError(ErrorCode.BAD_SETTING, f"{name}: {error}") from None
     if str(settings.setdefault(kafkas, value)) != str(value):
-        raise SettingError(ErrorCode.BAD_SETTING, f"{name}: another name has given {kafkas} another value; keep one")
+        raise SettingError(
+            ErrorCode.BAD_SETTING,
+            f"{name}: another setting already gives {kafkas} a different value; remove one of them",
+        )
 
 
 def translate(configuration: Mapping[str, Any]) -> dict[str, Any]:
@@ -152,11 +158,11 @@ def translate(configuration: Mapping[str, Any]) -> dict[str, Any]:
         if name in _FIXED:
             values, advice = _FIXED[name]
             if str(value).lower() not in values:
-                raise SettingError(ErrorCode.UNSUPPORTED_SETTING, f"{name}: {value!r:.50} is refused: {advice}")
+                raise SettingError(ErrorCode.UNSUPPORTED_SETTING, f"{name}: {value!r:.50} is not supported: {advice}")
         elif name in _NO_ALIASES and _NAMES[name] in given:
-            _log.warning("%s has no effect: %s takes its place", name, _NAMES[name])
+            _log.warning("%s has no effect: %s is used instead", name, _NAMES[name])
         elif name.startswith(_WITHOUT_EFFECT):
-            _log.warning("%s has no effect: only librdkafka has it", name)
+            _log.warning("%s has no effect: it is specific to librdkafka", name)
         else:
             _add(settings, name, value)
     if _OF_CLASSIC_GROUPS & settings.keys():

@@ -31,8 +31,8 @@ latest_step = [0]
 
 def warn_of_slow_close() -> None:
     _log.warning(
-        "closing waits for records that are not stored yet, for up to delivery.timeout.ms; "
-        "close(timeout=...) gives up sooner"
+        "close is waiting up to delivery.timeout.ms for records that are not stored yet; close(timeout=...) gives up "
+        "sooner"
     )
 
 
@@ -103,7 +103,7 @@ class Delivery(_native.Delivery, AttributeHints):
         self._seen = True
         if not self._code:
             return None
-        return error_with(self._code, with_reason(f"topic {self.topic}: the record is not stored", self._reason))
+        return error_with(self._code, with_reason(f"topic {self.topic}: the record was not stored", self._reason))
 
     def add_done_callback(self, callback: Callable[[Delivery], Any]) -> None:
         """Calls callback(delivery) when it is done: on a thread of the connection, or at once if it is done already.
@@ -115,7 +115,7 @@ class Delivery(_native.Delivery, AttributeHints):
         <ottla.Delivery to orders: stored>
         """
         if not callable(callback):
-            raise TypeError(f"callback: expects a function of a delivery, not {callback!r}")
+            raise TypeError(f"callback: expects a function that takes a delivery, not {callback!r}")
         if self._call_later(callback):
             self._producer.poll_eagerly()
         else:
@@ -149,10 +149,10 @@ class Delivery(_native.Delivery, AttributeHints):
             try:
                 callback(self)
             except Exception:
-                _log.exception("a callback of a delivery has raised")
+                _log.exception("a delivery callback raised an exception")
 
     def __reduce__(self) -> tuple[Any, ...]:
-        raise TypeError("a delivery belongs to its process and cannot be pickled; what its result() returns can")
+        raise TypeError("a delivery belongs to its process and cannot be pickled; pickle its result() instead")
 
     def __repr__(self) -> str:
         state = "in flight" if self._code is None else "stored" if self._code == 0 else ErrorCode(self._code).name
@@ -192,7 +192,7 @@ def _is_unchecked(failure: Report) -> bool:
 def delivery_error(failed: list[Report]) -> DeliveryError:
     code = ErrorCode(failed[0]._code or 0)
     first = with_reason(f"the first was for topic {failed[0].topic}: {code.name}", failed[0]._reason)
-    return DeliveryError(code, f"{len(failed)} records are not stored; {first}")
+    return DeliveryError(code, f"{len(failed)} records were not stored; {first}")
 
 
 class Producer:
@@ -258,7 +258,7 @@ class Producer:
         """Waits for all records, because the process exits. Nobody could catch an error, so it is logged."""
         if not self.drains_within(SLOW_CLOSE_SECONDS if timeout is None else timeout):
             if timeout is not None:
-                _log.error("the process is terminated with records that are not acknowledged; they may not be stored")
+                _log.error("the process is terminating with unacknowledged records; they may not be stored")
                 return
             warn_of_slow_close()
             self._native.wait(None, -1)
@@ -269,7 +269,7 @@ class Producer:
                 del self._failed[1]  # the oldest stays, because the program may check all later ones
             self._failed.append(delivery)
         why = with_reason(ErrorCode(delivery._code or 0).name, delivery._reason)
-        _log.error("a record for topic %s is not stored: %s", delivery.topic, why)
+        _log.error("a record for topic %s was not stored: %s", delivery.topic, why)
 
     def _start_poller(self) -> threading.Thread | None:
         """Failures must be logged and callbacks called, even if no thread waits for results."""

@@ -59,17 +59,19 @@ class QueueOptions(NamedTuple):
     def check(self, topic: str) -> None:
         check_name("group", self.group)
         if self.prefetch is None:
-            raise TypeError("prefetch: expects a whole number from 1 on, not None")
+            raise TypeError("prefetch: expects a whole number of 1 or more, not None")
         check_int("prefetch", self.prefetch, 1)
         check_int("attempts", self.attempts, 2)
         if self.backoff is not None and not (isinstance(self.backoff, (int, float)) and 0 <= self.backoff < math.inf):
-            raise ValueError(f"backoff: expects a number of seconds from 0 on, not {self.backoff!r}")
+            raise ValueError(f"backoff: expects 0 or more seconds, not {self.backoff!r}")
         if (
             self.dead_letters is not None
             and self.dead_letters != ""
             and topic_name(self.dead_letters, "dead_letters") == topic
         ):
-            raise ValueError(f"dead_letters: expects another topic than {topic}, or a failed job would return for ever")
+            raise ValueError(
+                f"dead_letters: expects a topic other than {topic}; otherwise a failed job would be redelivered forever"
+            )
 
     async def apply(self, connection: BaseConnection, topic: str) -> None:
         await connection._admin("find_or_create_topic", topic=topic)
@@ -89,8 +91,8 @@ class BaseJob(Record[K, V], AttributeHints):
 
     __slots__ = ("__weakref__", "_earlier_failures", "_outcome", "_queue", "attempt")
     _own_hints = {
-        **dict.fromkeys(("ack", "nack", "accept", "release"), "done(), retry() or reject() finishes a job"),
-        "get": "the job's `value` has its content",
+        **dict.fromkeys(("ack", "nack", "accept", "release"), "finish a job with done(), retry() or reject()"),
+        "get": "the job's content is in `value`",
     }
     attempt: int
     _earlier_failures: tuple[Error | None, ...]  # of the connection and of the loop, when the job was delivered
@@ -112,10 +114,12 @@ class BaseJob(Record[K, V], AttributeHints):
         if self._outcome is outcome:
             return
         if self._outcome is not None:
-            raise Error(ErrorCode.INVALID_STATE, f"{self._position()} is {self._outcome.name.lower()} already")
+            raise Error(ErrorCode.INVALID_STATE, f"{self._position()} is already {self._outcome.name.lower()}")
         queue = self._queue()
         if queue is None or queue._closed:
-            raise ClosedError(ErrorCode.CLOSED, f"{self._position()} comes again: its queue was closed", fatal=True)
+            raise ClosedError(
+                ErrorCode.CLOSED, f"{self._position()} will be redelivered: its queue was closed", fatal=True
+            )
         await queue._finish([self], outcome, self._sends_of(queue), reason)
 
     def _sends_of(self, queue: Queue[Any, Any]) -> Flushable:
@@ -130,7 +134,7 @@ class BaseJob(Record[K, V], AttributeHints):
                 await self._finish(Outcome.RETRIED)
         elif self._outcome is Outcome.DONE and error is not None:  # a pool of threads would hide an exception
             hint = "without auto_ack=False, the loop accepts a job when it asks for the next"
-            _log.warning("%s has failed with %r, but is done already; %s", self._position(), error, hint)
+            _log.warning("%s failed with %r, but is already done; %s", self._position(), error, hint)
 
     def _position(self) -> str:
         return f"the job {self.topic}/{self.partition}@{self.offset}"
@@ -294,7 +298,7 @@ class Queue(BaseConsumer, Generic[K, V]):
         """One loop would accept the job on which another is still working."""
         self._check_usable()
         if self._is_waiting or loop != self._loop_count:
-            text = "another loop takes these jobs; each needs a queue() of its own"
+            text = "another loop is taking these jobs; each loop needs its own queue()"
             raise Error(ErrorCode.INVALID_STATE, f"{self._name}: {text}")
 
     async def _next_batch(self, loop: int, size: int, timeout: float) -> list[Any]:
@@ -380,10 +384,10 @@ class Queue(BaseConsumer, Generic[K, V]):
         """A record that is not stored may belong to any job that was running then."""
         for job in jobs:
             if job._outcome is None and self._connection._closed:
-                text = f"{job._position()} comes again: its connection was closed"
+                text = f"{job._position()} will be redelivered: its connection was closed"
                 raise ClosedError(ErrorCode.CLOSED, text, fatal=True)
             if job._outcome is None and failure is not None and failure not in job._earlier_failures:
-                raise DeliveryError(failure.code, f"{job._position()} comes again: {failure}")
+                raise DeliveryError(failure.code, f"{job._position()} will be redelivered: {failure}")
 
     def _report(self, jobs: list[Any], outcome: Outcome, reason: str = "") -> None:
         for job in jobs:

@@ -58,11 +58,11 @@ def timestamp_of(time: Position, what: str) -> int:
         and isinstance(time, datetime.datetime)
         and (time.microsecond % 1000 or getattr(time, "nanosecond", 0))
     ):
-        warnings.warn("timestamp: a record keeps whole milliseconds, so a finer time is rounded down", stacklevel=4)
+        warnings.warn("timestamp: records have millisecond precision, so this time is rounded down", stacklevel=4)
     if isinstance(time, datetime.datetime):
         ms = round(time.replace(microsecond=0).timestamp()) * 1000 + time.microsecond // 1000  # a float is inexact
         return ms if is_for_record else max(ms, 0)
-    forms = f"{number} as an int, a datetime, a timedelta or a text"
+    forms = f"{number} as an int, a datetime, a timedelta or a string"
     raise TypeError(f"{what}: expects {forms}, not {type(time).__name__}")
 
 
@@ -153,7 +153,7 @@ class Range(Generic[K, V], AttributeHints, Displayable):
 
     def _check_has_end(self) -> None:
         if self._follow:
-            raise TypeError(f"{self!r} has no end, so it only serves a loop; read(count=3) waits for three records")
+            raise TypeError(f"{self!r} has no end, so it can only be iterated; read(count=3) waits for three records")
 
     def __len__(self) -> int:
         return len(self._all())
@@ -170,7 +170,7 @@ class Range(Generic[K, V], AttributeHints, Displayable):
         try:
             return self._all()[index]
         except IndexError:
-            raise IndexError(f"{self!r} has no record with the index {index}; it has {len(self)}") from None
+            raise IndexError(f"{self!r} has no record at index {index}; it has {len(self)}") from None
 
     def __eq__(self, other: object) -> bool:
         """Otherwise `read() != []` would always hold."""
@@ -220,7 +220,7 @@ class Range(Generic[K, V], AttributeHints, Displayable):
 
     def _table_starts(self) -> dict[int, int]:
         if self._follow:
-            raise ValueError(f"{self!r} has no end, so it is no table")
+            raise ValueError(f"{self!r} has no end, so it cannot be used as a table")
         if self._last is None:
             return self._starts
         newest = list(self)

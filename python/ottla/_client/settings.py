@@ -59,7 +59,9 @@ def pairs_of(
     if path is not None and "," in text_of("path", path):
         raise ValueError(f"path: {path} has a comma, which would split it into several directories")
     if path is not None and text_of("path", path) != text_of("path", path).strip():
-        raise ValueError(f"path: {text_of('path', path)!r} begins or ends with blanks, which a setting cannot keep")
+        raise ValueError(
+            f"path: {text_of('path', path)!r} begins or ends with whitespace, which a setting cannot preserve"
+        )
     given: list[tuple[str, SettingValue]] = [("log.dirs", path), *(settings or {}).items()]
     given += [(name_of(keyword), value) for keyword, value in keywords.items()]
     seen = set()

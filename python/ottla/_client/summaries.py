@@ -106,7 +106,7 @@ async def group_page(connection: BaseConnection, name: str, positions: Mapping[t
                 ]
             )
     title = f"Group {name}: " + (
-        "it has committed nothing"
+        "it has no committed offsets"
         if not rows
         else f"{count(lag, 'offset')} behind"
         if lag

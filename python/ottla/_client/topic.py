@@ -101,16 +101,18 @@ def _record_options(
     """Validates the options of a record, and converts them for the extension."""
     check_int("partition", partition, 0)
     if partition is not None and partition >= 2**31:
-        raise ValueError(f"partition: no topic has a partition {partition}")
+        raise ValueError(f"partition: {partition} is not a valid partition number")
     ms = timestamp if timestamp is None or type(timestamp) is int else timestamp_of(timestamp, "timestamp")
     if ms is not None and not 0 <= ms < 2**63:
         raise ValueError(
-            f"timestamp: expects a time from 1970 on, whose milliseconds fit in 8 bytes, not {timestamp!r}"
+            f"timestamp: expects a time in 1970 or later that fits in 64 bits as milliseconds, not {timestamp!r}"
         )
     pairs = None if headers is None else header_list(headers)
     for typed in topic._typed:
         if pairs and typed.header_in(pairs) is not None:
-            raise ValueError(f"headers: {typed.header} would name another schema than the topic writes; leave it out")
+            raise ValueError(
+                f"headers: {typed.header} would name a schema other than the one the topic writes; remove it"
+            )
     return pairs, partition, ms
 
 
@@ -434,7 +436,7 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
     def _count_of(self, method: str, outcome: tuple[int, int, int, bytes]) -> int:
         count, failed, code, reason = outcome
         if code:
-            text = f"topic {self.name}: record {failed} of {method} is not stored: {ErrorCode(code).name}"
+            text = f"topic {self.name}: record {failed} of {method} was not stored: {ErrorCode(code).name}"
             raise DeliveryError(ErrorCode(code), with_reason(text, reason), stored=failed)
         return count
 
@@ -472,7 +474,7 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         [8, 9]
         >>> numbers.read(start=8, count=3, timeout=0.1)
         Traceback (most recent call last):
-        ottla.errors.TimedOutError: TIMED_OUT: topic numbers: only 2 of 3 records have come within 0.1 s:
+        ottla.errors.TimedOutError: TIMED_OUT: topic numbers: only 2 of 3 records arrived within 0.1 s:
         partition  offset  key   value
                 0       8  None  8
                 0       9  None  9
@@ -480,12 +482,16 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         check_int("last", last, 1)
         check_int("count", count, 1)
         if count is not None and (follow or end is not None or last is not None):
-            raise ValueError("count: expects a number of records to wait for, without end, last and follow")
+            raise ValueError(
+                "count: expects a number of records to wait for, and cannot be combined with end, last or follow"
+            )
         if count is None and timeout is not None:
             raise ValueError("timeout: expects a count of records to wait for, as in read(count=3, timeout=5)")
         check_int("partition", partition, 0)
         if last is not None and (follow or start is not None):
-            raise ValueError("last: expects a number of records, at least 1, without start and follow")
+            raise ValueError(
+                "last: expects a number of records, at least 1, and cannot be combined with start or follow"
+            )
         if follow and end is not None:
             raise ValueError("follow: a range that has an end cannot follow")
         if bad_rows not in ("raise", "null") or (bad_rows == "null" and not self._typed):
@@ -509,7 +515,7 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
                 break
             except UnknownTopicError as error:
                 if monotonic() >= deadline:
-                    text = f"no record has come within {timeout} s: {error.message}"
+                    text = f"no record arrived within {timeout} s: {error.message}"
                     raise TimedOutError(ErrorCode.TIMED_OUT, text, retriable=True) from None
             start = None if start == "latest" else start  # all records of the topic will be new
             await self._connection._sleep(_CREATION_CHECK_SECONDS)
@@ -518,10 +524,10 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         found = await first._keep_first(count, start if isinstance(start, int) else 0, deadline)
         if len(found) == count:
             return first
-        text = f"no record has come within {timeout} s"
+        text = f"no record arrived within {timeout} s"
         if found:
             table = record_grid(found, 200).text()
-            text = f"only {len(found)} of {count} records have come within {timeout} s:\n{table}"
+            text = f"only {len(found)} of {count} records arrived within {timeout} s:\n{table}"
         raise TimedOutError(ErrorCode.TIMED_OUT, f"topic {self.name}: {text}", retriable=True)
 
     @keyword_hints
@@ -614,11 +620,12 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         if isinstance(position, int):
             if position < 0:
                 raise ValueError(
-                    f'{what}: expects an offset from 0 on, not {position}; there are "earliest", "latest" and last=10'
+                    f'{what}: expects an offset of 0 or more, not {position}; you can also use "earliest", "latest" '
+                    "or last=10"
                 )
             if position in _LIKELY_TIMESTAMPS and position > max(ends.values()):
                 raise ValueError(
-                    f"{what}: a number is an offset, and {position} looks like a timestamp; give that as a datetime"
+                    f"{what}: a number is an offset, and {position} looks like a timestamp; pass it as a datetime"
                 )
             return {partition: min(max(position, starts[partition]), ends[partition]) for partition in leaders}
         found = await self._connection._offsets_at(self.name, timestamp_of(position, what), partition=only)

@@ -200,7 +200,9 @@ class TransactionalProducer:
             except BaseException as error:
                 if isinstance(error, KeyboardInterrupt):
                     if has_offsets and not isinstance(interruption, KeyboardInterrupt):
-                        _log.warning("the transaction of %s is being committed; another Ctrl-C ends the wait", self._id)
+                        _log.warning(
+                            "the transaction of %s is being committed; press Ctrl-C again to stop waiting", self._id
+                        )
                     else:
                         wait_ms = _GRACE_MS
                 interruption = error
@@ -215,7 +217,7 @@ class TransactionalProducer:
         producer = self._open_producer()
         if records is not None:
             if not isinstance(records, Consumption):
-                raise TypeError(f"records: expects what Topic.consume returns, not {type(records).__name__}")
+                raise TypeError(f"records: expects the result of Topic.consume, not {type(records).__name__}")
             await records._begin_transaction()
         try:
             producer._native.begin_transaction()
@@ -232,7 +234,7 @@ class TransactionalProducer:
             code, interruption = await self._end(True, has_offsets=records is not None)
             if code:
                 reason = None if self._producer is None else self._producer._native.result_reason()
-                outcome = "may or may not be committed" if code == ErrorCode.TIMED_OUT else "is not committed"
+                outcome = "may or may not have been committed" if code == ErrorCode.TIMED_OUT else "was not committed"
                 text = with_reason(f"the transaction of {self._id} {outcome}", reason)
                 raise interruption or error_with(code, text)
         except BaseException as error:

@@ -64,7 +64,7 @@ class Console:
             f'<div id="{element}">'
             f'<iframe src="{url}" title="Ottla\'s console" width="100%" height="{self.height}" allow="clipboard-write" '
             f'style="border: 1px solid #8884; border-radius: 8px"></iframe>'
-            f'<a href="{url}" target="_blank" rel="noopener">Open the console in a tab of its own</a>'
+            f'<a href="{url}" target="_blank" rel="noopener">Open the console in a new tab</a>'
             "<details><summary>If Jupyter runs on another machine</summary>"
             "The console listens only on that machine's loopback. Either:<ul>"
             "<li>Run <code>pip install jupyter-server-proxy</code> in Jupyter's environment, and restart Jupyter. "

@@ -63,7 +63,7 @@ def _span(option: str, span: _Span | None) -> list[str]:
     if span is None or isinstance(span, str):
         return [] if span is None else [f"--{option}={span}"]
     if not isinstance(span, (int, float, datetime.timedelta)):
-        raise TypeError(f'{option}: expects seconds, a timedelta or a text such as "30d", not {type(span).__name__}')
+        raise TypeError(f'{option}: expects seconds, a timedelta or a string such as "30d", not {type(span).__name__}')
     seconds = span.total_seconds() if isinstance(span, datetime.timedelta) else span
     return [f"--{option}={math.ceil(seconds * 1000)}ms"]
 
@@ -72,7 +72,7 @@ def _until(moment: _Moment | None) -> list[str]:
     if moment is None or isinstance(moment, str):
         return [] if moment is None else [f"--until={moment}"]
     if not isinstance(moment, (datetime.datetime, datetime.timedelta)):
-        raise TypeError(f"until: expects a datetime, a timedelta or a text, not {type(moment).__name__}")
+        raise TypeError(f"until: expects a datetime, a timedelta or a string, not {type(moment).__name__}")
     time = datetime.datetime(1970, 1, 1) + datetime.timedelta(milliseconds=timestamp_of(moment, "until"))
     return [f"--until={time.isoformat(timespec='milliseconds')}Z"]
 
@@ -170,12 +170,12 @@ class Copier:
         """Waits until the process ends. Raises an Error if it has failed, and a TimedOutError if it still runs."""
         self._reader.join(timeout)
         if self.running:
-            raise TimedOutError(ErrorCode.TIMED_OUT, f"the copier still runs after {timeout:.3g} s")
+            raise TimedOutError(ErrorCode.TIMED_OUT, f"the copier is still running after {timeout:.3g} s")
         status = self._process.returncode
         if status == _USAGE_ERROR:
             raise error_with(ErrorCode.INVALID_ARGUMENT, self._warnings[0])
         if status < 0:
-            raise Error(ErrorCode.INVALID_STATE, f"the copier was ended by the signal {-status}")
+            raise Error(ErrorCode.INVALID_STATE, f"the copier was killed by signal {-status}")
         if status not in (0, _VERIFY_FAILED):
             raise error_with(self._code, self._warnings[-1])
 
@@ -318,7 +318,7 @@ class Archive:
         throttle: int | None = None,
     ) -> None:
         if not isinstance(location, (str, os.PathLike)):
-            raise TypeError(f'an archive is a path or "s3://BUCKET/PREFIX", not {type(location).__name__}')
+            raise TypeError(f'an archive must be a path or "s3://BUCKET/PREFIX", not {type(location).__name__}')
         location = os.fspath(location)
         # An absolute path is taken neither for an option nor for a subcommand.
         self._location = location if "://" in location or location[:5] in ("file:", "") else os.path.abspath(location)

@@ -43,28 +43,28 @@ EXAMPLE = (
 def main(arguments: Sequence[str]) -> int:
     parser = argparse.ArgumentParser(
         prog="ottla sim",
-        description="Runs a simulated cluster and prints a line for each event. "
-        "Without lines it shows what happens when a leader dies. "
-        "docs/internals/simulation-commands.md lists all commands.",
+        description="Runs a simulated cluster and prints a line for each event. With no LINE, it shows what happens "
+        "when a leader dies. docs/internals/simulation-commands.md lists all commands.",
     )
     parser.add_argument(
         "lines",
         nargs="*",
         metavar="LINE",
         help=(
-            'a step or a query: "topic orders", "run 60", "kill 1", "explain orders"; - reads lines from standard input'
+            'a step or query, such as "topic orders", "run 60", "kill 1", "explain orders"; - reads lines from '
+            "standard input"
         ),
     )
-    parser.add_argument("--seed", type=int, default=1, help="decides everything random (%(default)s)")
-    parser.add_argument("--nodes", type=int, default=3, help="how many nodes there are (%(default)s)")
-    parser.add_argument("--set", action="append", default=[], metavar="NAME=VALUE", help="a setting of the nodes")
+    parser.add_argument("--seed", type=int, default=1, help="the seed for all random choices (default: %(default)s)")
+    parser.add_argument("--nodes", type=int, default=3, help="the number of nodes (default: %(default)s)")
+    parser.add_argument("--set", action="append", default=[], metavar="NAME=VALUE", help="a setting for all nodes")
     parser.add_argument(
         "--workload",
         choices=["records", "groups", "transactions", "cluster", "schemas", "queues"],
         help="repeat a run of the simulator's own tests with this workload",
     )
-    parser.add_argument("--replication-factor", type=int, help="the replication factor of that run")
-    parser.add_argument("--all", action="store_true", help="print every message, too")
+    parser.add_argument("--replication-factor", type=int, help="the replication factor for --workload")
+    parser.add_argument("--all", action="store_true", help="also print every message")
     options = parser.parse_args(arguments)
     for setting in options.set:
         if "=" not in setting:
@@ -72,7 +72,7 @@ def main(arguments: Sequence[str]) -> int:
     if options.workload is None and options.replication_factor is not None:
         parser.error('--replication-factor needs --workload; without it, write "topic orders replication_factor=2"')
     if options.workload is not None and options.lines:
-        parser.error("--workload takes no lines, because its seed decides each step")
+        parser.error("--workload cannot be combined with LINE arguments, because the seed determines every step")
     for number in (signal.SIGPIPE, signal.SIGINT):  # `| head` and Ctrl-C end it at once, and there is nothing to save
         signal.signal(number, signal.SIG_DFL)
     try:

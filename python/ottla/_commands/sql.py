@@ -38,24 +38,25 @@ def _parameter(argument: str) -> tuple[str, object]:
     try:
         return (name[:-1], json.loads(value, parse_float=decimal.Decimal)) if name[-1] == ":" else (name, value)
     except ValueError:
-        raise argparse.ArgumentTypeError(f"{value} is not JSON; {name[:-1]}=... passes a text") from None
+        raise argparse.ArgumentTypeError(f"{value} is not JSON; to pass a string, write {name[:-1]}=...") from None
 
 
 def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="ottla sql",
         allow_abbrev=False,
-        description="Runs SQL over topics. Without statements it reads them from standard input, or from a prompt. "
-        "It exits with 1 at the first statement that fails. docs/guides/sql.md shows it at work.",
+        description="Runs SQL over topics. If no statements are given, it reads them from standard input or shows a "
+        "prompt. It exits with status 1 at the first statement that fails. See docs/guides/sql.md for "
+        "examples.",
     )
     what = parser.add_mutually_exclusive_group()
     what.add_argument("sql", nargs="?", metavar="SQL", help="the statements, separated by semicolons")
-    what.add_argument("-f", "--file", metavar="FILE", help="a file of statements; - is standard input")
-    what.add_argument("--serve", action="store_true", help="run the cluster's persistent queries, as a worker")
+    what.add_argument("-f", "--file", metavar="FILE", help="read the statements from this file; - means standard input")
+    what.add_argument("--serve", action="store_true", help="run the cluster's persistent queries as a worker")
     what.add_argument("--flink", metavar="NAME", help="print this persistent query as a script for Apache Flink")
     add = parser.add_argument
     add("--flink-gateway", metavar="URL", help="submit that script to Flink's SQL Gateway, and print the job")
-    add("--dialect", choices=("duckdb", "ksqldb"), help="whose meaning the statements have; by default DuckDB's")
+    add("--dialect", choices=("duckdb", "ksqldb"), help="the SQL dialect of the statements (default: duckdb)")
     add(
         "--param",
         action="append",
@@ -64,39 +65,39 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
         metavar="NAME=TEXT",
         help="the value of the parameter $NAME; NAME:=JSON passes a number, a list or another value",
     )
-    add("--read-only", action="store_true", help="let the statements only read topics: no writes, files or settings")
-    add("--json", action="store_true", help="print JSON, for programs: an object on each line")
-    add("--schema-registry", metavar="URL", help="the schema registry; by default the cluster's own")
+    add("--read-only", action="store_true", help="only allow statements that read topics: no writes, files or settings")
+    add("--json", action="store_true", help="print JSON, one object per line")
+    add("--schema-registry", metavar="URL", help="the URL of the schema registry (default: the cluster's own)")
     add(
         "-X",
         "--set",
         action="append",
         default=[],
         metavar="NAME=VALUE",
-        help="a setting of Kafka's producers or consumers",
+        help="a Kafka producer or consumer setting",
     )
     add(
         "-b",
         "--bootstrap-server",
         "--bootstrap",
         metavar="TEXT",
-        help=f"the addresses of some nodes; by default those in OTTLA_BOOTSTRAP, or {_BOOTSTRAP}",
+        help=f"the addresses of one or more nodes (default: OTTLA_BOOTSTRAP, or {_BOOTSTRAP})",
     )
     config = parser.add_mutually_exclusive_group()
     config.add_argument(
         "--command-config",
         metavar="FILE",
-        help="a client configuration file, with TLS and SASL settings; by default the one in OTTLA_COMMAND_CONFIG, "
-        "or the admin's in ./ottla-data",
+        help="a client configuration file with TLS and SASL settings (default: OTTLA_COMMAND_CONFIG, or the admin's "
+        "file in ./ottla-data)",
     )
-    config.add_argument("--profile", help="a named configuration of `ottla profile`")
+    config.add_argument("--profile", help="a named configuration from `ottla profile`")
     options = parser.parse_args(arguments)
     if options.flink_gateway is not None and options.flink is None:
         parser.error("--flink-gateway needs --flink NAME")
     if (options.read_only or options.param) and (options.serve or options.flink is not None):
         parser.error("--read-only and --param apply to statements, not to --serve or --flink")
     if "" in (options.bootstrap_server, options.command_config):
-        parser.error("--bootstrap-server and --command-config expect a value that is not empty")
+        parser.error("--bootstrap-server and --command-config must not be empty")
     for setting in options.set:
         if "=" not in setting:
             parser.error(f"--set: expects NAME=VALUE, not {setting}")
@@ -129,7 +130,7 @@ def _read_config(file: str | None) -> dict[str, str]:
         if kind is None:
             return "${"
         if not brace:
-            raise ValueError(f"{file}: ${{{kind}: lacks its }}")
+            raise ValueError(f"{file}: ${{{kind}: has no closing }}")
         path, colon, key = target.partition(":")
         if kind == "file" and not colon:
             return pathlib.Path(path).read_bytes().decode().rstrip("\r\n")
@@ -167,7 +168,7 @@ def _connect(options: argparse.Namespace) -> Connection:
     try:
         return connect(servers, sql_read_only=options.read_only, settings=properties | settings)
     except NotConnectedError as error:
-        hint = "`ottla node` starts a node, and --bootstrap-server names its address"
+        hint = "Start a node with `ottla node`, or specify its address with --bootstrap-server"
         raise NotConnectedError(error.code, f"{error.message.rstrip('.')}. {hint}") from None
 
 

@@ -16,9 +16,9 @@ _HINTS = {
     "enable_auto_commit": "auto_ack=False commits only what you acknowledge",
     "on_assign": "it is called on_assigned",
     "on_revoke": "it is called on_revoked",
-    "headers": "send() takes the headers of one record",
-    "producer": "a topic sends: kafka.topic(name).send(value)",
-    "produce": "a topic sends: kafka.topic(name).send(value)",
+    "headers": "pass headers to send(), one record at a time",
+    "producer": "send through a topic: kafka.topic(name).send(value)",
+    "produce": "send through a topic: kafka.topic(name).send(value)",
     "list_topics": "it is called topics()",
     "transaction": "transactional(id) returns a producer, which has transaction()",
     "faults": 'inject("Produce", error=..., delay=...) injects a fault',
@@ -53,7 +53,7 @@ def keyword_hints(method: F) -> F:
     def call(*args: Any, **kwargs: Any) -> Any:
         for name in kwargs:
             if name not in known:
-                hint = _HINTS.get(name, f"it takes {', '.join(known)}. A client's settings go to ottla.connect()")
+                hint = _HINTS.get(name, f"it takes {', '.join(known)}. Pass client settings to ottla.connect()")
                 raise TypeError(f"{method.__name__}() has no argument {name}; {hint}")
         return method(*args, **kwargs)
 

@@ -27,15 +27,15 @@ def check_int(what: str, value: Any, minimum: int) -> None:
     """Accepts None, too."""
     if value is not None and (not isinstance(value, int) or value < minimum):
         raise (ValueError if isinstance(value, int) else TypeError)(
-            f"{what}: expects a whole number from {minimum} on, not {value!r}"
+            f"{what}: expects a whole number of {minimum} or more, not {value!r}"
         )
 
 
 def check_name(what: str, name: Any) -> None:
     if not isinstance(name, str) or not name:
-        raise (ValueError if name == "" else TypeError)(f"{what}: expects its name, not {name!r}")
+        raise (ValueError if name == "" else TypeError)(f"{what}: expects a name, not {name!r}")
     if "\0" in name:  # the library would take it for the end
-        raise ValueError(f"{what}: a name cannot have a null character, as {name!r} has")
+        raise ValueError(f"{what}: a name cannot contain a null character: {name!r}")
 
 
 def topic_name(topic: TopicOrName, what: str = "topic") -> str:
@@ -71,11 +71,13 @@ def check_values(values: Any) -> None:
     # A Pydantic model iterates over its fields, unless its class says otherwise.
     is_model = getattr(getattr(values, "__iter__", None), "__qualname__", "") == "BaseModel.__iter__"
     if is_model or isinstance(values, (str, bytes, bytearray, memoryview, Mapping)):
-        raise TypeError(f"send_many expects several values, not a single {type(values).__name__}; send() takes one")
+        raise TypeError(
+            f"send_many expects several values, not a single {type(values).__name__}; use send() for one value"
+        )
     if type(values).__name__ == "LazyFrame":
         raise TypeError("send_many expects rows, and a LazyFrame has none yet; collect() it first")
 
 
 def check_key(key: Any) -> None:
     if not (key is None or isinstance(key, str) or callable(key)):
-        raise TypeError(f"key: expects a function of a value, or the name of a field, not {key!r}")
+        raise TypeError(f"key: expects a function that takes a value, or the name of a field, not {key!r}")

@@ -63,8 +63,7 @@ def plot(table: Table, columns: Sequence[str], axes: Any) -> Any:
     draw = next((draw for column, draw in _PLOTS.items() if column in table.columns), None)
     if draw is None:
         raise TypeError(
-            f"there is no plot of a table with the columns {', '.join(table.columns)}; "
-            "there is one of a log and of each history"
+            f"cannot plot a table with the columns {', '.join(table.columns)}; only logs and histories can be plotted"
         )
     if axes is None:
         [axes] = panels(4.8)

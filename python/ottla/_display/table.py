@@ -44,7 +44,7 @@ class Table(Displayable):
         for name, _, values in self._columns:
             if name == column:
                 return list(values)
-        raise KeyError(f"there is no column {column!r}; there is {', '.join(self.columns)}")
+        raise KeyError(f"there is no column {column!r}; the columns are {', '.join(self.columns)}")
 
     def __iter__(self) -> Iterator[Any]:
         row = namedtuple("Row", self.columns)  # type: ignore[misc]

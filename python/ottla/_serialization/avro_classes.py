@@ -69,7 +69,7 @@ def _dataclass_fields(cls: Any, hints: dict[str, Any]) -> Iterator[Field]:
     for name, parameter in inspect.signature(cls).parameters.items():
         is_required = parameter.default is parameter.empty and "VAR" not in parameter.kind.name
         if is_required and all(field.name != name for field in fields):
-            raise TypeError(f"{cls.__name__}() needs {name}, which is no field, so no record could be read")
+            raise TypeError(f"{cls.__name__}() needs {name}, which is not a field, so no record could be read")
     for field in fields:
         default = made_by(field.default_factory) if field.default is dataclasses.MISSING else field.default
         yield Field(field.name, hints[field.name], default)
@@ -154,7 +154,9 @@ def _full_name(named: dict[str, Any]) -> str:
 
 def _checked_name(name: Any, where: str) -> str:
     if not (isinstance(name, str) and is_avro_name(name)):
-        raise TypeError(f"{where}: Avro has no form for {name!r}; its names have only ASCII letters, digits and _")
+        raise TypeError(
+            f"{where}: Avro cannot represent {name!r}; its names may contain only ASCII letters, digits and _"
+        )
     return name
 
 
@@ -211,7 +213,7 @@ class _Deriver:
             raise _HasPydanticClass
         if is_record_class(hint):
             return self._record(hint, namespace)
-        raise TypeError(f"{where}: Avro has no form for {hint!r}; expects {_FORMS}")
+        raise TypeError(f"{where}: Avro cannot represent {hint!r}; expects {_FORMS}")
 
     def _declare(self, key: Any, named: dict[str, Any]) -> str:
         name = _full_name(named)

@@ -62,14 +62,14 @@ def _class_definition(cls: Any) -> Definition:
         schema, imports = _file_schema(cls.DESCRIPTOR.file, cls.DESCRIPTOR.full_name)
         return Definition(schema, imports, message_class=cls)
     if not is_record_class(cls):
-        hint = f'; the serde is called "{cls.__name__}", in quotes' if cls in (bytes, str, int, float) else ""
+        hint = f'; for the serde, write "{cls.__name__}" in quotes' if cls in (bytes, str, int, float) else ""
         raise TypeError(f"expects a dataclass, a TypedDict, a Pydantic model or a Protobuf class, not {cls!r}{hint}")
     avro, bindings, shapes = avro_of(cls)
     schema = Schema(json.dumps(avro), "AVRO")
     try:
         parse_offline(schema, Imports(()))
     except Error as error:
-        raise TypeError(f"Avro has no form for {cls.__name__}: {error.message}") from None
+        raise TypeError(f"Avro cannot represent {cls.__name__}: {error.message}") from None
     return Definition(schema, bindings=bindings, shapes=shapes)
 
 

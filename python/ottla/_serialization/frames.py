@@ -16,7 +16,7 @@ _ROWS_AT_ONCE = 10_000  # that exist as Python objects
 
 def nanoseconds_error(column: str) -> ValueError:
     return ValueError(
-        f"column {column} has nanoseconds, which its rows would lose in Python; cast it to microseconds or to text"
+        f"column {column} has nanoseconds, which Python values cannot hold; cast it to microseconds or to text"
     )
 
 
@@ -40,7 +40,7 @@ def _columns(frame: Any) -> dict[str, Any]:
             if len(level) and level.dtype.kind not in "iu":
                 raise ValueError(
                     "the frame's index has labels but no name; rename_axis(...) makes it a column, and "
-                    "reset_index(drop=True) leaves it out"
+                    "reset_index(drop=True) drops it"
                 )
         elif (same := own.get(str(name), levels.get(str(name)))) is None:
             levels[str(name)] = level
@@ -71,7 +71,7 @@ def is_exact_in_arrow(values: Any) -> bool:
 def _check_types(table: Any) -> None:
     for field in table.schema:
         if "extension<pandas." in str(field.type):  # Arrow has only the number of a period, without its unit
-            raise TypeError(f"column {field.name} has periods or intervals of pandas; cast it to text")
+            raise TypeError(f"column {field.name} has pandas periods or intervals; cast it to text")
 
 
 def for_arrow(table: Any) -> Any:

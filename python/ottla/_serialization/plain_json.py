@@ -183,7 +183,7 @@ class _Float(_Type):
         if math.isinf(number):
             return "Infinity" if number > 0 else "-Infinity"
         if self.described["kind"] == "float32" and not _is_float32(number):
-            raise _Misfit(ValueError, f"a float of 32 bits cannot hold {number!r}; round it to six digits")
+            raise _Misfit(ValueError, f"a 32-bit float cannot hold {number!r}; round it to six digits")
         return number
 
     def read(self, plain: Any) -> Any:
@@ -236,7 +236,7 @@ class _Uuid(_Type):
         try:
             return uuid.UUID(plain)
         except ValueError:
-            raise _Misfit(ValueError, f"{plain!r:.50} is no UUID") from None
+            raise _Misfit(ValueError, f"{plain!r:.50} is not a UUID") from None
 
 
 class _Temporal(_Type):
@@ -245,7 +245,7 @@ class _Temporal(_Type):
 
     def read(self, plain: Any) -> Any:
         if not isinstance(plain, str) or plain.startswith("0000"):
-            raise _Misfit(ValueError, f"{plain} is out of the range of Python's {self.cls.__name__}")
+            raise _Misfit(ValueError, f"{plain} is out of range for Python's {self.cls.__name__}")
         if self.described.get("scale") == 9 and (fraction := _find_fraction(plain)):
             if int(fraction[2]):
                 raise _Misfit(ValueError, f"{plain} has nanoseconds, which Python would lose; a table keeps them")
@@ -294,7 +294,7 @@ class _Timestamp(_Temporal):
         try:
             return (value if is_local else value.astimezone(datetime.timezone.utc)).isoformat()
         except OverflowError:
-            raise _Misfit(ValueError, f"in UTC, {value} is out of the range of Python's datetime") from None
+            raise _Misfit(ValueError, f"in UTC, {value} is out of range for Python's datetime") from None
 
 
 class _Enumeration(_String):

@@ -123,7 +123,7 @@ class Shapes:
         except (TypeError, ValueError):
             raise
         except Exception as error:  # a validator may refuse a value in any way
-            raise ValueError(f"a validator raises {error!r}") from error
+            raise ValueError(f"a validator raised {error!r}") from error
 
     def _marked(self, dumped: Any, original: Any) -> Any:
         """Gives each dict the class that it was made of, which chooses the branch of a union."""
@@ -191,7 +191,7 @@ class Shapes:
                 yield Field(name, self._hint(field["return_schema"], where), None, may_be_absent=True)
                 continue
             if not (keys := _keys_of(attribute, field)):
-                raise TypeError(f"{where}: Avro has no form for an AliasPath; {_ADVICE}")
+                raise TypeError(f"{where}: Avro cannot represent an AliasPath; {_ADVICE}")
             others = dict.fromkeys([*keys, attribute] if takes_names else keys)
             aliases = tuple(key for key in others if key not in shape.attributes and is_avro_name(key))
             yield Field(name, *self._hint_and_default(field, where), aliases)
@@ -270,7 +270,7 @@ class Shapes:
             return self._hint(schema["schema"], where)
         if kind in ("model", "dataclass", "typed-dict"):
             return self._record(schema)
-        raise TypeError(f"{where}: Avro has no form for Pydantic's type {kind!r}; {_ADVICE}")
+        raise TypeError(f"{where}: Avro cannot represent Pydantic's type {kind!r}; {_ADVICE}")
 
     def _referenced(self, name: str, where: str) -> Any:
         if name in self._expanding:

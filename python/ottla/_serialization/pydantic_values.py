@@ -112,7 +112,10 @@ def _json_reader(adapter: Any) -> Callable[[bytes], Any]:
     def read(data: bytes) -> Any:
         for key, written, accepted in unread:
             if written in data and not any(text in data for text in accepted):
-                text = f'the record has "{key}", but Pydantic reads that field by another name, and takes its default'
+                text = (
+                    f'the record has "{key}", but Pydantic reads that field by another name, so the field gets its '
+                    "default"
+                )
                 warnings.warn(f"{text}; give the field one `alias` for both directions", stacklevel=2)
         return adapter.validate_json(data)
 

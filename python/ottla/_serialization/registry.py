@@ -61,7 +61,7 @@ class Registry:
             response = json.loads(text)
         except ValueError:
             text = text.strip()[:200]
-            message = f"{about}: the response with the status {status} is not that of a schema registry: {text!r}"
+            message = f"{about}: the response (status {status}) is not from a schema registry: {text!r}"
             raise RegistryError(_CODES.get(status, ErrorCode.MALFORMED), message, error_code=status) from None
         if status < 300:
             return response
@@ -111,7 +111,7 @@ class Registry:
     def incompatibilities(self, subject: str, schema: Schema, imports: Imports) -> list[str]:
         target = f"/compatibility{subject_path(subject)}/versions?verbose=true"
         response = self.request("POST", target, self._registered_body(schema, imports), about=f"subject {subject}")
-        return [] if response["is_compatible"] else response.get("messages") or ["the registry gives no reason"]
+        return [] if response["is_compatible"] else response.get("messages") or ["the registry gave no reason"]
 
     def parse(self, schema: Schema) -> _native.Codec:
         """Fetches its references."""

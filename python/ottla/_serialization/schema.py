@@ -65,7 +65,7 @@ class Schema:
             raise TypeError(f"text: expects a str or a dict, not {text!r:.50}")
         self.text = text if isinstance(text, str) else json.dumps(dict(text))
         if "\0" in self.text:
-            raise ValueError("text: a schema cannot have a null character")
+            raise ValueError("text: a schema cannot contain a null character")
         self.type = _type_of(self.text) if type is None else type
         if self.type not in SCHEMA_TYPES:
             raise ValueError(f"type: expects {', '.join(SCHEMA_TYPES)} or None, not {type!r}")

@@ -58,7 +58,7 @@ def _json_default(value: Any) -> Any:
     """Converts a value that JSON lacks, as `Topic.send_many` converts the columns of a table."""
     if isinstance(value, datetime.datetime):
         if value != value:
-            raise ValueError(f"JSON has no form for {value!r}; None becomes null")
+            raise ValueError(f"JSON cannot represent {value!r}; use None for null")
         utc = value if value.tzinfo is None else value.astimezone(datetime.timezone.utc).replace(tzinfo=None)
         is_fine = value.microsecond % 1000 or getattr(value, "nanosecond", 0)  # pandas has nanoseconds
         return utc.isoformat(timespec="auto" if is_fine else "milliseconds" if value.microsecond else "seconds") + (
@@ -76,7 +76,7 @@ def _json_default(value: Any) -> Any:
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
     if _has_numpy_numbers(value):
         return value.tolist()
-    raise TypeError(f"JSON has no form for {value!r:.50}, which is a {type(value).__name__}")
+    raise TypeError(f"JSON cannot represent {value!r:.50}, which is a {type(value).__name__}")
 
 
 _json_text = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), allow_nan=False, default=_json_default).encode
@@ -87,13 +87,13 @@ _find_changed_key = re.compile(r'"(?:[-0-9][-+.e0-9]*|true|false|null)":').searc
 def _exact_text(value: Any) -> str:
     if isinstance(value, decimal.Decimal):
         if not value.is_finite():
-            raise ValueError(f"JSON has no form for {value!r}; None becomes null")
+            raise ValueError(f"JSON cannot represent {value!r}; use None for null")
         return str(value)
     if isinstance(value, dict):
         for name in value:
             if not isinstance(name, str):
                 raise TypeError(
-                    f"JSON has no form for the key {name!r:.50}, which is a {type(name).__name__}; its keys are str"
+                    f"JSON cannot represent the key {name!r:.50}, which is a {type(name).__name__}; keys must be str"
                 )
         return "{" + ",".join(f"{_json_text(name)}:{_exact_text(part)}" for name, part in value.items()) + "}"
     if isinstance(value, (list, tuple)):
@@ -175,5 +175,6 @@ def serde_of(spec: SerdeSpec, what: str) -> Serde:
         return Serde("custom", *spec, failures=(Exception,))
     raise ValueError(
         f"{what}: expects {', '.join(SERDES[what])} or a pair of functions (encode, decode), not {spec!r}; "
-        'a typed topic takes a class, an ottla.Schema or "registry", and ottla.Json(...) any type of Pydantic'
+        'a typed topic takes a class, an ottla.Schema or "registry", and ottla.Json(...) takes any type that Pydantic '
+        "supports"
     )

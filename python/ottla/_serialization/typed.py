@@ -44,7 +44,7 @@ def _varint_at(data: bytes, at: int) -> tuple[int, int]:
         shift += 7
         if byte < 0x80:
             return number >> 1, end
-    raise ValueError("its message indexes are cut off")
+    raise ValueError("its message indexes are truncated")
 
 
 def _indexes_end(data: bytes, at: int) -> int:

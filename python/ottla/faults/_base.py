@@ -32,7 +32,7 @@ def duration_ms(what: str, duration: Seconds | None) -> int | None:
     if not isinstance(seconds, (int, float)) or isinstance(seconds, bool):
         raise TypeError(f"{what}: expects a number of seconds or a timedelta, not {duration!r}")
     if not 0 <= seconds < math.inf:
-        raise ValueError(f"{what}: expects a duration from 0 on, not {duration!r}")
+        raise ValueError(f"{what}: expects a duration of 0 or more, not {duration!r}")
     return math.ceil(round(seconds * 1000, 3))
 
 
@@ -208,7 +208,7 @@ class FaultApi:
 
     def _await_sends(self, seconds: float = _SEND_SECONDS) -> None:
         if not self._drains_within(seconds):
-            text = f"the records that were sent before are not acknowledged within {seconds:g} s, so nothing was done"
+            text = f"previously sent records were not acknowledged within {seconds:g} s, so nothing was done"
             raise TimedOutError(ErrorCode.TIMED_OUT, text, retriable=True)
 
     def _await_unhindered_sends(self) -> None:

@@ -34,8 +34,8 @@ class Chaos(Fault):
 
 def how_to_repeat(means: str) -> str:
     return (
-        f"This failed under chaos. Repeat it with {means}\n"
-        "The seed repeats the faults, not the client's timing. So it may take several runs."
+        f"This failed under chaos. Reproduce it with {means}\nThe seed repeats the faults but not the client's "
+        "timing, so it may take several runs."
     )
 
 

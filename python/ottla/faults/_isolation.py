@@ -31,7 +31,7 @@ class Checkpoint:
             try:
                 self.cluster._connection.flush(_FLUSH_SECONDS)
             except Error as error:
-                warnings.warn(f"the cluster's client has not sent all records of this test: {error}", stacklevel=1)
+                warnings.warn(f"the cluster's client did not send all of this test's records: {error}", stacklevel=1)
 
     def faults(self) -> list[dict[str, Any]]:
         """The later faults, and the earlier ones that are active."""

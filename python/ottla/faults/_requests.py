@@ -75,7 +75,7 @@ class LoggedRequest:
         if name.startswith("_"):
             raise AttributeError(name)
         if self.request is None:
-            raise AttributeError(f"this {self.api} request is too large for the log, which has none of its fields")
+            raise AttributeError(f"this {self.api} request is too large for the log, so its fields were not recorded")
         fields = vars(self.request)
         if name not in fields:
             raise AttributeError(f"{self.api} version {self.version} has no field {name!r}, only {', '.join(fields)}")
@@ -124,7 +124,9 @@ class RequestLog(Displayable, list[LoggedRequest]):
             )
             for request in self
         ]
-        title = count(len(self), "request") + (f"; the log has dropped {self.dropped} older" if self.dropped else "")
+        title = count(len(self), "request") + (
+            f"; the log has dropped {self.dropped} older requests" if self.dropped else ""
+        )
         return Page(title, [Grid(["time", "node", "client", "api", "for", "ms", "result", "fault"], rows, rows_max=60)])
 
 

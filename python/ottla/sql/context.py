@@ -99,7 +99,7 @@ class Context:
         for query in queries:
             states = {task.state for task in worker.task_statuses(self.catalog, query, self.local)}
             if (query.paused or states & {"stopped", "paused"}) and (status := self.status(query)).lag:
-                cause = status.reason or f"say RESUME {quote_if_needed(query.name)}"
+                cause = status.reason or f"run RESUME {quote_if_needed(query.name)}"
                 warn(
                     f"the rows are not up to date: query {query.name} is {status.state}, with a lag of "
                     f"{status.lag}: {cause}"
@@ -108,4 +108,4 @@ class Context:
 
 def dead_letters_text(query: Definition, late: int, bad: int) -> str | None:
     counts = " and ".join(count(total, f"{kind} record") for kind, total in (("late", late), ("bad", bad)) if total)
-    return f"its result lacks {counts}; see topic {dead_letter_topic(query)}" if counts else None
+    return f"its result is missing {counts}; see topic {dead_letter_topic(query)}" if counts else None

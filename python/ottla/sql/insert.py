@@ -72,7 +72,7 @@ def _converted(db: database.Connection, types: Sequence[str], columns: Sequence[
     """For each column an expression over `_c0`, `_c1` and so on, which raises for a value that does not fit."""
     if len(types) != len(columns):
         names = ", ".join(column.name for column in columns)
-        raise SqlError(f"each row needs {len(columns)} values, for {names}, and one has {len(types)}", text)
+        raise SqlError(f"each row needs {len(columns)} values, for {names}, but one has {len(types)}", text)
     converted = {}
     for at, (given, (name, wanted)) in enumerate(zip(types, columns)):
         if name == "rowtime" and given in ("INTEGER", "BIGINT") and wanted.startswith("TIMESTAMP"):
@@ -102,7 +102,7 @@ def continuous(
         and select.partition_by
         and [column.strip('"').lower() for column in select.partition_by] != [*map(str.lower, relation.key)]
     ):
-        raise SqlError(f"the records of {relation.name} get the key that it declares; leave PARTITION BY out")
+        raise SqlError(f"the records of {relation.name} get the key that it declares; remove PARTITION BY")
     row = _row(relation, _converted(db, types, columns, select.statement))
     sql = f"SELECT {row} FROM ({select.sql}\n) AS _given({_aliases(len(types))})"
     return dataclasses.replace(select, sql=sql, statement="", origins=(), partition_by=tuple(map(quote, relation.key)))

@@ -49,7 +49,7 @@ def warn(text: str) -> None:
 
 
 def warn_of_records(name: str, total: int, noun: str, first: str) -> None:
-    warn(f"the query leaves out {count(total, noun)} of {name}; the first: {printable(first)}")
+    warn(f"the query skipped {count(total, noun)} of {name}; the first: {printable(first)}")
 
 
 @dataclasses.dataclass
@@ -181,7 +181,10 @@ class Puller:
                 _check_cancellation()
                 batch = consumer.poll_arrow(_SILENCE_SECONDS, ends=limits)
                 if not batch.offsets:
-                    text = f"topic {relation.topic}, partition {min(unread)[1]}: no record came in {_SILENCE_SECONDS} s"
+                    text = (
+                        f"topic {relation.topic}, partition {min(unread)[1]}: no record arrived within "
+                        f"{_SILENCE_SECONDS} s"
+                    )
                     raise TimedOutError(ErrorCode.TIMED_OUT, text, retriable=True)
                 unread = {partition: end for partition, end in unread.items() if batch.offsets.get(partition, -1) < end}
                 if len(batch):

@@ -181,7 +181,9 @@ class Query(Displayable):
         """Returns the row of a table with this key, or None."""
         relation = self._definition.relation
         if relation.kind != "table" or not relation.key:
-            raise SqlError(f"{self.name} is no table with key columns; use SELECT ... FROM {relation.name} WHERE ...")
+            raise SqlError(
+                f"{self.name} is not a table with key columns; use SELECT ... FROM {relation.name} WHERE ..."
+            )
         parts = list(key) if isinstance(key, tuple) else [key]
         if len(parts) != len(relation.key):
             raise TypeError(f"key: expects a value for each of {', '.join(relation.key)}, not {key!r}")

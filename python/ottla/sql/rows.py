@@ -168,7 +168,7 @@ class Rows(Displayable):
         return Page(printable(self._title or count(self._count, "row")), [grid])
 
     def __reduce__(self) -> tuple[Any, ...]:
-        raise TypeError("a result belongs to its process and cannot be pickled; list(rows) can")
+        raise TypeError("a result belongs to its process and cannot be pickled; pickle list(rows) instead")
 
     def __repr__(self) -> str:
         return f"<Rows, {self._count} of {', '.join(self.columns)}>"

@@ -90,7 +90,7 @@ class Session:
         variables   the data frames that a pull query may read by name
         """
         if not isinstance(text, str):
-            raise TypeError(f"text: expects statements of SQL, not {type(text).__name__}")
+            raise TypeError(f"text: expects SQL statements, not {type(text).__name__}")
         text = bind(text, parameters)
         statements = self.parse(text)
         for statement in statements[:-1]:
@@ -102,8 +102,8 @@ class Session:
             self.catalog.refresh()
             if not self._settings.get("dialect") and (meaning := parser.looks_like_ksqldb(statement)):
                 warn(
-                    f"this statement has ksqlDB's syntax, but DuckDB's meaning: {meaning}. "
-                    "SET dialect = 'ksqldb' gives ksqlDB's meaning, and SET dialect = 'duckdb' ends this warning"
+                    f"this statement has ksqlDB's syntax, but runs with DuckDB's semantics: {meaning}. SET dialect = "
+                    "'ksqldb' for ksqlDB's semantics, or SET dialect = 'duckdb' to silence this warning"
                 )
             result = self._execute(statement, run, _Names(self, {} if self.is_read_only else variables or {}))
         return result
@@ -133,11 +133,14 @@ class Session:
         assert isinstance(statement, parser.Set)
         self._settings[statement.name] = statement.value
         if (statement.name, statement.value) == (_CACHE, "0"):
-            return Message("Later tables get a change for each record. They then take only about 100 records a second")
+            return Message(
+                "Tables created from now on emit a change for each record. That limits them to about 100 records per "
+                "second"
+            )
         if statement.name not in ("dialect", "auto.offset.reset"):
             return Message(f"{statement.name} tunes ksqlDB, and has no effect here")
         return Message(
-            f"Later queries have the dialect {self.chosen_dialect}, and start at the {self._defaults.start} offset"
+            f"Later queries use the {self.chosen_dialect} dialect and start at the {self._defaults.start} offset"
         )
 
     def _warn_of_backlog(self, query: Definition) -> None:
@@ -232,7 +235,7 @@ class Session:
             if old is not None and not statement.replace:
                 if statement.if_not_exists:
                     return old
-                reason = f"{old.relation.kind} {old.name} exists already; say CREATE OR REPLACE, or DROP it first"
+                reason = f"{old.relation.kind} {old.name} already exists; use CREATE OR REPLACE, or DROP it first"
                 raise _error(reason, statement, statement.name)
             new = self._definition(statement, names)
             if old is not None and old.is_query and statement.query is not None:
@@ -253,12 +256,12 @@ class Session:
         if self._means(old, new) and start == old.options.start:
             return old
         reason = replacing.obstacle(old.plan(), new.plan()) or replacing.unreadable(old.relation, new.relation)
-        if reason := reason or ("it has another start" if start != old.options.start else None):
+        if reason := reason or ("it has a different start" if start != old.options.start else None):
             bounds = {source.name: run_blocking(self.link._offset_bounds(source.topic)) for source in old.sources}
             lost = " and ".join(name for name, found in bounds.items() if any(found.starts.values()))
             raise SqlError(
-                f"{old.name} cannot go on from where it is, because {reason}. To delete its rows and compute "
-                f"them anew, first say {_ending([old])} DELETE TOPIC"
+                f"{old.name} cannot continue from its current position, because {reason}. To delete its rows and "
+                f"recompute them, first run {_ending([old])} DELETE TOPIC"
                 + f". The oldest records of {lost} are gone"
                 * bool(lost)
             )
@@ -286,7 +289,7 @@ class Session:
             if "kafka_topic" not in statement.text.lower():
                 statement = dataclasses.replace(statement, topic=names.topic(statement.name) or statement.topic)
             if statement.discovers and statement.topic not in names.topics:
-                reason = f"there is no topic {statement.topic} that could tell the columns; declare them"
+                reason = f"there is no topic {statement.topic} to infer the columns from; declare them"
                 raise _error(reason, statement, statement.name)
             format = statement.given.get("value_format")
             relation = statement.relation(discover(self.link, statement.topic, format) if statement.discovers else None)
@@ -345,7 +348,7 @@ class Session:
                     raise
         if not new.is_query:
             kind = new.relation.kind
-            return Message(f"Created {kind} {name}" if new is not old else f"{kind.capitalize()} {name} exists already")
+            return Message(f"Created {kind} {name}" if new is not old else f"{kind.capitalize()} {name} already exists")
         is_own = new is not old
         with contextlib.suppress(SqlError, duckdb.Error):
             is_own = is_own or (run and self._means(new, given(_Names(self, {}))))
@@ -353,7 +356,7 @@ class Session:
             self.context.run(new, is_new=new is not old)
         elif run:
             warn(
-                f"query {name} exists with another definition, so this program does not run it; see EXPLAIN "
+                f"query {name} exists with a different definition, so this program does not run it; see EXPLAIN "
                 f"{quote_if_needed(name)}"
             )
         if new is not old and not new.revision:
@@ -369,7 +372,7 @@ class Session:
             if found is not None and _version(found) in decided:  # a commit has succeeded, but has not said so
                 return found
             if _version(found) != _version(old):
-                raise SqlError(f"another statement has changed {name} meanwhile")
+                raise SqlError(f"another statement changed {name} concurrently")
             new = decide()
             decided.append(_version(new))
             return new
@@ -417,14 +420,14 @@ class Session:
         if not new.is_query:
             return
         if new.options.tasks > TASKS_MAX:
-            raise SqlError(f"a query has at most {TASKS_MAX} tasks, not {new.options.tasks}")
+            raise SqlError(f"a query can have at most {TASKS_MAX} tasks, not {new.options.tasks}")
         for used in (*new.sources, *[new.relation] * new.is_insert):
             found = self.catalog.get(used.name)
             if found is not None and found.relation != used and found != old:
-                raise SqlError(f"another statement has changed {used.name} meanwhile")
+                raise SqlError(f"another statement changed {used.name} concurrently")
         writers = [other for other in others if other.is_query and other.relation.topic == topic]
         if writers and not new.is_insert:
-            raise SqlError(f"query {writers[0].name} writes topic {topic} already; to add to a stream, say INSERT INTO")
+            raise SqlError(f"query {writers[0].name} already writes topic {topic}; to add to a stream, use INSERT INTO")
         queries = [new, *(other for other in others if other.is_query)]
         paths = {source.topic: [source.topic] for source in new.sources}  # from each topic that leads to the query
         for _ in queries:
@@ -469,7 +472,7 @@ class Session:
         )
         instead = f"choose another name or kafka_topic, or delete it: {drop} DELETE TOPIC"
         if not new.revision and starts != ends:
-            raise SqlError(f"topic {topic} has records that this query has not written; {instead}")
+            raise SqlError(f"topic {topic} has records that this query did not write; {instead}")
         policy = topic_settings(self.link, topic).get("cleanup.policy")
         if policy is not None and ("compact" in policy) != is_table:
             raise SqlError(
@@ -505,7 +508,9 @@ class Session:
                 and definition.is_query
                 and definition.relation.kind == "table"
             ):
-                raise _error(f"only its query writes table {definition.relation.name}", statement, statement.name)
+                raise _error(
+                    f"table {definition.relation.name} can be written only by its query", statement, statement.name
+                )
             if definition.relation == relation and definition.read_only:
                 raise _error(f"{definition.name} is a SOURCE, which is read-only", statement, statement.name)
         if relation.topic.startswith((TOPIC, "__")):
@@ -516,14 +521,14 @@ class Session:
         relation, given = self._target(statement, names), statement.query.options(self._defaults)
         if relation.kind == "table":
             raise _error(
-                "a query inserts only into a stream; say CREATE TABLE ... AS SELECT", statement, statement.name
+                "a query can insert only into a stream; use CREATE TABLE ... AS SELECT", statement, statement.name
             )
         columns = insert.targets(relation, statement.columns, statement.text, continuous=True)
         select = statement.query.select(names)
         found, types = zip(*plan_query(select, names, given, "stream").columns)
         wanted = [column.name for column in columns]
         if select.dialect == "ksqldb" and [*map(str.upper, found)] != [*map(str.upper, wanted)]:
-            reason = f"the SELECT has the columns {', '.join(found)}, and {relation.name} has {', '.join(wanted)}"
+            reason = f"the SELECT has the columns {', '.join(found)}, but {relation.name} has {', '.join(wanted)}"
             raise _error(f"{reason}; in ksqlDB they must be the same", statement, statement.name)
         with self.store.cursor() as db:
             select = insert.continuous(db, relation, columns, select, types)
@@ -536,7 +541,7 @@ class Session:
         if old is not None:
             relation = old.relation
             if old.is_insert or relation.kind != statement.kind:
-                raise _error(f"{name} is no {statement.kind}; say {_ending([old])}", statement, name)
+                raise _error(f"{name} is not a {statement.kind}; use {_ending([old])}", statement, name)
         elif statement.delete_topic and name in names.topics and not name.startswith((TOPIC, "__")):
             relation = Relation(name, statement.kind, name, ())  # only the exact name of a topic deletes it
         elif statement.if_exists:
@@ -716,7 +721,7 @@ class _Names:
         """The topic of this name, or else the only one whose name differs in case."""
         found = [name] if name in self.topics else [topic for topic in self.topics if topic.lower() == name.lower()]
         if len(found) > 1:
-            raise SqlError(f"{name} may be topic {' or '.join(found)}; write its name exactly")
+            raise SqlError(f"{name} could mean topic {' or '.join(found)}; write its name exactly")
         return found[0] if found else None
 
     def __call__(self, name: str) -> Relation | None:
@@ -729,7 +734,7 @@ class _Names:
             self._discovered[topic.lower()] = discover(self._session.link, topic)
         relation = self._discovered[topic.lower()]
         if relation.topic != topic:
-            raise SqlError(f"SQL cannot tell topic {topic} from {relation.topic}; declare one with another name")
+            raise SqlError(f"SQL cannot distinguish topic {topic} from {relation.topic}; declare one with another name")
         return relation
 
     def get(self, statement: parser.Describe | parser.InsertValues | parser.InsertSelect) -> Relation:

@@ -38,9 +38,9 @@ _KEYWORDS = (
 ).split()
 _BEFORE_NAME = re.compile(r"(?i)\b(from|join|into|describe|stream|table|pause|resume|terminate)\s+$")
 _HELP = """\
-End each statement with a semicolon. Tab completes, Ctrl-C ends a query, and Ctrl-D or exit ends the shell.
+End each statement with a semicolon. Tab completes names, Ctrl-C stops a query, and Ctrl-D or exit quits.
   SHOW TOPICS | STREAMS | TABLES | QUERIES;   DESCRIBE orders;   EXPLAIN spent;
-  SELECT * FROM orders LIMIT 10;              -- what is there now
+  SELECT * FROM orders LIMIT 10;              -- the current rows
   SELECT * FROM orders EMIT CHANGES;          -- and then each new row
   CREATE TABLE spent AS SELECT customer, sum(amount) AS total FROM orders GROUP BY customer;"""
 
@@ -127,11 +127,14 @@ class Shell:
     def _who_runs(self, query: Query) -> str:
         status, local = query.status(), self._session.context.local
         if status.state != "paused" and local is not None and local.has_chosen(query._current()):
-            return f"Query {query.name} runs in this shell until it ends. Then it needs a worker: ottla sql --serve"
+            return (
+                f"Query {query.name} runs in this shell until the shell exits. After that it needs a worker: ottla "
+                "sql --serve"
+            )
         if status.state == "stopped":  # workers take a moment to find a new query
             if self._connection.group(worker.WORKERS).members():
-                return f"Query {query.name} is left to the workers"
-            return f"Query {query.name} does not run yet, because there is no worker. Start one: ottla sql --serve"
+                return f"Query {query.name} will be run by the workers"
+            return f"Query {query.name} is not running yet, because there is no worker. Start one: ottla sql --serve"
         return str(query)
 
     def _print_rows(self, batches: Iterable[Rows]) -> None:
@@ -183,7 +186,7 @@ class Shell:
         readline.set_completer(complete)
         readline.set_completer_delims(" \t\n()[],;=<>+*/|")
         readline.parse_and_bind("bind ^I rl_complete" if "libedit" in (readline.__doc__ or "") else "tab: complete")
-        self._say(f"SQL on {dict(self._connection._settings)['bootstrap.servers']}. Say help for help.")
+        self._say(f"SQL on {dict(self._connection._settings)['bootstrap.servers']}. Type help for help.")
         while True:
             try:
                 pending.append(input("  -> " if pending else "sql> "))
@@ -203,7 +206,7 @@ class Shell:
                 print()
                 if not pending:
                     return
-                complain("the statement had no semicolon, and is not executed")
+                complain("the statement had no semicolon, so it was not executed")
             except KeyboardInterrupt:
                 print()
             except (Error, ValueError) as error:
@@ -270,7 +273,7 @@ class _History:
                 file.write(json.dumps(text) + "\n")
         except OSError as error:
             self._path = None
-            complain(f"the history is not saved: {error}")
+            complain(f"the history was not saved: {error}")
 
 
 def _moved(error: SqlError, text: str, start: int, line: int) -> SqlError:

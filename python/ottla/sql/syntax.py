@@ -151,11 +151,11 @@ def reason_of(error: duckdb.Error) -> str:
     reason = re.sub(r"^[\w ]+ Error: |, or SET error_on_.*", "", str(error).split("\n\nLINE ")[0]).strip()
     reason = re.sub(r"\s*(You might need to|In order to select one, please).* add explicit type casts\.", "", reason)
     if re.search(r"""['"]\+\((VARCHAR|STRING_LITERAL), (VARCHAR|STRING_LITERAL)\)""", reason):
-        return "+ does not join texts; write ||, or SET dialect = 'ksqldb'"
+        return "+ does not concatenate strings; write ||, or SET dialect = 'ksqldb'"
     if re.search(r"'[-+]\(BIGINT, INTERVAL\)", reason):
-        return "a time cannot be added to a number; from_unixtime() makes a TIMESTAMP of milliseconds"
+        return "a time cannot be added to a number; from_unixtime() converts milliseconds to a TIMESTAMP"
     if re.search(r"Cannot compare values of type TIMESTAMP\w* and type (INTEGER|BIGINT)", reason):
-        return "a TIMESTAMP cannot be compared with a number; epoch_ms() gives its milliseconds"
+        return "a TIMESTAMP cannot be compared with a number; epoch_ms() converts it to milliseconds"
     return re.sub(r"Candidate (functions|macros):", "It takes these arguments:", reason)
 
 
@@ -163,7 +163,7 @@ def column_advice(wrong: str, columns: Iterable[str]) -> str:
     """The end of a message: the column that was probably meant, or all columns."""
     names = {name.lower(): name for name in columns}
     close = difflib.get_close_matches(wrong.lower(), names, 1)
-    return f"; did you mean {names[close[0]]}?" if close else f"; there is {', '.join(names.values())}"
+    return f"; did you mean {names[close[0]]}?" if close else f"; the columns are {', '.join(names.values())}"
 
 
 def sql_error(error: duckdb.Error, select: Select, sources: Iterable[Relation] = ()) -> SqlError:

@@ -1,6 +1,6 @@
 -- Create the topic placed_flink first.
 -- Flink has no dead letters: it drops late records, and a bad record fails the job or changes the result.
--- Flink cuts event times to milliseconds in sessions and ASOF joins.
+-- Flink truncates event times to milliseconds in sessions and ASOF joins.
 SET 'pipeline.name' = 'placed_flink';
 SET 'execution.checkpointing.interval' = '1 s';
 SET 'table.local-time-zone' = 'UTC';

@@ -71,9 +71,9 @@ _SURPRISES = {  # the calls that a statement of ksqlDB's most likely means other
     "REGEXP_REPLACE/3": "replaces only the first match",
     "REGEXP_EXTRACT": "takes the text before the pattern",
     "REGEXP_EXTRACT_ALL": "takes the text before the pattern",
-    "LOG/1": "has the base 10",
-    "ARRAY_DISTINCT": "keeps neither NULL nor the order",
-    "ARRAY_INTERSECT": "keeps neither NULL nor the order",
+    "LOG/1": "uses base 10",
+    "ARRAY_DISTINCT": "drops NULLs and does not preserve the order",
+    "ARRAY_INTERSECT": "drops NULLs and does not preserve the order",
     "STDDEV_SAMP": "is not the variance",
 }
 
@@ -87,7 +87,7 @@ def in_capitals(text: str, tokens: Tokens) -> Tokens:
                 suggest(token.text.lower(), _KNOWN) if difflib.get_close_matches(token.text.lower(), _KNOWN) else ""
             )
             raise SqlError(
-                f"ksqlDB has no function {token.text}{advice or '; DuckDB has its own with SET dialect'}",
+                f"ksqlDB has no function {token.text}{advice or '; use SET dialect for the functions of DuckDB'}",
                 text,
                 token.at,
             )
@@ -152,7 +152,7 @@ def type_name(reader: Reader) -> Tokens:
     first = reader.next
     if reader.sees("ARRAY <", "MAP <", "STRUCT <"):
         if sum(token.text == "<" for token in reader.rest) > DEPTH_MAX:
-            raise reader.error(f"a type has at most {DEPTH_MAX} arrays, maps and structs")
+            raise reader.error(f"a type can nest at most {DEPTH_MAX} arrays, maps and structs")
         if reader.rest[-1].text != ">":
             raise reader.error("this type does not end with >")
         items = list(reader.over(reader.rest[2:-1]).items())
@@ -244,7 +244,9 @@ def _of_map(text: str, name: Token, inner: Tokens) -> Tokens:
     }
     if not all(given) or (template := shapes.get((name.word, len(given), len(bodies)))) is None:
         raise SqlError(
-            "of a map, FILTER takes one lambda, TRANSFORM two, and REDUCE a state and a lambda", text, name.at
+            "on a map, FILTER takes one lambda, TRANSFORM takes two, and REDUCE takes a state and a lambda",
+            text,
+            name.at,
         )
     return _make(name, template.replace("@", entry), *given, *bodies)
 
@@ -289,7 +291,7 @@ def _call(reader: Reader, name: Token, group: Token) -> Tokens:
         if not all(arguments) or not 2 <= len(arguments) <= 2 + ("TIMESTAMP" in word):
             raise reader.error(f"{name.text} takes a value and a pattern; see strftime and strptime", name)
         if len(arguments[1]) > 1 or arguments[1][0].text[0] != "'":
-            raise reader.error("the pattern must be a text in quotes", arguments[1][0])
+            raise reader.error("the pattern must be a quoted string", arguments[1][0])
         try:
             pattern = arguments[1][0].text[1:-1].replace("''", "'")
             sql = (patterns.printing if time else patterns.parsing)(pattern, has_zone=len(arguments) > 2)
@@ -304,7 +306,7 @@ def _call(reader: Reader, name: Token, group: Token) -> Tokens:
         rest.end()
         single, part = ("first", f"1:{count}") if word == "EARLIEST_BY_OFFSET" else ("last", f"-{count}:-1")
         if count == 0:
-            raise reader.error(f"{name.text} returns at least one value", arguments[1][0])
+            raise reader.error(f"{name.text} must return at least one value", arguments[1][0])
         return _make(
             name, f"coalesce(list({{0}}){skips}, [])[{part}]" if count else f"{single}({{0}}){skips}", *arguments
         )
@@ -362,7 +364,7 @@ def clauses(text: str, tokens: Tokens, lookup: Lookup, dialect: Dialect) -> Toke
             if (flat[at - 1].name.lower(), "JSON") in typed and path[-1].name.lower() in columns:
                 left, right = flat[at - 1].text, render(path)
                 reason = f"write {left}.{right} for that field, or {left} -> ({right}) for the path in that column"
-                raise SqlError(f"this -> may mean two things; {reason}", text, flat[at].at)
+                raise SqlError(f"this -> is ambiguous; {reason}", text, flat[at].at)
         if "window_start" in columns or find(flat, *_WINDOWS) < len(flat):
             tokens = _bounds(tokens, columns)
     return _Blocks(text, lookup, dialect).rewrite(tokens)
@@ -410,7 +412,7 @@ class _Blocks:
         if not withins:
             return self._window(tokens, start, alone)
         if window < len(tokens):
-            reason = "a SELECT has WITHIN or WINDOW, and not both; put the join into a stream of its own"
+            reason = "a SELECT cannot have both WITHIN and WINDOW; move the join into a separate stream"
             raise self._reader.error(reason, tokens[window])
         earlier: list[tuple[str, int]] = []
         for rest in [len(tokens) - at for at in withins]:  # a join leaves the tokens after it as they are
@@ -423,8 +425,8 @@ class _Blocks:
         relation = self._lookup(name.name) if name.name else None
         if relation is None or relation.kind != "stream":
             instead = "tumble(s, ts, size), hop or session" if form == "WINDOW" else "ON ... AND b.ts BETWEEN ..."
-            reason = f"{form} needs the name of a stream, and {name.text} is none; for a subquery write {instead}"
-            raise reader.error(f"{form} needs a stream, and {name.name} is a table" if relation else reason)
+            reason = f"{form} needs the name of a stream, but {name.text} is not one; for a subquery write {instead}"
+            raise reader.error(f"{form} needs a stream, but {name.name} is a table" if relation else reason)
         reader.pop()
         has_alias = reader.take("AS") or (reader.next.name and not reader.sees("JOIN", *_JOIN_WORDS))
         return _Source(name, reader.pop() if has_alias else name, relation)
@@ -433,7 +435,7 @@ class _Blocks:
         """`earlier` has the time of each stream that is joined already, and how far it may follow the first's."""
         join = max((index for index in range(start, at) if tokens[index].word == "JOIN"), default=0)
         if not join:
-            raise self._reader.error("WITHIN follows the stream after JOIN", tokens[at])
+            raise self._reader.error("WITHIN must follow the stream after JOIN", tokens[at])
         left = self._source(self._reader.over(tokens[start:join]), "WITHIN")
         right = self._source(self._reader.over(tokens[join + 1 : at]), "WITHIN")
         reader = self._reader.over(tokens[at + 1 :])
@@ -447,11 +449,11 @@ class _Blocks:
         if reader.take("GRACE PERIOD"):
             _span(reader)
         elif self._dialect == "ksqldb" and kind in ("LEFT", "RIGHT", "FULL"):
-            reason = "without GRACE PERIOD, ksqlDB also writes rows before their partners come; add one after WITHIN"
+            reason = "without GRACE PERIOD, ksqlDB also writes rows before their matches arrive; add one after WITHIN"
             raise reader.error(reason, tokens[at])
         if earlier and find(tokens[start:at], "RIGHT JOIN", "RIGHT OUTER", "FULL") < at - start:
             raise reader.error(
-                "a second WITHIN needs inner or left joins; put the first into a stream of its own", tokens[at]
+                "a second WITHIN needs inner or left joins; move the first join into a separate stream", tokens[at]
             )
         reader.expect("ON")
         end = find(reader.rest, "JOIN", ",", *CLAUSES)
@@ -478,17 +480,17 @@ class _Blocks:
         source = self._source(joins, "WINDOW")
         place = reader.next
         if not reader.take("WINDOW"):
-            raise reader.error("WINDOW comes before WHERE and GROUP BY")
+            raise reader.error("WINDOW must come before WHERE and GROUP BY")
         kind = reader.expect("TUMBLING", "HOPPING", "SESSION")
         spans = _window_spans(reader.group(), kind)
         if joins.rest and (
             kind == "SESSION" or find(joins.rest, "RIGHT JOIN", "RIGHT OUTER", "FULL") < len(joins.rest)
         ):
-            raise reader.error("this WINDOW cannot follow this join; put the join into a stream of its own", place)
+            raise reader.error("this WINDOW cannot follow this join; move the join into a separate stream", place)
         where = reader.until("GROUP BY")
         if not reader.take("GROUP BY") or not (groups := reader.until(*CLAUSES)):
             every = "1" if self._dialect == "ksqldb" else "ALL"
-            raise reader.error(f"WINDOW needs GROUP BY; write GROUP BY {every} for one row in each window", place)
+            raise reader.error(f"WINDOW needs GROUP BY; write GROUP BY {every} for one row per window", place)
 
         head = tokens[: start - 1]
         name: Tokens = (source.name,)

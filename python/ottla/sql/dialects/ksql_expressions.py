@@ -54,7 +54,7 @@ class Expressions:
 
         if sum(1 for _ in syntax.walk(node)) > _SIZE_MAX:
             raise self._binder.refuse(
-                "this expression is nested too deeply; compute a part of it in another stream", node
+                "this expression is nested too deeply; compute part of it in another stream", node
             )
         try:
             sql = syntax.render(self._binder.db, syntax.rewrite(node, stand_in))
@@ -88,7 +88,7 @@ class Expressions:
                 done["children"] = list(map(self.guarded, done["children"]))
             done = self._compared(done) if node["type"].startswith("COMPARE") else self.typed(done)
         else:
-            raise self._binder.refuse("ksqlDB has no such expression; SET dialect = 'duckdb' has it", node)
+            raise self._binder.refuse("ksqlDB has no such expression; to use it, SET dialect = 'duckdb'", node)
         return self.groups.get(syntax.signature(done), done) if self.groups else done
 
     def fields(self, node: Node, names: list[str]) -> Node:
@@ -120,10 +120,10 @@ class Expressions:
         if source == target and source in _NESTED:
             return self._cast_parts(node, type, depth)
         if source != NULL and {*kinds} & {*_NESTED, "BLOB"}:
-            advice = "from_bytes and to_bytes convert BYTES" if "BLOB" in kinds else "to_json_string gives a text"
+            advice = "from_bytes and to_bytes convert BYTES" if "BLOB" in kinds else "to_json_string returns a string"
             raise self._binder.refuse(f"in ksqlDB's dialect {given} cannot be cast to {type}; {advice}", node)
         if source != NULL and "VARCHAR" not in kinds and (source in _TIMES) != (target in _TIMES):
-            raise self._binder.refuse(f"{given} is no {type}; {_CONVERT}", node)
+            raise self._binder.refuse(f"{given} cannot be cast to {type}; {_CONVERT}", node)
         return self.make(scalar_cast(Argument("$1", given), type), node)
 
     def _cast_parts(self, node: Node, type: str, depth: int) -> Node:
@@ -149,7 +149,9 @@ class Expressions:
         for at, function in enumerate(given):
             if at not in values:  # its parameters are the state (only in reduce) and an element of the array
                 if not values or not values[0]["sqltype"].endswith("]"):
-                    raise self._binder.refuse("this lambda needs an array; one for a map has a key and a value", call)
+                    raise self._binder.refuse(
+                        "this lambda needs an array; a lambda for a map takes a key and a value", call
+                    )
                 types = [*([values[2]["sqltype"]] if 2 in values else []), values[0]["sqltype"].rpartition("[")[0]]
                 names = [part["column_names"][0] for part in syntax.walk(function["lhs"]) if "column_names" in part]
                 body = self.translate(function["expr"], {**variables, **dict(zip(names, types))})
@@ -164,7 +166,7 @@ class Expressions:
             return self.make("CASE WHEN $2 NOTNULL THEN if($1 ISNULL, $2, $3) END", *values[::2], self.typed(call))
         arguments = [Argument(f"${at}", value.get("sqltype", "")) for at, value in enumerate(values, 1)]
         if name in ("convert_tz", "unix_timestamp", "unix_date") and first_type(*arguments) in INTEGERS:
-            raise self._binder.refuse(f"{name.upper()} needs a time, and not a number; {_CONVERT}", node)
+            raise self._binder.refuse(f"{name.upper()} needs a time, not a number; {_CONVERT}", node)
         if (sql := self._translation(node, arguments)) is None:
             return self.typed(call)
         if node["distinct"]:
@@ -187,4 +189,4 @@ class Expressions:
             if pattern["class"] == "CONSTANT":
                 self._binder.db.execute(f"SELECT regexp_matches('', {literal(pattern['literal']['text'])})").fetchall()
         except duckdb.Error as error:
-            raise self._binder.refuse(f"{syntax.reason_of(error)}; patterns have the syntax of RE2", pattern) from None
+            raise self._binder.refuse(f"{syntax.reason_of(error)}; patterns use RE2 syntax", pattern) from None

@@ -92,7 +92,11 @@ class _Translation:
         if path[-1] in self._made and not having:
             return None, path[-1], []
         if len(having) != 1:
-            problem = f"may be of {' or '.join(having)}; write {having[0]}.{path[0]}" if having else "is no column"
+            problem = (
+                f"is ambiguous: it could belong to {' or '.join(having)}; write {having[0]}.{path[0]}"
+                if having
+                else "is not a column"
+            )
             columns = [name for source in self._sources.values() for name, _ in source.columns]
             if columns and not having:
                 problem += syntax.column_advice(path[:2][-1] if path[0].upper() in aliases else path[0], columns)
@@ -150,14 +154,18 @@ class _Translation:
         lefts, right = set(self._sources), self._from(join["right"], None)
         ours, theirs = first.window, self._window
         if (ours is None, ours == 0) != (theirs is None, theirs == 0):
-            raise self._binder.refuse("both sides of a join need keys with windows of the same kind, or without", right)
+            raise self._binder.refuse(
+                "the keys on both sides of a join must have the same kind of window, or none", right
+            )
         windows = zip(key[-2:], self._key[-2:][: 0 if ours is None else 1 if ours else 2])
         is_of_streams = first.kind == list(self._sources.values())[-1].kind == "stream"
         self._window = window
         written, *bounds = syntax.conjuncts(join["condition"]) or [join]
         is_own = any(part.get("function_name", "").startswith("to_") for part in syntax.walk(bounds[-1:]))
         if written["type"] != "COMPARE_EQUAL" or (bounds and not is_own) or len(bounds) > 2:
-            raise self._binder.refuse(f"in ksqlDB a join has ON with one equality; {_OTHER} has more", written)
+            raise self._binder.refuse(
+                f"in ksqlDB the ON clause of a join must be one equality; for other conditions, {_OTHER}", written
+            )
         if is_of_streams and not bounds:
             raise self._binder.refuse("a join of streams needs WITHIN, as in JOIN b WITHIN 1 HOUR ON ...", written)
         bounds += [self._binder.parse("$1 = $2", a[0], b[0]) for a, b in windows]
@@ -187,7 +195,9 @@ class _Translation:
         if not wanted:
             yield from (_Item(name, value) for name, value in self._made.items() if name not in WINDOW_BOUNDS)
         if wanted and wanted not in map(str.upper, self._sources):
-            raise self._binder.refuse(f"{wanted} is no stream or table of this query; a struct has {wanted}->*", star)
+            raise self._binder.refuse(
+                f"{wanted} is not a stream or table in this query; for a struct, write {wanted}->*", star
+            )
         for alias, relation in self._sources.items():
             values = [name for name, _ in relation.columns if name not in relation.key]
             for name in [*values, *relation.key] if is_repartitioned else [*relation.key, *values]:
@@ -239,13 +249,13 @@ class _Translation:
             )
             if found is None and not has_star:
                 wanted = self._binder.text(names[0]).replace("TRY", "")
-                raise self._binder.refuse(f"the key of the result is missing from its columns; select {wanted}, too")
+                raise self._binder.refuse(f"the key of the result is missing from its columns; also select {wanted}")
             key.append(_Item(found.name if found else self._fresh("KSQL_COL", items + key), names[0]))
             items = [item for item in items if item is not found]
         key += [_Item(name, names[0]) for name, names in zip(WINDOW_BOUNDS, bounds)]
         items = [item for item in items if not (bounds and item.name in WINDOW_BOUNDS)]
         for name in {item.name for item in items} & {"ROWTIME", *_POSITIONS, *WINDOW_BOUNDS}:
-            raise self._binder.refuse(f"every stream and table has a {name} of its own; rename this one with AS")
+            raise self._binder.refuse(f"every stream and table already has a {name}; rename this one with AS")
         if not items:
             raise self._binder.refuse("the result has no column besides its key; select one, or AS_VALUE of the key")
         return key + items
@@ -258,7 +268,7 @@ class _Translation:
         has_more = node["type"] != "SELECT_NODE" or node["qualify"] or node["aggregate_handling"] != "STANDARD_HANDLING"
         modifiers = {modifier["type"] for modifier in node["modifiers"]} - {"LIMIT_MODIFIER"}
         if has_more or modifiers or any(cte["key"] != "_filtered" for cte in ctes):
-            raise binder.refuse(f"ksqlDB has no WITH, UNION, DISTINCT, ORDER BY or QUALIFY; {_OTHER} has them")
+            raise binder.refuse(f"ksqlDB has no WITH, UNION, DISTINCT, ORDER BY or QUALIFY; to use them, {_OTHER}")
         filtered = ctes[0]["value"]["query_node"] if ctes else None
         node["from_table"] = self._from(node["from_table"], filtered)
         for block in filter(None, (node, filtered)):

@@ -74,7 +74,7 @@ def _start(text: str) -> str:
         duration(text[1:]) if text.startswith("-") else datetime.datetime.fromisoformat(text)
     except ValueError:
         raise ValueError(
-            "'earliest', 'latest', a time ago such as '-1h', or a time such as '2026-01-31 12:00'"
+            "'earliest', 'latest', a relative time such as '-1h', or a time such as '2026-01-31 12:00'"
         ) from None
     return text
 
@@ -88,7 +88,7 @@ def _topic(text: str) -> str:
 def _delimiter(text: str) -> str:
     text = {"SPACE": " ", "TAB": "\t"}.get(text.upper(), text)
     if len(text) != 1 or text in '"\r\n':
-        raise ValueError("one character that is no quote and no line break, or 'SPACE' or 'TAB'")
+        raise ValueError("one character other than a quote or a line break, or 'SPACE' or 'TAB'")
     return text
 
 
@@ -139,7 +139,7 @@ _INSTEAD = {  # options of ksqlDB, by a pattern for their names
     "topic": "it is called kafka_topic",
     "key": "write KEY or PRIMARY KEY after the type of the column",
     "retention_ms|cleanup_policy": "create the topic with that setting first",
-    ".*schema_(id|full_name)": "a record names its own schema, and a query registers that of its result",
+    ".*schema_(id|full_name)": "a record names its own schema, and a query registers the schema of its result",
     "query_id": "a query is named after what it writes",
 }
 
@@ -148,7 +148,7 @@ def suggest(wrong: str, names: Iterable[str]) -> str:
     """The end of a message: the name that was probably meant, or all names."""
     names = list(names)
     close = difflib.get_close_matches(wrong, names, 1)
-    return f"; did you mean {close[0]}?" if close else f"; there are {', '.join(names)}"
+    return f"; did you mean {close[0]}?" if close else f"; the choices are {', '.join(names)}"
 
 
 def read(reader: Reader, *, topic: bool = False, query: bool = False) -> dict[str, Any]:
@@ -164,11 +164,11 @@ def read(reader: Reader, *, topic: bool = False, query: bool = False) -> dict[st
             hints = [f"; {hint}" for pattern, hint in _INSTEAD.items() if re.fullmatch(pattern, name)]
             raise item.error(f"there is no option {name}{hints[0] if hints else suggest(name, OPTIONS)}", first)
         if name in OF_QUERY and name != "grace" and not query:
-            raise item.error(f"{name} is an option of a query; give it where a SELECT reads this topic", first)
+            raise item.error(f"{name} is a query option; specify it on the SELECT that reads this topic", first)
         if name not in OF_QUERY and not topic:
             raise item.error(f"{name} is an option of CREATE STREAM and CREATE TABLE", first)
         if given.keys() & set(OPTIONS[name].fields):
-            raise item.error(f"{name} sets what an earlier option has set", first)
+            raise item.error(f"{name} is already set by an earlier option", first)
         item.expect("=")
         if item.sees("NULL") or not (item.next.text.startswith("'") or item.next.kind in ("word", "number")):
             raise item.unexpected("a value in single quotes, or a number")

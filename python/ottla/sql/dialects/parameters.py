@@ -44,7 +44,7 @@ def bind(text: str, parameters: Parameters | None) -> str:
         try:
             constant = _constant(value)
         except (ValueError, OverflowError) as error:
-            raise SqlError(f"this parameter is refused: {error}", text, place.start) from None
+            raise SqlError(f"this parameter is invalid: {error}", text, place.start) from None
         # Without parentheses, a text after FROM would name a topic or a file, and NULL would be a name after DROP.
         if not (place.is_bare or constant.isdigit() or constant[0] in "[("):
             constant = f"({constant})"
@@ -113,14 +113,16 @@ def _constant(value: Any, depth: int = 0) -> str:
     if isinstance(value, uuid.UUID):
         return _cast(value, "UUID")
     if depth >= tokens.DEPTH_MAX:
-        raise ValueError(f"lists and dicts nest at most {tokens.DEPTH_MAX} deep")
+        raise ValueError(f"lists and dicts can be nested at most {tokens.DEPTH_MAX} levels deep")
     if isinstance(value, (list, tuple)):
         items = [_constant(item, depth + 1) for item in value]
         _check_items(value)
         return f"[{', '.join(items)}]"
     if isinstance(value, Mapping):
         if not all(isinstance(name, str) and name and tokens.is_quotable(name) for name in value):
-            raise ValueError("a dict is a STRUCT, whose keys are names; map(?, ?) makes a MAP of two lists")
+            raise ValueError(
+                "a dict becomes a STRUCT, so its keys must be names; map(?, ?) builds a MAP from two lists"
+            )
         return f"{{{', '.join(f'{_constant(name)}: {_constant(item, depth + 1)}' for name, item in value.items())}}}"
     raise ValueError(f"it must be {_TYPES}, not {type(value).__module__}.{type(value).__name__}")
 
@@ -128,7 +130,7 @@ def _constant(value: Any, depth: int = 0) -> str:
 def _check_items(items: Sequence[Any]) -> None:
     """DuckDB casts the items of a list to one type, and also the items and fields within them."""
     if len({isinstance(item, str) for item in items if item is not None}) > 1:
-        raise ValueError("the items of a list have one type, and this one has texts and other values")
+        raise ValueError("the items of a list must have one type, but this list mixes strings and other values")
     exact = [decimal.Decimal(int(item)) for item in items if isinstance(item, numbers.Integral)]
     exact += [item for item in items if isinstance(item, decimal.Decimal)]
     if any(isinstance(item, numbers.Real) and not isinstance(item, numbers.Integral) for item in items):
@@ -137,7 +139,7 @@ def _check_items(items: Sequence[Any]) -> None:
         scale = max((-int(item.as_tuple().exponent) for item in exact), default=0)
         is_rounded = scale > 0 and any(item.adjusted() + 1 + scale > _DIGITS_MAX for item in exact)
     if is_rounded:
-        raise ValueError("the items of a list have one type, and none has all digits of these numbers")
+        raise ValueError("the items of a list must have one type, but no type can hold all the digits of these numbers")
     inner: dict[str, list[Any]] = {}
     for item in items:
         if isinstance(item, (list, tuple)):
@@ -153,13 +155,13 @@ def _number(value: Any) -> str:
     if isinstance(value, decimal.Decimal):
         scale = max(0, -int(value.as_tuple().exponent)) if value.is_finite() else math.inf
         if (digits := max(0, value.adjusted() + 1) + scale) > _DIGITS_MAX:
-            raise ValueError(f"a DECIMAL is finite, and has at most {_DIGITS_MAX} digits")
+            raise ValueError(f"a DECIMAL must be finite and have at most {_DIGITS_MAX} digits")
         return _cast(f"{value:f}", f"DECIMAL({digits}, {scale})")
     if isinstance(value, numbers.Integral):
         if not hasattr(value, "__index__"):  # NumPy counts its durations as integers
             raise ValueError(f"a {type(value).__name__} would lose its unit; pass a timedelta")
         if not -(2**127) <= int(value) < 2**128:
-            raise ValueError("an integer has at most 128 bits")
+            raise ValueError("an integer can have at most 128 bits")
         text = str(int(value))
     elif not math.isfinite(value):
         return _cast("NaN" if math.isnan(value) else "Infinity" if value > 0 else "-Infinity", "DOUBLE")
@@ -172,13 +174,13 @@ def _number(value: Any) -> str:
 def _time(value: datetime.date | datetime.time | datetime.timedelta) -> str:
     if isinstance(value, datetime.timedelta):
         if getattr(value, "nanoseconds", 0):  # pandas has them
-            raise ValueError("an INTERVAL has no nanoseconds")
+            raise ValueError("an INTERVAL cannot hold nanoseconds")
         return _cast(f"{value.days} days {value.seconds} seconds {value.microseconds} microseconds", "INTERVAL")
     if isinstance(value, datetime.datetime):
         utc = value.replace(tzinfo=None) - (value.utcoffset() or datetime.timedelta())
         return _cast(utc.isoformat(), "TIMESTAMP_NS" if getattr(value, "nanosecond", 0) else "TIMESTAMP")
     if isinstance(value, datetime.time) and value.tzinfo is not None:
-        raise ValueError("a TIME has no time zone; pass a datetime")
+        raise ValueError("a TIME cannot have a time zone; pass a datetime")
     return _cast(value.isoformat(), "TIME" if isinstance(value, datetime.time) else "DATE")
 
 

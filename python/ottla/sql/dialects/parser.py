@@ -103,7 +103,7 @@ class Create(Statement):
             names = {column.name.lower(): column.name for column in relation.columns}
             wanted = self.given["timestamp"].lower()
             if wanted not in names and wanted != "rowtime":
-                reason = f"timestamp names no column of {self.name}{options.suggest(wanted, names.values())}"
+                reason = f"timestamp does not name a column of {self.name}{options.suggest(wanted, names.values())}"
                 at = self.text.lower().rfind(f"'{wanted}'")
                 raise SqlError(reason, self.text, at if at >= 0 else None)
             relation = dataclasses.replace(relation, timestamp=names.get(wanted))
@@ -213,7 +213,7 @@ def parse(text: str, dialect: Dialect = "duckdb") -> list[Statement]:
 
 QUERY_STARTS = ("SELECT", "WITH", "FROM", "VALUES", "PIVOT", "UNPIVOT", "(")
 _KINDS = ("STREAM", "TABLE")
-_NO_CHANGE = "records cannot be changed; INSERT a newer row of the same key, or send a tombstone"
+_NO_CHANGE = "records cannot be changed; INSERT a newer row with the same key, or send a tombstone"
 _INSTEAD = {
     "ALTER": "there is no ALTER; use CREATE OR REPLACE",
     "RUN": "there is no RUN SCRIPT; use ottla sql -f FILE",
@@ -266,7 +266,9 @@ def _set(reader: Reader, *, has_value: bool) -> Set:
     first = reader.pop()
     name = first.word.lower().strip("'").removeprefix("ksql.streams.")
     if name not in _SETTINGS and not _TUNING.fullmatch(name):
-        raise reader.error("dialect and 'auto.offset.reset' can be set; a query takes its options in WITH (...)", first)
+        raise reader.error(
+            "only dialect and 'auto.offset.reset' can be set; a query takes its options in WITH (...)", first
+        )
     if not has_value:
         return Set(reader.text, name, None)
     reader.expect("=")
@@ -283,7 +285,7 @@ def _print(reader: Reader) -> Print:
     from_beginning, first = reader.take("FROM BEGINNING"), reader.next
     interval = reader.integer() if reader.take("INTERVAL") or reader.take("SAMPLE") else 1
     if interval == 0:
-        raise reader.error("the interval is at least 1", first)
+        raise reader.error("the interval must be at least 1", first)
     return Print(reader.text, topic, from_beginning, interval, reader.integer() if reader.take("LIMIT") else None)
 
 
@@ -301,7 +303,7 @@ def _create(reader: Reader, dialect: Dialect) -> Create:
     replace, source = reader.take("OR REPLACE"), reader.take("SOURCE")
     kind = cast(Kind, reader.expect(*_KINDS).lower())
     if replace and reader.sees("IF NOT EXISTS"):
-        raise reader.error("OR REPLACE and IF NOT EXISTS contradict each other; leave one out")
+        raise reader.error("OR REPLACE and IF NOT EXISTS contradict each other; remove one")
     if_not_exists, name = reader.take("IF NOT EXISTS"), reader.name()
     has_query = find(reader.rest, "AS") < len(reader.rest)
     if has_query and (source or reader.sees("(")):
@@ -317,7 +319,7 @@ def _create(reader: Reader, dialect: Dialect) -> Create:
             or not window
             or (window == "session") == bool(given.get("window"))
         ):
-            reason = "window_type declares a key in ksqlDB's dialect; 'tumbling' and 'hopping' need a window_size, too"
+            reason = "window_type declares a key in ksqlDB's dialect; 'tumbling' and 'hopping' also need a window_size"
             raise reader.error(reason, first)
         given.setdefault("window", 0)
     query = None
@@ -341,7 +343,7 @@ def _columns(reader: Reader, kind: Kind) -> tuple[tuple[Column, ...], tuple[str,
         else:
             names = (item.name(),)
             if names[0].lower() in columns:
-                raise item.error(f"there are two columns {names[0]}; names ignore case", first)
+                raise item.error(f"there are two columns named {names[0]}; names are case-insensitive", first)
             columns[names[0].lower()] = Column(names[0], _type(item))
             if item.sees("HEADERS", "HEADER"):
                 headers.append(_header(item, columns[names[0].lower()]))
@@ -349,10 +351,12 @@ def _columns(reader: Reader, kind: Kind) -> tuple[tuple[Column, ...], tuple[str,
             first, marker = item.next, next((words for words in ("PRIMARY KEY", "KEY") if item.take(words)), "")
         item.end()
         if marker and marker != (right := "KEY" if kind == "stream" else "PRIMARY KEY"):
-            raise item.error(f"the key of a {kind} is marked {right}", first)
+            raise item.error(f"the key of a {kind} must be marked {right}", first)
         for name in names if marker else ():
             if name.lower() not in columns or columns[name.lower()].name in key:
-                raise item.error(f"{name} must be a column before this place, and in the key only once", first)
+                raise item.error(
+                    f"{name} must be a column that is declared earlier, and may appear in the key only once", first
+                )
             key.append(columns[name.lower()].name)
     return tuple(columns.values()), tuple(key), tuple(headers)
 
@@ -388,7 +392,9 @@ def _type(reader: Reader) -> str:
     except duckdb.Error as error:
         detail = str(error).split("\n")[0].split(": ", 1)[-1].rstrip("!")
         examples = "VARCHAR, BIGINT, DOUBLE, DECIMAL(10, 2), BOOLEAN, TIMESTAMP, INTEGER[] and STRUCT(a INTEGER)"
-        raise reader.error(f"{render(written)} is not a type ({detail}); some types are {examples}", first) from None
+        raise reader.error(
+            f"{render(written)} is not a type ({detail}); valid types include {examples}", first
+        ) from None
 
 
 def _names(reader: Reader) -> tuple[str, ...]:
@@ -438,7 +444,7 @@ def _query(reader: Reader, given: dict[str, Any], dialect: Dialect, *, alone: bo
     is_pull = alone and not emit
     body = reader.until("PARTITION BY", "LIMIT")
     if is_pull and reader.sees("PARTITION BY"):
-        raise reader.error("a pull query writes no topic; PARTITION BY belongs in CREATE STREAM ... AS SELECT")
+        raise reader.error("a pull query does not write a topic; PARTITION BY belongs in CREATE STREAM ... AS SELECT")
     keys: list[Tokens] = []
     if reader.take("PARTITION BY"):
         keys = separate(reader.until(*ksql.CLAUSES))
@@ -455,7 +461,7 @@ def _query(reader: Reader, given: dict[str, Any], dialect: Dialect, *, alone: bo
     body += reader.until()
     for token, grace in ksql.grace_periods(reader.text, body):
         if given.setdefault("grace", grace) != grace:
-            raise reader.error("a query has one grace; this one differs from an earlier one", token)
+            raise reader.error("a query can have only one grace period; this one differs from an earlier one", token)
     return Query(
         reader.text, body, cast(Any, emit), limit, tuple(map(render, keys)), given, rewritten, dialect, not alone
     )

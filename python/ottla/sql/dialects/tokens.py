@@ -133,17 +133,17 @@ class Reader:
             if capitalizes and token.kind == "word":
                 token = dataclasses.replace(token, text=token.word)
             if token.kind == "open":
-                raise SqlError(f"this {'comment' if token.text[0] == '/' else 'quote'} has no end", text, token.at)
+                raise SqlError(f"this {'comment' if token.text[0] == '/' else 'quote'} is not closed", text, token.at)
             if token.text in _CLOSERS.values():
                 if len(levels) == 1 or _CLOSERS[levels[-2][-1].text] != token.text:
-                    raise SqlError(f"this {token.text} closes nothing", text, token.at)
+                    raise SqlError(f"this {token.text} has no matching opening bracket", text, token.at)
                 inner = tuple(levels.pop())
                 levels[-1][-1] = dataclasses.replace(levels[-1][-1], inner=inner, closer=token)
                 continue
             levels[-1].append(token)
             if token.text in _CLOSERS:
                 if len(levels) > DEPTH_MAX:
-                    raise SqlError(f"brackets nest at most {DEPTH_MAX} deep", text, token.at)
+                    raise SqlError(f"brackets can be nested at most {DEPTH_MAX} levels deep", text, token.at)
                 levels.append([])
         if len(levels) > 1:
             raise SqlError(f"this {levels[-2][-1].text} is not closed", text, levels[-2][-1].at)

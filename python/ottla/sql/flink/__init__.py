@@ -61,7 +61,10 @@ def submit(connection: Connection, definition: Definition, gateway: str, *, topi
             policy = "compact" if _is_table(definition) else "delete"
             connection.create_topic(topic, partitions, settings={"cleanup.policy": policy})
         except TopicExistsError:
-            reason = f"the topic {topic} exists, and a job would write all again; stop its job and delete it first"
+            reason = (
+                f"the topic {topic} already exists, and a new job would write everything again; stop its job and "
+                "delete it first"
+            )
             raise TopicExistsError(ErrorCode.TOPIC_ALREADY_EXISTS, reason) from None
         try:
             return Job(gateway, execute(statements[-1])[0][0], topic)
@@ -97,7 +100,7 @@ class Job:
 def session(gateway: str, secrets: Sequence[str] = ()) -> Iterator[Callable[[str], list[list[Any]]]]:
     """A session of the SQL Gateway, as a function that runs a statement and returns the first rows of its result."""
     if not re.fullmatch(r"https?://[^\s@?#]+", gateway):
-        raise Error(ErrorCode.INVALID_ARGUMENT, "the SQL Gateway needs a URL without a user, as http://flink:8083")
+        raise Error(ErrorCode.INVALID_ARGUMENT, "the SQL Gateway needs a URL without a user, such as http://flink:8083")
 
     def request(method: str, path: str, body: object = None) -> Any:
         data = None if body is None else json.dumps(body).encode()
@@ -110,8 +113,8 @@ def session(gateway: str, secrets: Sequence[str] = ()) -> Iterator[Callable[[str
         except urllib.error.HTTPError as error:
             cause = _root_cause(error.read().decode(errors="replace"), secrets) or error.reason
             if not path or error.code not in (400, 500):
-                raise Error(ErrorCode.TRANSPORT, f"{gateway} responds with {error.code}: {cause}") from None
-            raise Error(ErrorCode.INVALID_REQUEST, f"Flink says: {cause}") from None
+                raise Error(ErrorCode.TRANSPORT, f"{gateway} responded with {error.code}: {cause}") from None
+            raise Error(ErrorCode.INVALID_REQUEST, f"Flink reported: {cause}") from None
         except (OSError, ValueError, http.client.HTTPException) as error:
             reason = f"no SQL Gateway responds at {gateway}: {getattr(error, 'reason', error)}"
             raise NotConnectedError(ErrorCode.TRANSPORT, reason) from None
@@ -121,7 +124,7 @@ def session(gateway: str, secrets: Sequence[str] = ()) -> Iterator[Callable[[str
         end = monotonic() + _GATEWAY_SECONDS
         while (page := request("GET", f"/{handle}/operations/{operation}/result/0"))["resultType"] == "NOT_READY":
             if monotonic() > end:
-                raise TimedOutError(ErrorCode.TIMED_OUT, f"Flink did not run a statement in {_GATEWAY_SECONDS} s")
+                raise TimedOutError(ErrorCode.TIMED_OUT, f"Flink did not run a statement within {_GATEWAY_SECONDS} s")
             time.sleep(0.05)
         return [row["fields"] for row in page["results"]["data"]]
 
@@ -166,7 +169,9 @@ def _settings(connection: Connection) -> dict[str, str]:
 def translate(definition: Definition, settings: Mapping[str, str], topic: str) -> tuple[list[str], list[str]]:
     """Notes on what differs from Ottla's result, and the statements. `settings` are those of Kafka's client."""
     if definition.select is None or definition.is_insert:
-        raise SqlError(f"{definition.name} is no CREATE ... AS SELECT, and only those are translated for Flink")
+        raise SqlError(
+            f"{definition.name} is not a CREATE ... AS SELECT query, and only those can be translated for Flink"
+        )
     try:
         return _translate(definition, {f"properties.{key}": value for key, value in settings.items()}, topic)
     except Refusal as refusal:
@@ -179,7 +184,7 @@ def _translate(definition: Definition, client: dict[str, str], topic: str) -> tu
     assert definition.select is not None
     for source in plan.sources:
         if source.lookup:
-            instead = "Flink would change earlier results with the table, so write ASOF JOIN"
+            instead = "Flink would change earlier results when the table changes, so write ASOF JOIN"
             raise Refusal(f"the lookup join with {source.relation.name}", instead=instead)
     if definition.select.dialect == "ksqldb":
         raise Refusal("a query in ksqlDB's dialect")
@@ -229,9 +234,9 @@ def _translate(definition: Definition, client: dict[str, str], topic: str) -> tu
     if "DESCRIPTOR(" in select:
         notes.append("Flink writes a window only when the watermark has passed its end.")
     if options.retention is not None:
-        notes.append("Flink measures the retention by its clock, and not by event time.")
+        notes.append("Flink measures the retention by wall-clock time, not by event time.")
     if "SESSION(" in select or "SYSTEM_TIME" in select:
-        notes.append("Flink cuts event times to milliseconds in sessions and ASOF joins.")
+        notes.append("Flink truncates event times to milliseconds in sessions and ASOF joins.")
     if any(map(_is_secret, (key.removeprefix("properties.") for key in client))):
         notes.append(f"Replace each <placeholder>. The name of a login module begins with {_SHADED}org.apache.kafka.")
     return notes, [*statements, f"INSERT INTO {name(own)}\n{select}"]
@@ -241,7 +246,7 @@ def _table(relation: Relation, columns: list[str], options: Mapping[str, str]) -
     """Flink reads and writes each key as it is, in the column `_key`. So keys can be NULL, and have Ottla's formats."""
     if relation.value_format != "json" or relation.key_format not in ("kafka", "json"):
         wrong = relation.key_format if relation.value_format == "json" else relation.value_format
-        raise Refusal(f"the format {wrong} of {relation.name}", instead="there is json")
+        raise Refusal(f"the format {wrong} of {relation.name}", instead="use json")
     if relation.dialect == "ksqldb" or relation.timestamp_format or relation.headers or not relation.wraps:
         raise Refusal(f"ksqlDB's dialect, timestamp_format, HEADERS or wrap_single_value in {relation.name}")
     is_table = relation.kind == "table"
@@ -430,7 +435,7 @@ def _sink(relation: Relation, result: Input, keyed: bool) -> tuple[list[str], li
     """The columns of the new topic, and their values."""
     terms = [within(field.term, "`_`") for field in result.fields if not field.is_hidden]
     if [term.type for term in terms] != [type for _, type in relation.columns]:
-        raise Refusal("a result with other columns or types than its SELECT")
+        raise Refusal("a result whose columns or types differ from its SELECT")
     named = dict(zip((column for column, _ in relation.columns), terms))
     types = ["TIMESTAMP_LTZ(6)" if "TIME ZONE" in term.type else flink_type(term.type) for term in terms]
     columns = [(f"{name(column)} {type}", term.sql) for (column, term), type in zip(named.items(), types)]

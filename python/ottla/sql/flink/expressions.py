@@ -177,7 +177,7 @@ def field(term: Term, wanted: str) -> Term:
 def interval(microseconds: int) -> str:
     seconds, rest = divmod(abs(microseconds), 1_000_000)
     if rest % 1000 or seconds >= 1000 * 86400:
-        raise Refusal("an interval of 1,000 days or more, or with a part of a millisecond,")
+        raise Refusal("an interval of 1,000 days or more, or with a fraction of a millisecond,")
     text = f"{seconds // 86400} {seconds // 3600 % 24:02}:{seconds // 60 % 60:02}:{seconds % 60:02}.{rest // 1000:03}"
     return f"INTERVAL '{'-' * (microseconds < 0)}{text}' DAY(3) TO SECOND"
 
@@ -191,7 +191,7 @@ def shown(term: Term) -> str:
         return text
     texts = {"text": term.sql, "integer": text, "date": text, "boolean": f"LOWER({text})"}
     if kind(term.type) not in texts:
-        raise Refusal(f"a {term.type} as a text or a key")
+        raise Refusal(f"a {term.type} as a string or a key")
     return texts[kind(term.type)]
 
 
@@ -409,4 +409,4 @@ class Expressions:
                 return table[signature].format(*arguments), type
         shown_name = {"~~": "LIKE", "!~~": "NOT LIKE", "~~*": "ILIKE"}.get(function, function)
         what = f"{shown_name}({', '.join(term.constant or term.type for term in terms)})"
-        raise Refusal(what, instead=f"{function} can with other arguments" if signatures else "")
+        raise Refusal(what, instead=f"{function} can be translated with other arguments" if signatures else "")

@@ -65,7 +65,7 @@ class Translation:
         if node["type"] == "SELECT_NODE":
             return _Block(self, inputs).select(node)
         if node.get("setop_type") != "UNION" or not node["setop_all"]:
-            raise Refusal(node.get("setop_type", "recursion").replace("_", " "), node, "there is UNION ALL")
+            raise Refusal(node.get("setop_type", "recursion").replace("_", " "), node, "use UNION ALL")
         only(node, "UNION ALL", "cte_map", "setop_type", "setop_all", "children")
         return _Block(self, inputs).union([self.query(child, inputs) for child in node["children"]])
 
@@ -152,13 +152,13 @@ class _Block:
         inner._fields = source.fields
         time = inner._expressions.term(arguments[1]).time
         if time is None or not time.startswith("{t}."):
-            raise Refusal("a window on a computed time", arguments[1], "put that time into a stream of its own")
+            raise Refusal("a window on a computed time", arguments[1], "compute that time in a separate stream")
         spans = arguments[3:] if function == "session" else arguments[2:]
         sizes = [int(inner._expressions.cast(inner._expressions.term(span), "INTERVAL").value or 0) for span in spans]
         start, end, table = "{t}.window_start", "{t}.window_end", source.sql
         bounds = [Term(bound, "TIMESTAMP", window=(start, end)) for bound in (start, end)]
         if function == "hop" and sizes[1] % sizes[0]:
-            raise Refusal("a hopping window whose size is no multiple of its slide", call)
+            raise Refusal("a hopping window whose size is not a multiple of its slide", call)
         if function == "session":
             key = arguments[2]
             parts = arguments_of(key) if key.get("function_name") == "row" else [key]
@@ -234,14 +234,14 @@ class _Block:
                     on = f"{self._expressions.cast(value, key.type).sql} = {table}.`_key`"
                     on += f" AND {table}.`_value` IS NOT NULL"  # a tombstone is a version that matches nothing
                     return f"{view} FOR SYSTEM_TIME AS OF {later.time} AS {table} ON {on}"
-        instead = "there is ASOF JOIN t ON s.k = t.key AND s.time >= t.time, if t is a table with a text or integer key"
+        instead = "use ASOF JOIN t ON s.k = t.key AND s.time >= t.time, where t is a table with a text or integer key"
         raise Refusal("this ASOF JOIN", node, instead)
 
     # Ranks
 
     def _over(self, node: Node) -> Term:
         if node["type"] != "WINDOW_ROW_NUMBER":
-            raise Refusal(f"{node['function_name']} with OVER", instead="there is row_number")
+            raise Refusal(f"{node['function_name']} with OVER", instead="use row_number")
         only(node, "row_number", "function_name", "partitions", "orders", "start", "end", "exclude_clause")
         partitions = list(map(self._expressions.term, node["partitions"]))
         return self._rank(
@@ -286,7 +286,7 @@ class _Block:
             rank, bound = (self._expressions.term(qualify[side]) for side in ("left", "right"))
             if rank.sql in self._ranks and bound.type == "INTEGER" and bound.value:
                 return rank, f"{sign} {bound.sql}"
-        raise Refusal("this QUALIFY", qualify, "there is QUALIFY row_number() OVER (...) <= 3")
+        raise Refusal("this QUALIFY", qualify, "use QUALIFY row_number() OVER (...) <= 3")
 
     # SELECT
 

@@ -134,9 +134,7 @@ class Binder:
         query = f"SELECT epoch_us({interval}), year({interval}) <> 0 OR month({interval}) <> 0"
         ((microseconds, has_months),) = self.db.execute(query).fetchall()
         if has_months or microseconds is None:
-            raise self.refuse(
-                "a time bound needs a fixed length, which months lack; write days, or a smaller unit", node
-            )
+            raise self.refuse("a time bound needs a fixed length, and months vary; use days or a smaller unit", node)
         return int(microseconds)
 
     # --- Functions

@@ -46,8 +46,8 @@ def _names(stage: Stage) -> str:
 
 def backlog_note(stream: str, table: str) -> str:
     return (
-        f"the records that {stream} has already are joined with the rows that {table} has now, and not with those of "
-        "their time; an ASOF JOIN takes those"
+        f"the existing records of {stream} are joined with the current rows of {table}, not with the rows as of each "
+        "record's time; use ASOF JOIN for that"
     )
 
 
@@ -207,7 +207,7 @@ class Builder:
             raise binder.refuse(f"{kind} needs a stream, but the rows of {_names(stage)} here are a table", call)
         if ts is None or ts not in stage.times:
             known = [binder.label(id) for id in stage.times if id in binder.labels]
-            advice = f"that of {_names(stage)} is {' or '.join(known)}" if known else "these rows have none"
+            advice = f"the event time of {_names(stage)} is {' or '.join(known)}" if known else "these rows have none"
             raise binder.refuse(f"{kind} needs a stream's event time; {advice}", time)
         lengths = [binder.duration(node) for node in arguments[kind == "session" :]]
         if min(lengths) <= 0:
@@ -555,7 +555,7 @@ class Builder:
                     raise binder.refuse("a join of streams needs the event time of both sides; select it", node)
                 x, y = (binder.label(next(iter(side.times))) for side in (left, right))
                 raise binder.refuse(
-                    f"{_names(left)} and {_names(right)} would be kept for ever; add a bound such as AND b.{y} BETWEEN "
+                    f"{_names(left)} and {_names(right)} would be kept forever; add a bound such as AND b.{y} BETWEEN "
                     f"a.{x} AND a.{x} + INTERVAL 1 HOUR, or WITH (retention = '7d')",
                     node.get("condition") or node,
                 )
@@ -576,7 +576,7 @@ class Builder:
             Hold(
                 right,
                 left,
-                "finds the right rows without a partner",
+                "finds the right rows without a match",
                 mirrored,
                 Span(*span[1::-1], -span.high, -span.low),
             ),
@@ -595,7 +595,9 @@ class Builder:
     def _as_of(self, left: Stage, right: Stage, kind: str, conditions: list[Node], node: Node) -> Stage:
         binder, place, deleted = self.binder, node.get("condition") or node, None
         if left.is_table or kind not in ("INNER", "LEFT") or right.is_table and not isinstance(right, Scan):
-            advice = "join a stream, by ASOF JOIN or ASOF LEFT JOIN, with a stream or a table's name"
+            advice = (
+                "use ASOF JOIN or ASOF LEFT JOIN, with a stream on the left and a stream or a table name on the right"
+            )
             raise binder.unsupported("this ASOF JOIN", place, advice)
         table_key, rowkey = right.keys[0] if right.is_table else [], None
         if isinstance(right, Scan) and right.is_table:

@@ -94,9 +94,11 @@ class Plan:
         if not sources_of(stage):
             raise binder.refuse("a continuous query needs a stream or a table to read")
         if self.kind == "stream" and stage.is_table:
-            raise binder.refuse("these rows change as records come; say CREATE TABLE, or use a window and EMIT FINAL")
+            raise binder.refuse(
+                "these rows change as records arrive; write CREATE TABLE, or use a window and EMIT FINAL"
+            )
         if self._is_ksqldb and self.kind == "table" and not stage.is_table and binder.select.emit != "final":
-            raise binder.refuse("these rows are a stream; say CREATE STREAM, or add GROUP BY")
+            raise binder.refuse("these rows are a stream; write CREATE STREAM, or add GROUP BY")
         stage, self.key_ids = self._choose_key(planner, result)
         self.keyed = self.key_ids is not None
         self._key_values = [key_part(id, binder.types[id]) if self.kind == "table" else id for id in self.key_ids or ()]
@@ -165,7 +167,7 @@ class Plan:
     def _checked_columns(self, binder: Binder, expected: list[Column], result: Result) -> tuple[Column, ...]:
         if [binder.types[id] for id in self.ids] != [type for _, type in expected]:
             advice = "name each column, and use unnest only on lists"
-            raise binder.unsupported("a select list whose columns only DuckDB can tell", None, advice)
+            raise binder.unsupported("a select list whose columns only DuckDB can determine", None, advice)
         counts = collections.Counter(name.lower() for name, _ in expected)
         tables = {(column.name.lower(), binder.id_of(column.value)): column.table for column in result.scope}
         for at, ((name, type), id) in enumerate(zip(expected, self.ids)):  # as ksqlDB names them
@@ -173,8 +175,8 @@ class Plan:
                 expected[at] = Column(f"{table}_{name}", type)
         for name, count in collections.Counter(name.lower() for name, _ in expected).items():
             if count > 1 or name in INTERNAL_COLUMNS:
-                problem = f"{count} columns named {name}" if count > 1 else f"a column of the reserved name {name}"
-                raise binder.refuse(f"the result has {problem}; rename with AS, or leave out with EXCLUDE")
+                problem = f"{count} columns named {name}" if count > 1 else f"a column with the reserved name {name}"
+                raise binder.refuse(f"the result has {problem}; rename it with AS, or remove it with EXCLUDE")
         return tuple(Column(name, concrete(type)) for name, type in expected)
 
     def _choose_key(self, planner: Planner, result: Result) -> tuple[Stage, list[str] | None]:
@@ -209,10 +211,10 @@ class Plan:
             if not missing or stage.is_table and (self._is_ksqldb or not any(id in binder.labels for id in missing)):
                 return stage, parts + missing
         if named := [binder.labels[id] for _, missing in choices[:1] for id in missing if id in binder.labels]:
-            raise binder.refuse(f"a table needs its key: select {' and '.join(named)}, too")
+            raise binder.refuse(f"a table needs its key: also select {' and '.join(named)}")
         raise binder.refuse(
             "a table needs a key, and these rows have none; add GROUP BY"
-            + ", or say CREATE STREAM" * (not stage.is_table)
+            + ", or write CREATE STREAM" * (not stage.is_table)
         )
 
     @staticmethod
@@ -253,8 +255,8 @@ class Plan:
         )
         if binder.select.emit == "final" and not is_closing and (self.result.is_table or not self.is_timed):
             raise binder.refuse(
-                "these rows change as records come, so none is final; group by the window_start or window_end of "
-                "tumble, hop or session, or leave out EMIT FINAL"
+                "these rows change as records arrive, so none is final; group by the window_start or window_end of "
+                "tumble, hop or session, or remove EMIT FINAL"
             )
         if self.has_state and (node := binder.unstable):
             name = f"{node['function_name']}()" if "function_name" in node else node["column_names"][0]
@@ -262,28 +264,28 @@ class Plan:
             raise binder.refuse(f"{name} would differ after a restart; {advice}", node)
         for relation in (it.relation for it in self.sources if it.timeline.is_watched and it.relation.lost_time):
             raise binder.refuse(
-                f"{relation.name} has no event time, because its query does not select {relation.lost_time}; select it "
-                "there, or say WITH (timestamp = 'rowtime') there to take the times of the records"
+                f"{relation.name} has no event time, because its query does not select {relation.lost_time}; select "
+                "it there, or add WITH (timestamp = 'rowtime') there to use the record timestamps"
             )
         for stage, call in planner.builder.unkeyed:
             if not stage.limit:
                 raise binder.unsupported("OVER without PARTITION BY", call)
         if self.options.tasks > 1 and not self.can_split:
             raise binder.refuse(
-                "tasks can split a query only if it reads one stream or table, and each GROUP BY and PARTITION BY has "
-                "the key of its records; leave out tasks"
+                "tasks can split a query only if it reads one stream or table, and each GROUP BY and PARTITION BY "
+                "includes the record key; remove the tasks option"
             )
 
     def _notes(self) -> list[str]:
         notes = [
-            f"Stage {stage.number} has no key, so each step computes all of it again."
+            f"Stage {stage.number} has no key, so each step recomputes all of it."
             for stage in self.stages
             if isinstance(stage, Recompute) and not stage.key and not getattr(stage, "limit", None)
         ]
         if not self.can_merge:
-            notes.append("Retention drops state, so the result can differ from that of all records.")
+            notes.append("Retention drops state, so the result can differ from the result over all records.")
         elif self.options.retention:
-            notes.append("No stage uses the retention: it applies to state that is kept of streams, outside windows.")
+            notes.append("No stage uses the retention: it applies only to the state of streams, outside windows.")
         return notes
 
     def explain(self) -> list[tuple[str, str, str, str]]:

@@ -119,7 +119,7 @@ class Planner:
                 raise binder.refuse(f"write {call['function_name']}({WINDOWS[call['function_name']]})", call)
             time, *arguments = (binder.resolve(node, scope) for node in syntax.arguments_of(call)[1:])
             if any(column.name.lower() in ("window_start", "window_end") for column in scope):
-                raise binder.refuse(f"{name} has window_start or window_end already; rename them in a WITH", call)
+                raise binder.refuse(f"{name} already has window_start or window_end; rename them in a WITH", call)
             stage, start, end = self.builder.window(stage, call, time, arguments)
             scope += [Name("", "window_start", syntax.column(start)), Name("", "window_end", syntax.column(end))]
         alias = table["alias"] or name or ""
@@ -349,7 +349,9 @@ class Planner:
         )
         on = [item(part) for part in distinct["distinct_on_targets"]] if distinct else []
         if written and not limit and not on:
-            reason = "a stream has no end to sort; sort in a pull query, or keep the first ten with LIMIT 10"
+            reason = (
+                "a stream has no end, so it cannot be sorted; sort in a pull query, or keep the first ten with LIMIT 10"
+            )
             raise binder.refuse(reason, written[0])
         count = limit and syntax.integer_of(limit["limit"])
         skipped = syntax.integer_of(limit["offset"]) if limit and limit["offset"] else 0
@@ -368,7 +370,7 @@ class Planner:
         visible = ids[: len(items)]
         if modifiers["is_distinct"]:
             if not set(ids) <= set(visible):
-                raise self.binder.refuse("with DISTINCT, ORDER BY may name only what is selected", orders[0])
+                raise self.binder.refuse("with DISTINCT, ORDER BY may name only selected expressions", orders[0])
             stage = self.builder.aggregate(stage, list(map(syntax.column, visible)), [], visible)[0]
         orders = [{**order, "expression": syntax.column(id)} for order, id in zip(orders, ids[len(items) :])]
         if on:

@@ -63,18 +63,18 @@ def obstacle(old: Plan, new: Plan) -> str | None:
     sources = [{(it.relation.name, it.relation.topic, it.lookup) for it in plan.sources} for plan in (old, new)]
     states = [[stage for stage in plan.stages if stage.bound()] for plan in (old, new)]
     if sources[0] != sources[1]:
-        return "it reads other sources"
+        return "it reads different sources"
     if old.options.tasks != new.options.tasks:
-        return "it has another number of tasks"
+        return "it has a different number of tasks"
     for before, after in zip(*states):
         if _state(old, before) != _state(new, after):
-            return f"it needs another state for the stage that {after.what}"
+            return f"it needs different state for the stage that {after.what}"
     if len(states[0]) != len(states[1]):
-        return "it needs other state"
+        return "it needs different state"
     if _table_filters(old) != _table_filters(new):
-        return "it has another condition on the rows of a table"
+        return "it has a different condition on the rows of a table"
     if (old.key_ids, _meanings(old, old.key_ids or ())) != (new.key_ids, _meanings(new, new.key_ids or ())):
-        return "it has another key"
+        return "it has a different key"
     return None
 
 
@@ -94,12 +94,12 @@ def unreadable(old: Relation, new: Relation) -> str | None:
     types = {name.lower(): type for name, type in old.columns}
     for name, type in new.columns:
         if types.get(name.lower(), type) != type:
-            return f"its column {name} is {type}, and was {types[name.lower()]}"
+            return f"its column {name} is {type}, but was {types[name.lower()]}"
     is_by_place = old.value_format == "delimited" or not old.wraps
     if is_by_place and list(types) != [name.lower() for name, _ in new.columns]:
-        return "its format has no names for other columns"
+        return "its format has no field names, so its columns cannot change"
     for field in dataclasses.fields(Relation):
         before, after = (getattr(it, field.name) for it in (old, new))
         if before != after and field.name not in ("name", "columns", "lost_time", "ahead_max"):
-            return f"its {field.name} is {after}, and was {before}"
+            return f"its {field.name} is {after}, but was {before}"
     return None

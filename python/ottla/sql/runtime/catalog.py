@@ -90,7 +90,7 @@ class Definition:
     def from_json(data: bytes) -> Definition:
         fields = json.loads(data)
         if (version := fields.pop("version")) != _VERSION:
-            raise ValueError(f"it has version {version}, and this Ottla reads version {_VERSION}")
+            raise ValueError(f"it has version {version}, but this release of Ottla reads version {_VERSION}")
         definition: Definition = typed(Definition, fields)
         if not 1 <= definition.options.tasks <= TASKS_MAX:
             raise ValueError(f"it has {definition.options.tasks} tasks")
@@ -122,7 +122,7 @@ def typed(hint: Any, value: Any) -> Any:
         return value.encode().decode()
     if hint in (Any, type(value)) or (hint, type(value)) == (float, int) or value in arguments:
         return value
-    raise ValueError(f"{value!r:.80} is no {hint}")
+    raise ValueError(f"{value!r:.80} is not a valid {hint}")
 
 
 class Catalog:
@@ -223,7 +223,7 @@ class Catalog:
                         raise
                 attempt += 1
                 time.sleep(random.uniform(0, min(2, 0.02 * 2**attempt)))
-        raise TimedOutError(ErrorCode.TIMED_OUT, f"{name} is not changed: other processes keep changing {TOPIC}")
+        raise TimedOutError(ErrorCode.TIMED_OUT, f"{name} was not changed: other processes keep changing {TOPIC}")
 
     def _try_change(self, name: str, decide: Callable[[], Definition | None]) -> Definition | None:
         with self._connection.transactional(TOPIC) as producer:
@@ -243,7 +243,7 @@ class Catalog:
         self.refresh()
         while self._offset <= offset:  # a commit returns before its marker is written
             if monotonic() > deadline:
-                raise TimedOutError(ErrorCode.TIMED_OUT, f"{name} is changed, but an open transaction blocks {TOPIC}")
+                raise TimedOutError(ErrorCode.TIMED_OUT, f"{name} was changed, but an open transaction blocks {TOPIC}")
             time.sleep(0.002)
             self.refresh()
         return new
@@ -295,7 +295,7 @@ def _apply(key: str, value: bytes | None, definitions: dict[str, Definition], st
             statuses[key] = {**json.loads(value)}
         elif kind == "definition" and value is not None:
             if (found := Definition.from_json(value)).name.lower() != name:
-                raise ValueError("it has another name than its key")
+                raise ValueError("its name does not match its key")
             definitions[name] = found
     except MALFORMED as error:
-        _log.error("the %s of %s in topic %s cannot be read, and is left out: %r", kind, name, TOPIC, error)
+        _log.error("the %s of %s in topic %s cannot be read, and is skipped: %r", kind, name, TOPIC, error)

@@ -229,7 +229,7 @@ class Pipeline:
                 step.is_last = is_last = not parts
                 yield step
         except duckdb.OutOfMemoryException as error:
-            raise Paused(f"{self._largest()} needs more than memory_limit; raise it") from error
+            raise Paused(f"{self._largest()} needs more than memory_limit; increase the limit") from error
 
     def _reject(self, source: Source, condition: str, reason: str) -> list[tuple[str, int, int]]:
         table = f"{source.name}_batch"
@@ -387,7 +387,8 @@ class Pipeline:
 
     def _dead_letters(self, source: Source, rows: str) -> Any:
         mark = literal(
-            f", and the watermark was {time_text(self.watermarks.current)}; a longer grace would wait for it"
+            f", and the watermark was {time_text(self.watermarks.current)}; a longer grace period would have accepted "
+            "it"
         )
         late = f"'it is late: its event time is ' || make_timestamp(_time) || {mark}"
         headers = {
@@ -450,7 +451,7 @@ class Pipeline:
             source, is_followed = self._sources[name], name in self.watermarks.promised
             time = time_text(-(-(needed + source.grace * (source.has_grace or not is_followed)) // 1000) * 1000)
             if is_followed:
-                return f"{what} waits until the queries that write {name} have the watermark {time}"
+                return f"{what} waits until the queries that write {name} reach the watermark {time}"
             _, number = min((key for key in marks if key[0] == name), key=marks.__getitem__)
             return f"{what} waits for a record at or after {time} in {source.relation.topic}-{number}"
         return None
@@ -489,8 +490,10 @@ class Pipeline:
             for table in set(store.counts) - {*store.state, *self._views}:
                 store.clear(table)
             if (size := self.size_bytes()) > limit:
-                advice = "add a retention or a window, set max_delay if a source is silent, or raise state_max"
-                raise Paused(f"the state has {size} bytes, more than state_max; {self._largest()} is largest; {advice}")
+                advice = "add a retention or a window, set max_delay if a source is silent, or increase state_max"
+                raise Paused(
+                    f"the state has {size} bytes, more than state_max; {self._largest()} is the largest; {advice}"
+                )
         return int(size * store.live_share())
 
     @functools.cached_property
@@ -516,7 +519,7 @@ class Pipeline:
         }
 
     def load(self, directory: str, saved: Mapping[str, Any]) -> None:
-        problem = f"the state was saved by another version (DuckDB {saved['duckdb']}) and does not fit"
+        problem = f"the state was saved by another version (DuckDB {saved['duckdb']}) and is incompatible"
         advice = "run that version, or DROP the query and create it again"
         if saved["tables"] != self._fingerprint:
             raise Paused(f"{problem}; {advice}")

@@ -86,7 +86,7 @@ class Entry:
     def from_json(data: bytes) -> Entry:
         fields = json.loads(data)
         if (version := fields.pop("version")) != _VERSION:
-            raise Paused(f"the state has version {version}, and this Ottla reads version {_VERSION}")
+            raise Paused(f"the state has version {version}, but this release of Ottla reads version {_VERSION}")
         fields["offsets"] = {(source, partition): offset for source, partition, offset in fields["offsets"]}
         return Entry(**fields)
 

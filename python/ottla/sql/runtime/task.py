@@ -214,7 +214,7 @@ class Task:
                 is_known = isinstance(error, (Paused, Error))
                 reason = (str(error) if is_known else f"{type(error).__name__}: {error}")[:_REASON_SIZE_MAX]
                 if isinstance(error, Error) and error.code in _TOO_LARGE:
-                    reason += f"; raise max.message.bytes of topic {self.definition.relation.topic}, and RESUME"
+                    reason += f"; increase max.message.bytes of topic {self.definition.relation.topic}, then RESUME"
                 _log.error("%s is paused: %s", self._name, reason, exc_info=not is_known)
                 self._set(state="paused", reason=reason)
             else:
@@ -311,13 +311,13 @@ class _Attempt:
             is_same = (former.select, former.sources) == (definition.select, definition.sources)
             if steps and plan.has_state and not is_same and not trusts(former):
                 raise Paused(
-                    "its last steps must be replayed with an earlier revision, which this program has not given. "
+                    "its last steps must be replayed with an earlier revision, which this program has not defined. "
                     f"RESUME it where a worker runs, or first run that statement here, with OR REPLACE: {former.text}"
                 )
             self._successor = definition, plan
             self._definition, self._plan = definition, plan = former, former.plan()
             if reason := replacing.obstacle(plan, self._successor[1]):
-                raise Paused(f"the query does not fit its state: {reason}; drop the query and create it again")
+                raise Paused(f"the query is incompatible with its state: {reason}; drop the query and create it again")
         self._lookups = {source.relation.name for source in plan.sources if source.lookup}
         self._codec = formats.Codec(link, definition.relation)
         self._has_dead_letter_topic = False
@@ -471,8 +471,8 @@ class _Attempt:
         for name in counts.keys() | found.keys():
             if (count := len(found.get(name, ()))) != counts[name]:
                 raise Paused(
-                    f"the state cannot be recovered: {name} has {count} records where the query has read "
-                    f"{counts[name]}; drop the query and create it again"
+                    f"the state cannot be recovered: {name} has {count} records where the query read {counts[name]}; "
+                    "drop the query and create it again"
                 )
         return found
 

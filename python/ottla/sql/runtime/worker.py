@@ -44,7 +44,7 @@ _STOP_SECONDS = 3  # how long tasks may take to end a step and to write a last s
 _FAREWELL_SECONDS = 2  # and how long their last statuses and leaving the group may take
 _SLOT_COUNT = 32
 _GIVEN_MAX = 1000  # definitions that a program remembers, to replay their steps after it has replaced them
-_NO_WORKER = "no worker runs it; start one with `ottla sql --serve`"
+_NO_WORKER = "no worker is running it; start one with `ottla sql --serve`"
 
 _log = logging.getLogger("ottla.sql")
 
@@ -515,7 +515,7 @@ def _wait_for_lookups(link: Link, catalog: Catalog, definition: Definition, on_w
     while writer := next(
         (candidate for candidate in leading_to(catalog, topics, set()) if candidate.id not in done), None
     ):
-        reason = f"it waits until query {writer.name}, on which its lookup join depends, has caught up"
+        reason = f"it is waiting for query {writer.name} to catch up, because its lookup join depends on it"
         _wait_for(link, catalog, writer, None, float("inf"), functools.partial(on_wait, reason), settles=writer.delays)
         done.add(writer.id)
 
@@ -573,7 +573,7 @@ def _wait_for(
         tasks = task_statuses(catalog, current, local)
         if current.paused and not on_wait:
             reason = next(
-                (f": {task.reason}" for task in tasks if task.state == "paused"), f"; say RESUME {query.name}"
+                (f": {task.reason}" for task in tasks if task.state == "paused"), f"; run RESUME {query.name}"
             )
             raise Error(ErrorCode.INVALID_STATE, f"query {query.name} is paused{reason}")
         offsets = _offsets(tasks)

@@ -29,7 +29,9 @@ def schema(name: str, columns: Sequence[Column], dialect: Dialect = "duckdb") ->
     fields = []
     for at, (field, type) in enumerate(columns, 1):
         if not re.fullmatch("[A-Za-z_][A-Za-z0-9_]*", field):
-            raise SqlError(f"Avro has no field with the name {field}; rename it with AS, to letters, digits and _")
+            raise SqlError(
+                f"{field} is not a valid Avro field name; rename it with AS, using only letters, digits and _"
+            )
         fields.append({"name": field, "type": ["null", _type(f"{name}_{at}", type, dialect)], "default": None})
     return {"type": "record", "name": name, "namespace": NAMESPACE, "fields": fields}
 

@@ -46,11 +46,11 @@ def discover(connection: Any, topic: str, value_format: Format | None = None) ->
             raise SqlError(f"the schema registry has no subject {topic}-value; register it, or declare the columns")
     declare = f"declare them, as in CREATE {kind.upper()} {quote(topic)} (id BIGINT, name VARCHAR)"
     if not values:
-        raise SqlError(f"topic {topic} has no value and no schema that would tell its columns; {declare}")
+        raise SqlError(f"topic {topic} has no values and no schema to infer its columns from; {declare}")
 
     objects = [document for document in map(_parsed, values) if isinstance(document, dict)]
     if value_format == "delimited":
-        raise SqlError(f"the format delimited has no names for the columns of topic {topic}; {declare}")
+        raise SqlError(f"the delimited format does not name the columns of topic {topic}; {declare}")
     if value_format != "kafka" and 2 * len(objects) >= len(values):
         fields = _fields(objects)
         if 0 < len(fields) <= _COLUMNS_MAX:
@@ -59,7 +59,7 @@ def discover(connection: Any, topic: str, value_format: Format | None = None) ->
     else:
         type = "VARCHAR" if all(map(_is_text, values)) else "BLOB"
     if value_format == "json":
-        raise SqlError(f"the values of topic {topic} are no JSON objects that tell columns; {declare}")
+        raise SqlError(f"the values of topic {topic} are not JSON objects that columns can be inferred from; {declare}")
     return _relation(topic, kind, [Column("value", type)], "kafka")
 
 

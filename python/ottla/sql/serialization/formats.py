@@ -82,17 +82,20 @@ def check(relation: Relation, *, writes: bool = True) -> None:
         raise SqlError(f"the value format kafka holds one column, but {name} has {count}; use 'json'")
     if not relation.wraps and (count != 1 or relation.value_format == "protobuf"):
         raise SqlError(
-            f"wrap_single_value = false needs one column besides the key, and no Protobuf; {name} has {count}"
+            f"wrap_single_value = false needs one column besides the key, and a format other than Protobuf; {name} "
+            f"has {count}"
         )
     if relation.value_format == "none" or (relation.key_format == "none" and (keys or relation.kind == "table")):
-        raise SqlError(f"the format none is only for the key of a stream without key columns; give {name} another")
+        raise SqlError(
+            f"the format none is only for the key of a stream without key columns; choose another format for {name}"
+        )
     if relation.dialect == "ksqldb" and relation.key_format == "kafka" and keys > 1:
-        raise SqlError(f"the key format kafka holds one column, but {name} has {keys}; say WITH (key_format = 'json')")
+        raise SqlError(f"the key format kafka holds one column, but {name} has {keys}; add WITH (key_format = 'json')")
     if relation.window is not None and is_typed(relation, "key"):
         raise SqlError(f"the windowed key of {name} needs the key_format 'kafka', 'json' or 'delimited'")
     for column, type in relation.columns:
         if column.lower() in INTERNAL_COLUMNS:
-            raise SqlError(f"the name {column} is reserved; give that column of {name} another")
+            raise SqlError(f"the name {column} is reserved; rename that column of {name}")
         try:
             json_values.write(type, "x", "json")
         except SqlError as error:
@@ -277,7 +280,7 @@ class Codec:
             if reasons:
                 raise SqlError(
                     f"the columns of {relation.name} do not fit the subject {subject.name}: {reasons[0]}. Change the "
-                    "columns, or choose another kafka_topic. If no record needs the subject any more, as after DROP "
+                    "columns, or choose another kafka_topic. If no record needs the subject anymore, as after DROP "
                     f"with DELETE TOPIC, delete it in the registry: kafka.subject({subject.name!r}).delete()"
                 )
 

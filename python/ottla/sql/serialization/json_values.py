@@ -44,7 +44,7 @@ def shape(type: str) -> Shape:
         return Shape(kind, tuple(Column("", item.strip()) for item in items))
     if is_integer(kind) or kind in ("BOOLEAN", "FLOAT", "DOUBLE", "DECIMAL", "BLOB", "JSON") or kind.startswith(_TEXTS):
         return Shape(kind, size=int(items[1]) if kind == "DECIMAL" else None)
-    raise SqlError(f"a record cannot hold the type {type}; cast it, such as to VARCHAR or JSON")
+    raise SqlError(f"a record cannot hold the type {type}; cast it, for example to VARCHAR or JSON")
 
 
 def is_integer(type: str) -> bool:

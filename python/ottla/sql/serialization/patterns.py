@@ -30,7 +30,7 @@ def _pieces(pattern: str) -> list[str]:
         elif found[0] in _LETTERS:
             pieces[-1] += _LETTERS[found[0]]
         elif found[1] or found[0] in "[]{}#'":
-            advice = "write yyyy" if found[1] == "Y" else "the reference of SQL lists the letters"
+            advice = "write yyyy" if found[1] == "Y" else "the SQL reference lists the supported letters"
             raise ValueError(f"{found[0]} is not supported in a pattern; {advice}")
         else:
             text = found[0][1:-1].replace("''", "'") or "'" if found[0][0] == "'" else found[0]
