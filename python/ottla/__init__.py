@@ -5,10 +5,10 @@
 ...     print(cluster.bootstrap_servers)  # any Kafka client can connect
 127.0.0.1:...
 
-This module exports all public names, except those of `ottla.aio`, the client for asyncio, and of `ottla.plot`. In the
-examples of its classes, `kafka` is a connection to an empty cluster.
+This module exports all public names except those in `ottla.aio`, the asyncio client, and `ottla.plot`. In the examples,
+`kafka` is a connection to an empty cluster.
 
-`python -m ottla` and the command `ottla` run the program, which starts nodes and has the admin tools.
+`python -m ottla` and the `ottla` command run the bundled program, which starts nodes and provides the admin tools.
 """
 
 from typing import TYPE_CHECKING as _TYPE_CHECKING
@@ -127,7 +127,7 @@ if _TYPE_CHECKING:
 
 
 def __getattr__(name: str) -> _Any:
-    """Imports `ottla.aio` and `ottla.plot` on first use. asyncio takes longer to import than all the rest."""
+    """Imports `ottla.aio` and `ottla.plot` on first use. asyncio takes longer to import than everything else."""
     if name not in ("aio", "plot"):
         raise AttributeError(f"module 'ottla' has no attribute {name!r}")
     import importlib

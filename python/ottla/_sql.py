@@ -1,4 +1,4 @@
-"""The way from a connection to `ottla.sql`, which is imported at its first use, and the magic `%%ottla_sql`."""
+"""Imports `ottla.sql` on first use, and defines the `%%ottla_sql` magic."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _DUCKDB_MAJOR = "2"
 
 
 def module(name: str) -> Any:
-    """A module of `ottla.sql`. Raises an ImportError that says how to get what SQL needs."""
+    """Imports a module of `ottla.sql`. If a requirement is missing, the ImportError explains how to install it."""
     if sys.version_info < (3, 11):
         version = f"{sys.version_info[0]}.{sys.version_info[1]}"
         raise ImportError(
@@ -46,9 +46,10 @@ def register_magic() -> None:
     def ottla_sql(line: str, cell: str) -> Any:
         """Runs the SQL of a cell: `%%ottla_sql [result =] [connection]`.
 
-        `connection` is the variable of a connection or a cluster. It may be left out if there is only one, or if it is
-        called kafka. The variable `result` gets the result. A push query shows its rows until it is interrupted.
-        `$name` in the SQL is a parameter with the value of that variable, unless the connection is read-only.
+        `connection` is a variable that holds a connection or a cluster. You can omit it if there is only one, or if it
+        is named kafka. The result is assigned to the variable `result`. A push query shows its rows until it is
+        interrupted. `$name` in the SQL is a parameter that takes the value of that variable, unless the connection is
+        read-only.
         """
         variables = shell.user_ns
         target, _, name = (part.strip() for part in line.rpartition("="))

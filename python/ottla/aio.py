@@ -1,8 +1,8 @@
-"""The client for asyncio. It has the names of the blocking client, with `await`, `async for` and `async with`.
+"""The asyncio client. It mirrors the blocking client's API, with `await`, `async for` and `async with`.
 
 All objects belong to the event loop in which they were created. Cancelling a wait does not recall a record that was
-sent. The examples need top-level `await`, as in a notebook or `python -m asyncio`. In those of the classes, `kafka` is
-a connection to an empty cluster.
+already sent. The examples need top-level `await`, as in a notebook or `python -m asyncio`. In the class examples,
+`kafka` is a connection to an empty cluster.
 
 >>> with ottla.Cluster() as cluster:
 ...     async with ottla.aio.connect(cluster.bootstrap_servers) as kafka:
@@ -160,7 +160,7 @@ class _Iterator(Generic[T]):
 
 
 class Delivery:
-    """The future result of a record that is sent. The record is sent in the background, even if nobody awaits it.
+    """The pending result of a send. The record is sent in the background, even if nobody awaits it.
 
     topic   the name of the record's topic
 
@@ -204,11 +204,11 @@ class Delivery:
         return self._inner is not None and self._inner.done()
 
     async def result(self, timeout: float | None = None) -> RecordMetadata:
-        """Waits until the record is stored, and returns where. It is sent at once, without waiting for linger.ms."""
+        """Waits until the record is stored, and returns its position. Sends it immediately, ignoring linger.ms."""
         return (await self._wait(timeout)).result(0)
 
     async def exception(self, timeout: float | None = None) -> Error | None:
-        """Waits like `result`, and returns the error; None if the record is stored."""
+        """Waits like `result`, and returns the error, or None if the record was stored."""
         return (await self._wait(timeout)).exception(0)
 
     async def _wait(self, timeout: float | None) -> Report:
@@ -228,7 +228,7 @@ class Delivery:
         return self._inner
 
     def add_done_callback(self, callback: Callable[[Delivery], Any]) -> None:
-        """The event loop calls callback(delivery) when it is done. If it is done already, this calls it at once."""
+        """Has the event loop call callback(delivery) when done. If it is already done, calls it immediately."""
         self._has_callback = True
         self._when_done(callback)
 
@@ -239,7 +239,7 @@ class Delivery:
             self._inner.add_done_callback(lambda _: callback(self))
 
     def future(self) -> asyncio.Future[RecordMetadata]:
-        """The delivery as a future of the event loop, for functions such as `asyncio.wait`."""
+        """Returns an asyncio future for the delivery, for functions such as `asyncio.wait`."""
         return self._connection.loop.create_task(self.result())
 
     def __await__(self) -> Generator[Any, None, RecordMetadata]:
@@ -247,11 +247,11 @@ class Delivery:
 
 
 class Range(_Openable[_range.Range[K, V]], Generic[K, V], Displayable):
-    """Records of a topic. `await` or the first loop fixes their start and end; then each loop reads the same records.
+    """Records of a topic. The first `await` or loop fixes the start and end; every loop then reads the same records.
 
-    Once it is awaited, it is also a table like `ottla.Range`: polars.DataFrame(await orders.read()). That blocks the
-    event loop, and `await orders.read().to_polars()` does not. Its length, index, truth and display block the event
-    loop, too, unless it was read with `count`.
+    Once awaited, it is also a table like `ottla.Range`: polars.DataFrame(await orders.read()). That blocks the event
+    loop, whereas `await orders.read().to_polars()` does not. `len`, indexing, truth testing and display also block the
+    event loop, unless the range was read with `count`.
 
     >>> numbers = kafka.topic("numbers", value="int")
     >>> await numbers.send_many(range(5))
@@ -360,8 +360,8 @@ def _own_sends(member: _consumer.BaseConsumer) -> OwnSends:
 class Consumption(_Closeable[_consumer.Consumption[K, V]], Generic[K, V]):
     """The records of one member of a consumer group, like `ottla.Consumption`.
 
-    An acknowledgement waits only for the loop's own records: those that its task has sent on this connection, and the
-    tasks that it has started since the loop began.
+    An acknowledgement waits only for the loop's own records: those sent on this connection by its task, or by tasks
+    that it has started since the loop began.
 
     >>> orders = kafka.topic("orders", value="str")
     >>> await orders.send_many(["tea", "milk"])
@@ -382,7 +382,7 @@ class Consumption(_Closeable[_consumer.Consumption[K, V]], Generic[K, V]):
         await self._commit(timeout)
 
     def ack(self, record: Record[K, V]) -> None:
-        """Acknowledges a record, with `auto_ack=False`."""
+        """Acknowledges a record. Requires `auto_ack=False`."""
         self._inner.ack(record)
 
     def __aiter__(self) -> AsyncIterator[Record[K, V]]:
@@ -400,7 +400,7 @@ class Consumption(_Closeable[_consumer.Consumption[K, V]], Generic[K, V]):
         return await self._inner._next_batch(size, timeout)
 
     def batches(self, size: int, timeout: float = 1) -> AsyncIterator[list[Record[K, V]]]:
-        """Yields up to `size` records at once, and waits up to `timeout` seconds to fill a batch.
+        """Yields up to `size` records at a time, waiting up to `timeout` seconds to fill a batch.
 
         A batch is acknowledged when the loop asks for the next one.
         """
@@ -415,9 +415,9 @@ class Consumption(_Closeable[_consumer.Consumption[K, V]], Generic[K, V]):
 
 
 class Job(BaseJob[K, V]):
-    """A job like `ottla.Job`. Any task of the event loop may finish it, also by `async with job:`.
+    """A job like `ottla.Job`. Any task in the event loop may finish it, including with `async with job:`.
 
-    attempt   how often the group has delivered it, from 1 on
+    attempt   how many times the group has delivered it, starting at 1
 
     >>> _ = await kafka.topic("jobs").send(b"cat.png")
     >>> async with kafka.topic("jobs").queue("workers", follow=False, auto_ack=False) as queue:
@@ -438,7 +438,7 @@ class Job(BaseJob[K, V]):
         await self._finish(Outcome.RETRIED)
 
     async def reject(self, reason: str | BaseException = "") -> None:
-        """Gives the job up, as `ottla.Job.reject` does."""
+        """Rejects the job, as `ottla.Job.reject` does."""
         await self._reject(reason)
 
     def _sends_of(self, queue: _queue.Queue[Any, Any]) -> Flushable:
@@ -479,13 +479,13 @@ class Queue(_Closeable[_queue.Queue[K, V]], Generic[K, V]):
         return next(iter(await self._inner._next_batch(loop, 1, 0)), None)
 
     def batches(self, size: int, timeout: float = 1) -> AsyncIterator[list[Job[K, V]]]:
-        """Yields up to `size` jobs at once, as `ottla.Queue.batches` does."""
+        """Yields up to `size` jobs at a time, as `ottla.Queue.batches` does."""
         check_int("size", size, 1)
         next_batch = functools.partial(self._inner._next_batch, self._inner._restart_loop(), size, timeout)
         return _Iterator(next_batch, _own_sends(self._inner))
 
     async def close(self) -> None:
-        """Sends the outcomes, releases the jobs that are not finished, and leaves the group."""
+        """Sends the outcomes, releases unfinished jobs, and leaves the group."""
         if self._opened is not None:
             await self._opened._close()
 
@@ -521,7 +521,7 @@ class Consumer(_Closeable[_consumer.Consumer[K, V]], Generic[K, V]):
 
 
 class Topic(NamedTopic, Generic[K, V]):
-    """A topic, with the serdes of its keys and values; `Connection.topic` creates it.
+    """A topic with the serdes for its keys and values, created by `Connection.topic`.
 
     name         its name
     connection   the `Connection` that it uses
@@ -549,7 +549,7 @@ class Topic(NamedTopic, Generic[K, V]):
         """Sends a record in the background, and returns its delivery, which can be awaited.
 
         If the buffer is full, the record waits for up to max.block.ms. For backpressure, await some deliveries before
-        you send more. The first records of a typed topic also wait for the registry, and their deliveries have its
+        you send more. The first records of a typed topic also wait for the registry, and their deliveries report its
         errors.
         """
         connection = self.connection._inner
@@ -572,11 +572,11 @@ class Topic(NamedTopic, Generic[K, V]):
         key: str | Callable[[Any], K | None] | None = None,
         timestamp: str | None = None,
     ) -> int:
-        """Sends all values like `ottla.Topic.send_many`, and returns their number when all are stored."""
+        """Sends all values like `ottla.Topic.send_many`, waits until they are stored, and returns their count."""
         return await _send_many(self, values, key=key, timestamp=timestamp)
 
     async def send_arrow(self, table: Any) -> int:
-        """Sends a table's rows like `ottla.Topic.send_arrow`, and returns their number when all are stored."""
+        """Sends a table's rows like `ottla.Topic.send_arrow`, waits until they are stored, and returns their count."""
         return await self._inner._send_arrow(table, True)
 
     def read(
@@ -629,7 +629,7 @@ class Topic(NamedTopic, Generic[K, V]):
         backoff: float | None = None,
         dead_letters: TopicOrName | None = None,
     ) -> Queue[K, V]:
-        """Returns the jobs of one worker of a share group, as `ottla.Topic.queue` does."""
+        """Returns the jobs for one worker in a share group, as `ottla.Topic.queue` does."""
         options = QueueOptions(group, follow, auto_ack, prefetch, attempts, backoff, dead_letters)
         options.check(self.name)
 
@@ -653,7 +653,7 @@ _consume = awaited(_topic.Topic.consume)
 
 
 class Group:
-    """A consumer group, share group or streams group of any client; `Connection.group` creates it.
+    """A consumer group, share group or streams group, whichever client its members use. See `Connection.group`.
 
     name   the group id
 
@@ -681,7 +681,7 @@ class Group:
 
 
 class Subject:
-    """The versions of a schema in the registry, like `ottla.Subject`; `Connection.subject` creates it.
+    """The versions of a schema in the registry, like `ottla.Subject`. Get one from `Connection.subject`.
 
     name   its name
 
@@ -706,7 +706,7 @@ class Subject:
 
 
 class Admin:
-    """The calls of an operator, like `ottla.Admin`. It is the attribute `admin` of a `Connection`.
+    """Admin operations, like `ottla.Admin`. Get it from the `admin` attribute of a `Connection`.
 
     >>> (await kafka.admin.describe_cluster())["health"]
     'healthy'
@@ -770,7 +770,7 @@ class Transaction:
         return Topic(self._connection, self._inner._topic(topic._inner if isinstance(topic, Topic) else topic))
 
     def send(self, topic: str | Topic[Any, Any], value: Any, **options: Any) -> Delivery:
-        """Sends a record as `Topic.send` does. `topic` is a topic, or the name of one whose values are bytes."""
+        """Sends a record like `Topic.send`. `topic` is a `Topic`, or a topic name if the values are bytes."""
         return self._topic(topic).send(value, **options)
 
     async def send_many(
@@ -785,14 +785,14 @@ class Transaction:
         return await self._topic(topic).send_many(values, key=key, timestamp=timestamp)
 
     async def send_arrow(self, topic: str | Topic[Any, Any], table: Any) -> int:
-        """Sends a table as `Topic.send_arrow` does, but does not wait until its records are stored. The commit does."""
+        """Sends a table like `Topic.send_arrow`, but leaves it to the commit to wait until the records are stored."""
         return await self._topic(topic)._inner._send_arrow(table, False)
 
     send_offsets = delegated(_transactions.Transaction.send_offsets)
 
 
 class TransactionalProducer(_Closeable[LoopTransactionalProducer]):
-    """A transactional producer; `Connection.transactional` creates it.
+    """A transactional producer, created by `Connection.transactional`.
 
     >>> async with kafka.transactional("billing-1") as producer:
     ...     async with producer.transaction() as out:
@@ -807,10 +807,10 @@ class TransactionalProducer(_Closeable[LoopTransactionalProducer]):
 
     @contextlib.asynccontextmanager
     async def transaction(self, records: Consumption[Any, Any] | None = None) -> AsyncIterator[Transaction]:
-        """Begins a transaction. The end of the `async with` block commits it, and an exception aborts it.
+        """Begins a transaction. It commits at the end of the `async with` block, or aborts on an exception.
 
-        records    what `Topic.consume` returns. The transaction commits the offsets of its current records, and after
-                   an abort they are redelivered. With `auto_ack=False` it is refused
+        records    the result of `Topic.consume`. The transaction commits the offsets of its current records, which are
+                   redelivered after an abort. Not allowed with `auto_ack=False`
         """
         inner, consumption = self._inner, records._inner if isinstance(records, Consumption) else records
         out = await inner._begin(consumption)
@@ -822,13 +822,13 @@ class TransactionalProducer(_Closeable[LoopTransactionalProducer]):
         await inner._commit(consumption)
 
     async def close(self) -> None:
-        """Closes the producer. An open transaction is aborted."""
+        """Closes the producer, and aborts any open transaction."""
         if self._opened is not None:
             self._opened.close()
 
 
 class Connection(_Closeable[LoopConnection], AttributeHints):
-    """A connection to a cluster; `ottla.aio.connect` creates it.
+    """A connection to a cluster, created by `ottla.aio.connect`.
 
     >>> orders = await kafka.create_topic("orders", partitions=3)
     >>> await kafka.topics()
@@ -872,11 +872,11 @@ class Connection(_Closeable[LoopConnection], AttributeHints):
     def topic(
         self, name: TopicOrName, *, key: SerdeSpec | None = None, value: SerdeSpec | None = None
     ) -> Topic[Any, Any]:
-        """Returns a topic to send to and to read from, as `ottla.Connection.topic` does."""
+        """Returns a topic for sending and reading, as `ottla.Connection.topic` does."""
         return Topic(self, self._inner.topic(name, key=key, value=value))  # type: ignore[arg-type]
 
     def transactional(self, transactional_id: str) -> TransactionalProducer:
-        """Returns a transactional producer, once it is awaited or entered. It fences older ones with this id."""
+        """Returns a transactional producer when awaited or entered. It fences older producers with this id."""
 
         async def open() -> LoopTransactionalProducer:
             producer = LoopTransactionalProducer(self._inner, transactional_id)
@@ -934,16 +934,16 @@ class Connection(_Closeable[LoopConnection], AttributeHints):
 
     @property
     def admin(self) -> Admin:
-        """The calls of an operator: nodes, replicas, settings, users, ACLs, quotas and transactions."""
+        """Admin operations on nodes, replicas, settings, users, ACLs, quotas and transactions."""
         return Admin(self._inner.admin)
 
     def sql(
         self, text: str, parameters: _sql.Parameters | None = None, *, run: bool = True
     ) -> Coroutine[Any, Any, Any]:
-        """Executes statements of SQL when it is awaited, as `ottla.Connection.sql` does, but on a thread.
+        """Executes SQL statements when awaited, like `ottla.Connection.sql` but on a separate thread.
 
-        If the wait is cancelled, a pull query is interrupted, and the statements after it are left out. Any other
-        statement is still executed. Queries return the handles of `ottla.sql.aio`.
+        If the wait is cancelled, a pull query is interrupted and the statements after it are skipped. Any other
+        statement still runs. Queries return the handles from `ottla.sql.aio`.
 
         >>> _ = await kafka.topic("orders", value="json").send({"amount": 3})
         >>> list(await kafka.sql("SELECT amount FROM orders"))
@@ -958,11 +958,11 @@ class Connection(_Closeable[LoopConnection], AttributeHints):
         return execute()
 
     def subject(self, name: str) -> Subject:
-        """Returns a subject of the schema registry, to register, check, read and delete its versions."""
+        """Returns a schema registry subject, for registering, checking, reading and deleting its versions."""
         return Subject(self._inner.subject(name))
 
     def group(self, name: str) -> Group:
-        """Returns a group of any type, to see its members and its lag, and to change its offsets and settings."""
+        """Returns a group of any type, for inspecting its members and lag, and changing its offsets and settings."""
         return Group(self._inner.group(name))
 
     async def flush(self, timeout: float | None = None) -> None:
@@ -984,7 +984,7 @@ class Connection(_Closeable[LoopConnection], AttributeHints):
             self._opened._release()
 
     async def _close_cancelled(self) -> None:
-        """Drops no record: the close continues in the background, or at the exit if the event loop ends first."""
+        """Loses no records: the close continues in the background, or at exit if the event loop ends first."""
 
         async def close() -> None:
             await self._inner._drains_within(None)

@@ -38,7 +38,7 @@ from ottla.faults._time import TimeFaults
 __all__ = ["Cluster", "LogCallback", "NetworkPartition", "Node"]
 
 LogCallback = Callable[[int, str], Any]
-"""A function that gets each log line of a cluster, with its level as the module `logging` numbers them."""
+"""A function that receives each log line of a cluster, with its level as a `logging` level number."""
 
 _FEW_NODES = 9  # they need no more file descriptors than a process has by default
 _MACOS_OPEN_MAX = 10240
@@ -49,7 +49,7 @@ _open: weakref.WeakSet[Cluster] = weakref.WeakSet()
 
 
 class NetworkPartition:
-    """A network partition between nodes; `Cluster.cut` creates it."""
+    """A network partition between nodes, created by `Cluster.cut`."""
 
     def __init__(self, cluster: Cluster, links: list[Fault]) -> None:
         self._cluster = cluster
@@ -73,33 +73,34 @@ class NetworkPartition:
 class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, ChaosFaults, Displayable):
     """A Kafka-compatible cluster inside this process. It also has every method of a `Connection`.
 
-    By default it listens on a free port of 127.0.0.1 and keeps its data in a temporary directory, which is removed when
-    it closes. If the process is killed, the next cluster removes that directory. With a `path`, the data stay there.
+    By default it listens on a free port on 127.0.0.1 and keeps its data in a temporary directory, which is removed on
+    close. If the process is killed, the next cluster removes that directory. With a `path`, the data persists.
 
-    nodes      the number of nodes, from 1 to 100. All of them run in this process, and each is a broker. Up to nine are
-               all voters; of more, the first five are. A `path` has a subdirectory for each. For more than nine, the
-               process's soft limit on file descriptors is raised to its hard limit
-    port       the port for clients, in place of a free one. Each further node takes the next
-    topics     topics to create, unless they exist: their names, or their numbers of partitions by name
-    restore    a backup to start from: the directory or "s3://BUCKET/PREFIX" of `ottla backup`, or an `Archive`
-    secure     True: clients need TLS and SASL, and ACLs apply, as with `ottla node --secure`. `config` has the admin's
-               credentials
-    path       the log directory (the setting log.dirs); it is created if only its last part is missing
-    settings   settings by Kafka's names: {"log.retention.ms": 1000}. A value is a str, a number, a bool, a path, or a
-               list of these. None means the default. docs/reference/settings.md in the sources lists all settings
-    log        a callable that gets each log line as (level, line). The level is that of the module `logging`, so you
-               can pass logging.getLogger("ottla").log. The cluster waits for the callable, which runs on one of its
-               threads: keep it brief, and do not close the cluster in it. The setting ottla.log.level (default: info)
-               is the lowest level that is logged
+    nodes      the number of nodes, from 1 to 100. They all run in this process, and each is a broker. With up to nine
+               nodes, all are voters; with more, the first five are. Each node gets a subdirectory of `path`. With more
+               than nine nodes, the process's soft limit on file descriptors is raised to the hard limit
+    port       the client port to use instead of a free one. Each additional node takes the next port
+    topics     topics to create if they do not exist: a list of names, or a dictionary from name to partition count
+    restore    a backup to start from: the directory or "s3://BUCKET/PREFIX" written by `ottla backup`, or an `Archive`
+    secure     if True, clients need TLS and SASL, and ACLs apply, as with `ottla node --secure`. The admin's
+               credentials are in `config`
+    path       the log directory (the log.dirs setting). It is created if its parent exists
+    settings   settings under their Kafka names: {"log.retention.ms": 1000}. A value is a str, a number, a bool, a path,
+               or a list of these. None means the default. docs/reference/settings.md in the sources lists all settings
+    log        a callable that receives each log line as (level, line). The level is a `logging` level, so you can pass
+               logging.getLogger("ottla").log. The callable runs on one of the cluster's threads and blocks it, so keep
+               it short and do not close the cluster from it. The ottla.log.level setting (default: info) is the lowest
+               level that is logged
     keywords   more settings, with underscores in place of dots: log_retention_ms=1000
-    client     settings of the cluster's own connection: {"compression.type": "zstd"}. One that only clients have may
-               also be among the others: max_request_size=5_000_000. There, a name that nodes have too means theirs
+    client     settings for the cluster's own connection: {"compression.type": "zstd"}. You can also pass a client-only
+               setting with the other settings: max_request_size=5_000_000. There, a name that both nodes and clients
+               have refers to the node setting
 
-    Raises ottla.Error: a SettingError for a wrong setting, and an InUseError if the path or an address is in use.
+    Raises ottla.Error: a SettingError for an invalid setting, or an InUseError if the path or an address is in use.
 
     It is thread-safe. It belongs to the process that opened it: in a forked child every call fails, and leaving a
-    `with` block there does nothing. An open cluster that is garbage-collected closes with a ResourceWarning. When the
-    interpreter exits, it closes all open clusters.
+    `with` block there does nothing. An open cluster that is garbage-collected closes with a ResourceWarning. All open
+    clusters are closed when the interpreter exits.
 
     >>> with ottla.Cluster(topics=["orders"], num_partitions=3) as cluster:
     ...     print(cluster.bootstrap_servers)  # for any Kafka client
@@ -184,17 +185,17 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
 
     @property
     def bootstrap_servers(self) -> str:
-        """The value for the clients' setting bootstrap.servers: "127.0.0.1:40123".
+        """The value for the clients' bootstrap.servers setting, such as "127.0.0.1:40123".
 
-        Several nodes are separated by commas.
+        The addresses of multiple nodes are separated by commas.
         """
         return self._native.bootstrap_servers()
 
     @property
     def schema_registry_url(self) -> str:
-        """The value for the serializers' setting schema.registry.url: "http://127.0.0.1:40124".
+        """The value for the serializers' schema.registry.url setting, such as "http://127.0.0.1:40124".
 
-        The first use opens the port. All nodes share it, so it stays open when one is killed.
+        The port is opened on first use. All nodes share it, so it stays open when a node is killed.
         """
         return self._native.schema_registry_url()
 
@@ -202,13 +203,13 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
     def data_directory(self) -> pathlib.Path:
         """The directory that holds the data; the first one if there are several.
 
-        In a cluster that was opened with one node, it holds only that node's data.
+        If the cluster was opened with one node, this directory holds only that node's data.
         """
         return pathlib.Path(self._native.data_directory())
 
     @property
     def config(self) -> pathlib.Path | None:
-        """The admin's client properties file, for `ottla.connect` and Java's clients; None unless it is secure."""
+        """The admin's client properties file, for `ottla.connect` and Java clients. None unless `secure` was set."""
         file = self.data_directory / "ottla.secure/admin.properties"
         return file if file.exists() else None
 
@@ -224,7 +225,7 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
 
     @property
     def controller(self) -> Node:
-        """The active controller. It waits for an election, and raises an Error if most voters are down.
+        """The active controller. Waits for an election, and raises an Error if a majority of the voters are down.
 
         >>> with ottla.Cluster(nodes=3) as cluster:
         ...     first = cluster.controller
@@ -235,12 +236,14 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         return self._node_of(self._fault("controller")["node"])
 
     def add_node(self, timeout: Seconds = 60) -> Node:
-        """Starts a further node, and returns it when it serves clients. `bootstrap_servers` has its address then.
+        """Starts another node, and returns it once it serves clients. `bootstrap_servers` then includes its address.
 
-        New topics use it at once, and `admin.balance()` moves existing replicas to it. It stays until the cluster
-        closes, also after a timeout. A cluster with a `path` must be opened with the new number of nodes from then on.
+        New topics use it immediately, and `admin.balance()` moves existing replicas to it. It remains until the cluster
+        closes, even if this call times out. From then on, a cluster with a `path` must be opened with the new number of
+        nodes.
 
-        The only node of a temporary cluster restarts for this. With a `path`, a cluster needs two nodes to grow.
+        In a temporary single-node cluster, the existing node is restarted. A cluster with a `path` can grow only if it
+        already has at least two nodes.
 
         >>> with ottla.Cluster(nodes=3) as cluster:
         ...     cluster.add_node()
@@ -257,8 +260,8 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
     def rolling_restart(self, timeout: Seconds = 60) -> None:
         """Stops and restarts each node in turn, the controller last.
 
-        Before and after each node, it waits until all replicas are in sync. The timeout is for all nodes together.
-        Raises an Error if a node does not run or is paused, or a link is cut.
+        Before and after each node, it waits until all replicas are in sync. The timeout covers the whole restart.
+        Raises an Error if a node is down or paused, or if a link is cut.
 
         >>> with ottla.Cluster(nodes=3) as cluster:
         ...     sent = cluster.topic("orders").send_many([b"tea", b"milk"])
@@ -269,14 +272,14 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         self._fault("rolling_restart", timeout=timeout)
 
     def console(self, *, height: int = 720) -> Console:
-        """The web console, which a notebook shows in a frame of this height. The first call opens its port.
+        """Returns the web console, which a notebook shows in a frame of this height. The first call opens its port.
 
-        It has buttons that kill, pause and cut off nodes. In a secure cluster it asks for a user and a password.
+        It has buttons to kill, pause and isolate nodes. In a secure cluster it asks for a user and a password.
         """
         return Console(self, self._native.console_url(), height)
 
     def leader(self, topic: TopicOrName, partition: int = 0) -> Node:
-        """The leader of a partition.
+        """Returns the leader of a partition.
 
         >>> with ottla.Cluster(nodes=3) as cluster:
         ...     orders = cluster.create_topic("orders", replication_factor=3)
@@ -288,7 +291,7 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         return self._node_of(leaders[partition])
 
     def cut(self, node: Node | int, *others: Node | int) -> NetworkPartition:
-        """Creates a network partition between a node and others, or all others. Clients still reach it.
+        """Cuts a node off from the given nodes, or from all other nodes. Clients can still reach it.
 
         >>> with ottla.Cluster(nodes=3) as cluster:
         ...     with cluster.cut(1, 3):
@@ -304,7 +307,7 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         return NetworkPartition(self, [Fault(self, link) for link in self._fault("cut", node=first, others=rest)])
 
     def fault(self, operation: str, /, **arguments: Any) -> Any:
-        """Runs any operation of docs/reference/faults.md by its name. `client_id` is clientId there.
+        """Runs any operation from docs/reference/faults.md by name. That page spells `client_id` as clientId.
 
         >>> with ottla.Cluster() as cluster:
         ...     cluster.fault("pause", node=1)["description"]
@@ -328,13 +331,13 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         self._connect().flush(timeout)
 
     def reset(self, *, keep_schemas: bool = False) -> None:
-        """Makes the cluster empty for the next test, at the same addresses.
+        """Empties the cluster for the next test. Its addresses stay the same.
 
-        It heals all faults, aborts open transactions, and deletes all topics, groups and subjects. Then it creates the
-        topics of the arguments `restore` and `topics` again, and empties the request log. Users, ACLs, quotas, added
-        nodes and the settings of the nodes stay. So does a group that still has members, but without its offsets.
+        It heals all faults, aborts open transactions, and deletes all topics, groups and subjects. Then it recreates
+        the topics from the `restore` and `topics` arguments, and clears the request log. Users, ACLs, quotas, added
+        nodes and node settings are kept. A group that still has members is also kept, but loses its offsets.
 
-        keep_schemas   True: the subjects stay. That suits serializers of other clients that remember the ids of schemas
+        keep_schemas   if True, the subjects are kept. Use this if other clients' serializers cache schema ids
 
         >>> with ottla.Cluster(topics=["orders"]) as cluster:
         ...     _ = cluster.topic("orders").send(b"tea"), cluster.topic("invoices").send(b"3 euros")
@@ -368,11 +371,12 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
     def close(self, timeout: float | None = None) -> None:
         """Stops the cluster. When this returns, the port is free.
 
-        It first waits for the records of its own client, as `Connection.close` does. It also stops if that fails.
+        It first waits for its own client's records, like `Connection.close`. The cluster stops even if that fails.
 
-        A cluster with a `path` first completes the requests in progress, and syncs its files. Others remove their
-        directory. A second close waits for the first one and succeeds. A KeyboardInterrupt ends the wait but not the
-        shutdown. If the cluster's own log callable calls this, it raises an Error with the code INVALID_STATE.
+        A cluster with a `path` first completes the requests in progress and syncs its files. A temporary cluster
+        removes its directory. A second close waits for the first one and succeeds. A KeyboardInterrupt ends the wait
+        but not the shutdown. If the cluster's own log callable calls this, it raises an Error with the code
+        INVALID_STATE.
         """
         if self._pid != os.getpid():
             self._native.close()  # raises an error that names the owner
@@ -489,7 +493,7 @@ def _forward_log(reference: weakref.ref[Cluster], level: int, line: str) -> None
 def _close_all() -> None:
     """Closes all clusters while Python's threads still run, because a closing cluster may log.
 
-    Connections to them go first.
+    Connections to them are closed first.
     """
     close_connections()
     for cluster in list(_open):

@@ -88,17 +88,17 @@ class ClientApi(AttributeHints):
     def topic(
         self, name: TopicOrName, *, key: SerdeSpec | None = None, value: SerdeSpec | None = None
     ) -> Topic[Any, Any]:
-        """Returns a topic to send to and to read from.
+        """Returns a topic for sending and reading.
 
-        key, value   their serdes: "bytes", "str", "json", "int" or "float" (Java's Long and Double), a pair of
-                     functions (encode, decode), or `Json(Model)` for a Pydantic model as plain JSON. By default keys
-                     are "str" and values "bytes". If `name` is a `Topic`, the defaults are its serdes
+        key, value   the key and value serdes: "bytes", "str", "json", "int" or "float" (Java's Long and Double), a pair
+                     of functions (encode, decode), or `Json(Model)` for a Pydantic model as plain JSON. By default,
+                     keys are "str" and values "bytes". If `name` is a `Topic`, its serdes are the defaults
 
-        A typed topic keeps its schemas in the registry, and its records are in Confluent's wire format. Its serde is a
-        dataclass, a TypedDict, a Pydantic model, a Protobuf class, a `Schema` or its text. The first record that is
-        sent registers that schema, and records of other versions are resolved to it. The serde "registry" reads each
-        record as a dict by its own schema, and writes by the subject's latest version at its first record. A request to
-        the registry may take up to max.block.ms.
+        A typed topic keeps its schemas in the registry, and its records use Confluent's wire format. Its serde is a
+        dataclass, a TypedDict, a Pydantic model, a Protobuf class, a `Schema` or schema text. Sending the first record
+        registers that schema, and records of other versions are resolved to it. The "registry" serde reads each record
+        as a dict using the record's own schema, and writes with the version that is the subject's latest when the first
+        record is sent. A request to the registry may take up to max.block.ms.
 
         >>> kafka.topic("orders", value="json")
         <ottla.Topic orders, key=str, value=json>
@@ -129,10 +129,10 @@ class ClientApi(AttributeHints):
         key: SerdeSpec | None = None,
         value: SerdeSpec | None = None,
     ) -> Topic[Any, Any]:
-        """Creates a topic, and returns it. Raises a TopicExistsError, unless `exist_ok`.
+        """Creates a topic and returns it. If it already exists, raises a TopicExistsError unless `exist_ok` is set.
 
-        partitions, replication_factor   by default those of the cluster's settings
-        key, value                       the serdes of the result, as for `topic()`
+        partitions, replication_factor   default to the cluster's settings
+        key, value                       the serdes of the returned topic, as for `topic()`
 
         >>> prices = kafka.create_topic("prices", partitions=3, settings={"cleanup.policy": "compact"}, value="json")
         >>> prices, len(prices.partitions())
@@ -161,9 +161,10 @@ class ClientApi(AttributeHints):
         replication_factor: int | None = None,
         timeout: float = 600,
     ) -> None:
-        """Gives a topic more partitions, or another replication factor, and waits until the replicas are in sync.
+        """Adds partitions to a topic or changes its replication factor, and waits until the replicas are in sync.
 
-        Records stay in their partitions, so new records of a key may go to another one than its earlier records.
+        Existing records stay where they are, so new records for a key may go to a different partition than earlier
+        ones.
 
         >>> prices = kafka.create_topic("prices")
         >>> kafka.alter_topic(prices, partitions=3)
@@ -180,8 +181,8 @@ class ClientApi(AttributeHints):
     async def delete_topic(self, name: TopicOrName, *, missing_ok: bool = False) -> None:
         """Deletes a topic with all its records.
 
-        It first waits up to two seconds for what this connection has sent. A record that any producer still holds
-        afterwards creates the topic again, if the cluster auto-creates topics.
+        It first waits up to two seconds for the records that this connection has sent. If any producer still holds a
+        record for the topic afterwards and the cluster auto-creates topics, the topic is created again.
 
         >>> orders = kafka.create_topic("orders")
         >>> kafka.delete_topic(orders)
@@ -194,7 +195,7 @@ class ClientApi(AttributeHints):
 
     @blocking
     async def topics(self, *, internal: bool = False) -> list[str]:
-        """The names of all topics, sorted; with `internal` also those of internal topics.
+        """Returns the sorted names of all topics. With `internal`, this includes internal topics.
 
         >>> _ = kafka.create_topic("orders")
         >>> kafka.topics()
@@ -205,7 +206,7 @@ class ClientApi(AttributeHints):
 
     @blocking
     async def groups(self) -> list[str]:
-        """The names of all groups, sorted. If some may be missing because a broker is down, a RuntimeWarning names it.
+        """Returns the sorted names of all groups. A RuntimeWarning names any broker that is down and may have more.
 
         >>> kafka.groups()
         []
@@ -218,7 +219,7 @@ class ClientApi(AttributeHints):
         return [group["group"] for group in found["groups"]]
 
     def group(self, name: str) -> Group:
-        """Returns a group of any type, to see its members and its lag, and to change its offsets and settings.
+        """Returns a group of any type, for inspecting its members and lag, and changing its offsets and settings.
 
         >>> kafka.group("billing").offsets()
         {}
@@ -227,7 +228,7 @@ class ClientApi(AttributeHints):
 
     @blocking
     async def subjects(self) -> list[str]:
-        """The names of the schema registry's subjects, sorted.
+        """Returns the sorted names of all subjects in the schema registry.
 
         >>> kafka.subjects()
         []
@@ -237,7 +238,7 @@ class ClientApi(AttributeHints):
         return sorted(await connection._call(lambda: registry.request("GET", "/subjects", about="subjects")))
 
     def subject(self, name: str) -> Subject:
-        """Returns a subject of the schema registry, to register, check, read and delete its versions.
+        """Returns a schema registry subject, for registering, checking, reading and deleting its versions.
 
         >>> kafka.subject("orders-value").compatibility()
         'BACKWARD'
@@ -248,11 +249,11 @@ class ClientApi(AttributeHints):
     def consumer(
         self, group: str | None = None, *, key: SerdeSpec = "str", value: SerdeSpec = "bytes", auto_ack: bool = True
     ) -> Consumer[Any, Any]:
-        """Returns a consumer like Kafka's, with `subscribe()`, `assign()` and `poll()`. `Topic.consume` is simpler.
+        """Returns a Kafka-style consumer with `subscribe()`, `assign()` and `poll()`. `Topic.consume` is simpler.
 
-        group        the group id; without one no offsets are committed
-        key, value   their serdes, as for `topic()`
-        auto_ack     False: only `commit()` commits; the next `poll()` does not acknowledge the previous records
+        group        the group id; without one, no offsets are committed
+        key, value   the key and value serdes, as for `topic()`
+        auto_ack     if False, only `commit()` commits; the next `poll()` does not acknowledge the previous records
 
         >>> kafka.topic("orders").send_many([b"tea"])
         1
@@ -265,7 +266,7 @@ class ClientApi(AttributeHints):
         return Consumer(self._connect(), group, key, value, auto_ack)
 
     def transactional(self, transactional_id: str) -> TransactionalProducer:
-        """Returns a transactional producer. It fences older ones with this id, and aborts their open transaction.
+        """Returns a transactional producer. It fences older producers with this id, and aborts their open transaction.
 
         >>> with kafka.transactional("billing-1") as producer, producer.transaction() as out:
         ...     _ = out.send("invoices", b"invoice 1")
@@ -280,18 +281,18 @@ class ClientApi(AttributeHints):
         return producer
 
     def sql(self, text: str, parameters: _sql.Parameters | None = None, *, run: bool = True) -> Any:
-        """Executes statements of SQL, and returns the result of the last. It needs `pip install 'ottla[sql]'`.
+        """Executes SQL statements, and returns the result of the last one. Requires `pip install 'ottla[sql]'`.
 
         A pull query, SHOW, DESCRIBE and EXPLAIN return `Rows`. A persistent query returns its `Query`, and a push query
-        its `Changes`. Other statements return a `Message`. Each statement sees all that this connection has sent
-        before. A pull query may also name files, and data frames in the caller's variables.
+        its `Changes`. Other statements return a `Message`. Each statement sees everything that this connection sent
+        earlier. A pull query can also read files, and data frames in the caller's variables.
 
-        parameters   a list of values for `?` or `$1`, or a dict for `$name`. Never format a value into the text
-        run          True: a persistent query runs on a thread of this process until the connection is closed. False:
-                     it is left to workers
+        parameters   a list of values for `?` or `$1`, or a dict for `$name`. Never format a value into the SQL text
+        run          if True, a persistent query runs on a thread in this process until the connection is closed. If
+                     False, it is left for workers to run
 
-        Raises a SqlError with the place in the text. The statements before the wrong one stay executed, unless the
-        text cannot be parsed.
+        Raises a SqlError that points to the position in the text. Statements before the failing one have already taken
+        effect, unless the text could not be parsed.
 
         >>> kafka.topic("orders", value="json").send_many([{"amount": 3}, {"amount": 4}])
         2
@@ -304,7 +305,7 @@ class ClientApi(AttributeHints):
 
     @property
     def admin(self) -> Admin:
-        """The calls of an operator: nodes, replicas, settings, users, ACLs, quotas and transactions.
+        """Admin operations on nodes, replicas, settings, users, ACLs, quotas and transactions.
 
         >>> kafka.admin.describe_cluster()["health"]
         'healthy'
@@ -313,13 +314,13 @@ class ClientApi(AttributeHints):
 
 
 class Connection(ClientApi, BaseConnection, Displayable):
-    """A connection to a cluster; `ottla.connect` creates it. It is thread-safe.
+    """A thread-safe connection to a cluster, created by `ottla.connect`.
 
-    A forked child gets a connection of its own when it uses this one. Records in flight stay with the parent.
+    A forked child gets its own connection when it uses this one. Records in flight stay with the parent.
 
-    Buffered records are sent when the interpreter or a child of `multiprocessing` exits, and failures are logged then.
-    A child that is terminated, as by `with Pool()`, keeps sending for up to five seconds, unless it handles SIGTERM
-    itself. Nothing is sent or logged after `os._exit`, or another fatal signal: call `flush()` first.
+    Buffered records are sent, and any failures logged, when the interpreter or a `multiprocessing` child exits. A child
+    that is terminated, for example by `with Pool()`, keeps sending for up to five seconds unless it handles SIGTERM
+    itself. Nothing is sent or logged after `os._exit` or any other fatal signal, so call `flush()` first.
 
     >>> with ottla.Cluster() as cluster, ottla.connect(cluster.bootstrap_servers) as connection:
     ...     _ = connection.create_topic("orders")
@@ -392,18 +393,19 @@ def connect(
 ) -> Connection:
     """Connects to a cluster.
 
-    In place of the addresses it takes the whole configuration of a confluent-kafka client, as a dictionary with
-    librdkafka's names. As in librdkafka, keys are then hashed with CRC32 and a new group starts at the latest offset,
-    unless the dictionary says otherwise. All other defaults are this client's.
+    Instead of addresses, you can pass the whole configuration of a confluent-kafka client, as a dictionary with
+    librdkafka's names. Keys are then hashed with CRC32 and a new group starts at the latest offset, as in librdkafka,
+    unless the dictionary says otherwise. All other defaults are this client's own.
 
-    config            a client properties file, such as `ottla user add` writes, with the cluster's address and the
-                      credentials. The other arguments override it
-    schema_registry   the URL of the schema registry for typed topics, or several; by default the cluster's own
-    timeout           how many seconds to try; a NotConnectedError then names the step that failed. 0 connects in the
-                      background. Refused credentials raise an Error with the code SASL_AUTHENTICATION_FAILED at once
-    sql_read_only     True: `sql()` may only read topics. It changes nothing, and reaches no files, URLs, extensions,
-                      settings or Python variables. The connection's other methods are not restricted
-    settings          producer and consumer settings by Kafka's names: {"linger.ms": 0}
+    config            a client properties file, such as the one that `ottla user add` writes, with the cluster's address
+                      and the credentials. The other arguments override it
+    schema_registry   one or more schema registry URLs for typed topics. Defaults to the cluster's own registry
+    timeout           how many seconds to keep trying before a NotConnectedError names the step that failed. With 0, it
+                      connects in the background. Rejected credentials raise an Error with the code
+                      SASL_AUTHENTICATION_FAILED immediately
+    sql_read_only     if True, `sql()` may only read topics. It cannot change anything, or access files, URLs,
+                      extensions, settings or Python variables. The connection's other methods are not restricted
+    settings          producer and consumer settings under their Kafka names: {"linger.ms": 0}
     keywords          more settings, with underscores in place of dots
 
     >>> with ottla.Cluster() as cluster, ottla.connect(cluster.bootstrap_servers, compression_type="zstd") as kafka:

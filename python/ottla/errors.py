@@ -1,4 +1,4 @@
-"""The exceptions of the package: one class, and subclasses for errors that programs often catch on their own."""
+"""The package's exceptions: one base class, and subclasses for errors that programs often handle separately."""
 
 from __future__ import annotations
 
@@ -26,12 +26,12 @@ __all__ = [
 
 
 class Error(Exception):
-    """The error of a failed call.
+    """The error raised by a failed call.
 
     code       an `ottla.ErrorCode`: Kafka's number and name, or Ottla's own below -1
-    message    a text for people: what went wrong, where, and what would be right
+    message    a human-readable description of what went wrong, where, and how to fix it
     retriable  the same call may succeed later
-    fatal      the object that raised it can no longer be used: open another
+    fatal      the object that raised it can no longer be used; open a new one
     abortable  the open transaction must be aborted; the producer can be used again after that
 
     >>> try:
@@ -97,7 +97,7 @@ class ClosedError(Error):
 
 
 class TimedOutError(Error, TimeoutError):
-    """The caller's timeout, or that of a setting, has expired.
+    """The caller's timeout, or a timeout from the settings, has expired.
 
     >>> kafka.group("billing").wait_until_caught_up(timeout=0)
     Traceback (most recent call last):
@@ -124,7 +124,7 @@ class UnknownTopicError(Error, LookupError):
 
 
 class TopicExistsError(Error):
-    """A topic with this name exists already.
+    """A topic with this name already exists.
 
     >>> _ = kafka.create_topic("orders")
     >>> _ = kafka.create_topic("orders")
@@ -134,7 +134,7 @@ class TopicExistsError(Error):
 
 
 class DeliveryError(Error):
-    """Records are not stored.
+    """One or more records were not stored.
 
     stored    for send_many(): the number of records before the first one that failed
 
@@ -169,7 +169,7 @@ class DecodeError(Error, ValueError):
 
 
 class RegistryError(Error):
-    """The schema registry has refused a request.
+    """The schema registry rejected a request.
 
     error_code   the registry's own code, as Confluent defines it: 40401 for an unknown subject, 40901 or 409 for an
                  incompatible schema, 42201 for an invalid one
@@ -206,10 +206,10 @@ class FencedError(Error):
 
 
 class SqlError(Error, ValueError):
-    """A statement of SQL is wrong, or cannot run continuously. The message shows the place in its text.
+    """A SQL statement is invalid or cannot run continuously. The message points to the position in the SQL text.
 
-    reason     the message without the text
-    position   the index of that place in the text, or None
+    reason     the message without the SQL excerpt
+    position   the index of the error in the SQL text, or None
 
     >>> print(ottla.SqlError("there is no stream or table order", "SELECT * FROM order", 14).message)
     there is no stream or table order

@@ -1,8 +1,8 @@
 """Plots of topics, segment files and simulations. They need matplotlib: `pip install matplotlib`.
 
-Each function draws a new figure and returns matplotlib's axes; if there are several panels, those of the first one. A
-notebook shows the figure. A script saves it with `axes.figure.savefig("plot.png")`. The logs and histories of a
-simulation also plot themselves, with `Table.plot()`.
+Each function draws a new figure and returns matplotlib's axes; if there are several panels, the axes of the first
+panel. A notebook shows the figure. A script saves it with `axes.figure.savefig("plot.png")`. The logs and histories of
+a simulation can also be plotted with `Table.plot()`.
 """
 
 from __future__ import annotations
@@ -85,7 +85,7 @@ class _Batch(NamedTuple):
 
 
 def _batches(path: pathlib.Path) -> Iterator[_Batch]:
-    """Ends at the first batch that is incomplete or in another format, as in a segment that is being written."""
+    """Stops at the first batch that is incomplete or in another format, as in a segment that is being written."""
     with path.open("rb") as file:
         while len(header := file.read(_BATCH_HEADER_SIZE)) == _BATCH_HEADER_SIZE:
             position = file.tell() - len(header)
@@ -121,12 +121,12 @@ def _fields(batch: bytes) -> Iterator[tuple[str, int, int]]:
 
 
 def segment(path: str | os.PathLike[str], *, batches: int = 12) -> Any:
-    """Plots the first record batches of a segment file byte by byte, one in each row.
+    """Plots the first record batches of a segment file byte by byte, one batch per row.
 
     It shows the keys and values of uncompressed batches, and the entries of the offset index next to the file.
 
     path      a `.log` file in the directory of a partition
-    batches   how many batches to show at most
+    batches   the maximum number of batches to show
 
     >>> with ottla.Cluster() as cluster:
     ...     _ = cluster.topic("orders").send(b"tea", key="eu").result()
@@ -178,12 +178,12 @@ def late_records(
     event_time: Callable[[Record[_K, _V]], datetime.datetime],
     window: datetime.timedelta,
 ) -> Any:
-    """Plots which records arrived after the end of their tumbling window, and beneath it how many each window has.
+    """Plots which records arrived after their tumbling window ended and, below that, the count for each window.
 
     A record's timestamp is taken as its arrival time. Windows are aligned to 1970, as in Kafka Streams. The axes show
     UTC.
 
-    event_time   returns the time at which a record's event happened; a naive one is local time
+    event_time   a function that returns the event time of a record; a naive datetime means local time
     window       the size of a window
 
     >>> from datetime import datetime, timedelta
@@ -296,9 +296,10 @@ def group(history: Table, *, events: Mapping[str, float] | None = None, start_ms
 
 
 def replicas(history: Table, moments: Mapping[str, float]) -> Any:
-    """Plots the replicas of a simulated partition at several moments: each one's role, and how far its log goes.
+    """Plots the replicas of a simulated partition at several moments: each one's role, and the length of its log.
 
-    The part of a log above the highest high watermark that its node has known is light. It may still be truncated.
+    The part of a log above the highest high watermark that its node has known is drawn in a lighter color, because it
+    may still be truncated.
 
     history   the result of `Simulation.history(topic)`
     moments   the title of each panel, with its time in milliseconds. A panel includes what happened at that time
@@ -336,7 +337,7 @@ def replicas(history: Table, moments: Mapping[str, float]) -> Any:
 
 
 def runs(counts: Mapping[str, Sequence[int]], *, label: str) -> Any:
-    """Plots a count from many runs of a simulation, such as the lost records: a row for each variant, a dot for a run.
+    """Plots a count from many runs of a simulation, such as the lost records: one row per variant, one dot per run.
 
     counts   the name of each variant, with the count of each of its runs
     label    what was counted
@@ -360,7 +361,7 @@ def runs(counts: Mapping[str, Sequence[int]], *, label: str) -> Any:
 def jobs(attempts: Iterable[tuple[str, Any, float, float, bool]]) -> Any:
     """Plots the work on a queue: a row for each worker, and a bar for each attempt at a job.
 
-    attempts   for each one the worker, the job's label, the start and the end in seconds, and whether it succeeded
+    attempts   for each attempt: the worker, the job's label, the start and the end in seconds, and whether it succeeded
 
     >>> axes = ottla.plot.jobs([("ann", "cat.png", 0.0, 0.4, False), ("bob", "cat.png", 1.4, 1.7, True)])
     """

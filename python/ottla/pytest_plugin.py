@@ -1,4 +1,4 @@
-"""Fixtures for tests that need a Kafka cluster. pytest finds them in every environment that has ottla installed."""
+"""Fixtures for tests that need a Kafka cluster. pytest finds them automatically wherever ottla is installed."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ def _isolation_of(item: pytest.Item) -> Isolation | None:
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_fixture_setup(fixturedef: Any, request: pytest.FixtureRequest) -> Generator[None, Any, None]:
-    """The fixtures of wider scopes come first. So their faults are older than the isolation, and stay."""
+    """Fixtures with wider scopes are set up first, so their faults predate the isolation and are kept."""
     if request.scope == "function":
         _isolate(request.node)
     outcome = yield
@@ -78,7 +78,7 @@ def pytest_fixture_setup(fixturedef: Any, request: pytest.FixtureRequest) -> Gen
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_call(item: pytest.Item) -> None:
-    """The test's own faults end before its fixtures do, which may have clients to close."""
+    """Heals the test's own faults before its fixtures are torn down, because those may have clients to close."""
     if (isolation := _isolate(item)) and not isolation.cluster.closed:
         item.addfinalizer(Checkpoint(isolation.cluster).heal)
         _start_chaos(item, isolation.cluster)
@@ -136,14 +136,15 @@ def _archive(config: pytest.Config) -> str | None:
 def ottla_cluster(pytestconfig: pytest.Config) -> Iterator[Cluster]:
     """An open `ottla.Cluster`. Clients connect to its bootstrap_servers, and serializers to its schema_registry_url.
 
-    After each test its faults are healed, and its request log is emptied. A test that fails prints the faults, and the
-    last errors that clients were given.
+    After each test, its faults are healed and its request log is cleared. A failing test prints the faults and the last
+    errors that clients received.
 
-    By default the whole session shares one, which is enough if each test has its own topics. If the tests of one folder
-    need another cluster, define a fixture of this name in the folder's conftest.py. These ini options configure it:
+    By default the whole session shares one cluster, which is enough if each test has its own topics. If the tests in
+    one folder need a different cluster, define a fixture with this name in the folder's conftest.py. These ini options
+    configure it:
 
     ottla_nodes      the number of its nodes; the default is 1
-    ottla_settings   its settings by Kafka's names, one on each line: `log.retention.ms=1000`
+    ottla_settings   its settings under their Kafka names, one per line: `log.retention.ms=1000`
     ottla_restore    a backup to start from, relative to the ini file: `tests/recorded`
     ottla_scope      how long it lives: session (the default), package, module, class or function
     """
@@ -155,12 +156,12 @@ def ottla_cluster(pytestconfig: pytest.Config) -> Iterator[Cluster]:
 
 @pytest.fixture
 def ottla_topic(request: pytest.FixtureRequest, ottla_cluster: Cluster) -> Iterator[str]:
-    """The name of a new topic for this test, on the cluster of ottla_cluster.
+    """The name of a new topic for this test, in the ottla_cluster fixture.
 
     A mark sets its options: `@pytest.mark.ottla_topic(partitions=3, settings={"cleanup.policy": "compact"})`.
 
-    It is deleted afterwards, so no group keeps its offsets for the next test. It stays if an earlier fixture still
-    keeps a node from running.
+    It is deleted afterwards, so no group carries its offsets over to the next test. It is not deleted if an earlier
+    fixture is still keeping a node down.
     """
     mark = request.node.get_closest_marker("ottla_topic")
     if mark is not None and mark.args:
@@ -177,9 +178,9 @@ def ottla_topic(request: pytest.FixtureRequest, ottla_cluster: Cluster) -> Itera
 
 @pytest.fixture
 def ottla_aio(ottla_cluster: Cluster) -> Iterator[aio.Connection]:
-    """An `ottla.aio.Connection` to the cluster of ottla_cluster, for an asynchronous test. It is closed afterwards.
+    """An `ottla.aio.Connection` to the ottla_cluster fixture, for an asynchronous test. It is closed afterwards.
 
-    It opens in the event loop that first uses it. So it works with pytest-asyncio in any mode and with any loop scope,
+    It opens in the event loop that first uses it, so it works with pytest-asyncio in any mode and with any loop scope,
     with anyio on asyncio, and inside `asyncio.run()`.
     """
     from ottla.aio import _LazyConnection  # imported late, because asyncio is slow to import

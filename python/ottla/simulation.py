@@ -1,4 +1,4 @@
-"""A cluster whose time, network and disks are simulated, so that one can stop it, break it, ask why, and go back."""
+"""A cluster with simulated time, network and disks. You can stop it, break it, ask what happened, and rewind."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def _subject(command: str, about: object, group: str | None, transaction: str | 
 class SimulatedNode:
     """A node of a simulation.
 
-    number   its number, counted from 1
+    number   its number, starting at 1
     """
 
     def __init__(self, simulation: Simulation, number: int) -> None:
@@ -58,15 +58,15 @@ class SimulatedNode:
 
     @property
     def alive(self) -> bool:
-        """Whether its process is there, even if it is paused."""
+        """Whether its process exists, even if it is paused."""
         return self.state in ("running", "paused")
 
     def kill(self) -> None:
-        """Ends the process as `kill -9` does: what it had in memory is lost, and its files stay as they are."""
+        """Kills the process, like `kill -9`. Whatever it held in memory is lost, and its files are unchanged."""
         self._simulation._do("kill", self.number)
 
     def power_cut(self) -> None:
-        """Ends the process, and what the disk had not synced is lost, too."""
+        """Kills the process, and also loses whatever the disk had not synced."""
         self._simulation._do("power-cut", self.number)
 
     def restart(self) -> None:
@@ -86,7 +86,7 @@ class SimulatedNode:
         return SimulatedFault(self._simulation, [_line("slow", self.number, ms)], [_line("slow", self.number, 0)])
 
     def full_disk(self) -> SimulatedFault:
-        """Fills the node's disk. Its partitions go on without it if they can, and otherwise refuse writes."""
+        """Fills the node's disk. Its partitions continue without it if they can, and otherwise reject writes."""
         return SimulatedFault(self._simulation, [_line("full-disk", self.number)], [_line("free-disk", self.number)])
 
     def __eq__(self, other: object) -> bool:
@@ -100,7 +100,7 @@ class SimulatedNode:
 
 
 class Writer:
-    """A producer that writes while time runs; `Simulation.writer` creates it.
+    """A producer that writes as simulated time passes, created by `Simulation.writer`.
 
     name   its name in the simulation's tables and explanations
     """
@@ -111,7 +111,7 @@ class Writer:
 
     @property
     def deliveries(self) -> Table:
-        """What became of each record: record, partition, sent_ms, acknowledged_ms, offset, error."""
+        """Returns the outcome of each record: record, partition, sent_ms, acknowledged_ms, offset, error."""
         return self._simulation._table("deliveries", self.name)
 
     @property
@@ -120,11 +120,11 @@ class Writer:
         return int(self._simulation._do("requests", self.name))
 
     def stop(self) -> None:
-        """It writes no more. What it has written is still delivered."""
+        """Stops writing. Records that it has already written are still delivered."""
         self._simulation._do("stop", self.name)
 
     def drop_connections(self) -> None:
-        """The network loses its connections, with the responses that are in flight."""
+        """Drops its connections, along with any responses in flight."""
         self._simulation._do("drop", self.name)
 
     def __str__(self) -> str:
@@ -135,7 +135,7 @@ class Writer:
 
 
 class Member:
-    """A consumer that reads as a member of a group while time runs."""
+    """A consumer that reads as a member of a group as simulated time passes."""
 
     def __init__(self, simulation: Simulation, name: str) -> None:
         self._simulation = simulation
@@ -143,11 +143,11 @@ class Member:
 
     @property
     def handled(self) -> Table:
-        """The records that it has dealt with, as often as it did: ms, record, partition, offset."""
+        """Returns one row for each time that it processed a record: ms, record, partition, offset."""
         return self._simulation._table("handled", self.name)
 
     def close(self) -> None:
-        """It leaves the group, which rebalances at once."""
+        """Leaves the group, which rebalances immediately."""
         self._simulation._do("stop", self.name)
 
     def restart(self) -> None:
@@ -155,7 +155,7 @@ class Member:
         self._simulation._do("restart", self.name)
 
     def pause(self) -> None:
-        """Pauses it until resume(). It sends no heartbeats meanwhile."""
+        """Pauses it until resume(). It sends no heartbeats while paused."""
         self._simulation._do("pause", self.name)
 
     def resume(self) -> None:
@@ -170,13 +170,13 @@ class Member:
 
 
 class Reader(Member):
-    """A member of a group that only reads, and takes its time for each record; `Simulation.reader` creates it.
+    """A group member that only reads, and spends some time on each record. Created by `Simulation.reader`.
 
     name   its name in the simulation's tables and explanations
     """
 
     def kill(self) -> None:
-        """Ends it without leaving the group. The group removes it when its session times out."""
+        """Kills it without leaving the group. The group removes it when its session times out."""
         self._simulation._do("kill", self.name)
 
 
@@ -189,19 +189,19 @@ class Worker(Member):
     """
 
     def kill(self, *, before: Literal["read", "write", "commit"] | None = None) -> None:
-        """Ends it without leaving the group: now, or when it comes to this step of its work next."""
+        """Kills it without leaving the group, either now or the next time it reaches the given step of its work."""
         self._simulation._do("kill", self.name, before=before)
 
     def restart(self) -> None:
-        """Starts a new process in its place, also while it is paused.
+        """Starts a new process in its place, even while it is paused.
 
-        resume() then wakes the former one as a zombie.
+        resume() then wakes the old process as a zombie.
         """
         super().restart()
 
     @property
     def error(self) -> str | None:
-        """Kafka's name of the error that ended one of its processes, such as a fenced zombie."""
+        """The Kafka name of the error that ended one of its processes, such as a fenced zombie."""
         return self._simulation._do("error", self.name) or None
 
 
@@ -230,17 +230,17 @@ class SimulatedFault:
 
 
 class Simulation:
-    """A cluster whose time, network and disks are simulated: the same brokers, but time passes only when you say so.
+    """A cluster with simulated time, network and disks. The brokers are the same, but time passes only when you say so.
 
-    The same seed and the same steps give the same history, byte for byte. What you set up before the first `run`
+    The same seed and the same steps produce the same history, byte for byte. Whatever you set up before the first `run`
     happens at 0 ms. Queries change nothing.
 
-    seed       decides everything random: how long messages and disks take, and what a power cut takes
-    nodes      from 1 to 100. Up to nine are all voters; of more, the first five are
-    settings   of the nodes, as for ottla.Cluster; keywords, too: min_insync_replicas=2. One that has no effect raises a
-               SettingError
+    seed       determines all random choices: how long messages and disks take, and what is lost in a power cut
+    nodes      from 1 to 100. With up to nine nodes, all are voters; with more, the first five are
+    settings   node settings, as for ottla.Cluster. Keywords also work: min_insync_replicas=2. A setting that has no
+               effect raises a SettingError
     workload   repeats a run of the simulator's own tests, with its faults; explain() says how it ended, and events()
-               what happened. Other calls raise an error. `replication_factor` is that of its partitions
+               what happened. Other calls raise an error. `replication_factor` applies to its partitions
 
     >>> sim = ottla.Simulation(seed=7, nodes=3)
     >>> sim.create_topic("orders", replication_factor=3)
@@ -259,7 +259,7 @@ class Simulation:
     seed: int
     """The seed that it was created with."""
     nodes: list[SimulatedNode]
-    """The nodes, including those that do not run."""
+    """The nodes, including those that are not running."""
 
     def __init__(
         self,
@@ -294,19 +294,19 @@ class Simulation:
 
     @property
     def ms(self) -> float:
-        """The time: 0.0 until the first run()."""
+        """The simulated time, which is 0.0 until the first run()."""
         return float(self._do("now"))
 
     def run(self, ms: float) -> None:
-        """Lets time pass. Clients and nodes work meanwhile."""
+        """Advances time. Clients and nodes run during that time."""
         self._native.run(_line("run", ms))
 
     def at(self, ms: float) -> Simulation:
-        """Another simulation that replayed the same steps and stopped at this time. This one stays where it is.
+        """Returns a new simulation that replays the same steps up to this time. This simulation is unchanged.
 
-        A step that you took at exactly this time is not yet taken there. So `sim.at(ms=60)` is the moment before the
-        kill at 60 ms. What nodes and clients did at this time has happened: `sim.at(ms=row.ms)` has that row of a
-        history.
+        A step that you took at exactly this time has not yet been taken in the copy, so `sim.at(ms=60)` is the moment
+        before a kill at 60 ms. Whatever nodes and clients did at this time has already happened, so `sim.at(ms=row.ms)`
+        includes that row of a history.
 
         >>> sim = ottla.Simulation(nodes=3)
         >>> sim.create_topic("orders")
@@ -321,19 +321,19 @@ class Simulation:
     # --- The cluster
 
     def node(self, number: int) -> SimulatedNode:
-        """The node with this number, counted from 1."""
+        """Returns the node with this number, starting at 1."""
         self._do("state", number)  # raises if there is none
         return self.nodes[number - 1]
 
     def leader(self, topic: str, partition: int = 0) -> SimulatedNode:
-        """The node that leads a partition, as far as the cluster knows.
+        """Returns the node that leads a partition, as far as the cluster knows.
 
-        Raises an Error that says why if there is none.
+        If there is none, raises an Error that explains why.
         """
         return self.nodes[int(self._do("leader", topic, partition=partition)) - 1]
 
     def cut(self, node: int, *others: int) -> SimulatedFault:
-        """Cuts the links between a node and others, or all others. Clients still reach it.
+        """Cuts a node off from the given nodes, or from all other nodes. Clients can still reach it.
 
         >>> sim = ottla.Simulation(nodes=3)
         >>> sim.create_topic("orders")
@@ -343,9 +343,9 @@ class Simulation:
         return SimulatedFault(self, self._for_links("cut", node, others), self._for_links("heal", node, others))
 
     def latency(self, node: int, *others: int, ms: float) -> SimulatedFault:
-        """Adds `ms` to each message between a node and others, or all others, in both directions.
+        """Adds `ms` to each message between a node and the given nodes, or all other nodes, in both directions.
 
-        It replaces the latency that these links had. Clients reach the node as quickly as before.
+        It replaces any earlier latency on these links. Clients are not affected.
 
         >>> sim = ottla.Simulation(nodes=3)
         >>> sim.create_topic("orders")
@@ -373,7 +373,7 @@ class Simulation:
     ) -> None:
         """Creates a topic, and returns when all its replicas are in sync.
 
-        The default replication factor is 3, if there are as many nodes.
+        The default replication factor is 3, if there are enough nodes.
         """
         named = dict(pairs_of(None, settings, keywords))
         self._do("topic", name, partitions=partitions, replication_factor=replication_factor, **named)
@@ -391,14 +391,14 @@ class Simulation:
         idempotent: bool | None = None,
         retries: bool = True,
     ) -> Writer:
-        """A client that writes "order 1", "order 2" and so on, over all partitions in turn.
+        """Creates a client that writes "order 1", "order 2" and so on, to all partitions in turn.
 
         acks         "all": all replicas in the ISR have the record; 1: the leader has it; 0: there is no response
         every_ms     how often it writes
-        records      how many records each time
+        records      how many records it writes each time
         linger_ms    how long it waits for more records before it sends a batch
-        idempotent   a record that is sent again is stored once; by default with acks="all"
-        retries      it sends again what got no response
+        idempotent   whether a resent record is stored only once; the default with acks="all"
+        retries      whether it resends records that got no response
 
         >>> sim = ottla.Simulation(nodes=3)
         >>> sim.create_topic("orders")
@@ -427,12 +427,12 @@ class Simulation:
         commit_ms: float = 100,
         poll_ms: float = 5000,
     ) -> Reader:
-        """A member of a group.
+        """Creates a member of a consumer group.
 
         protocol    "consumer", in which the coordinator assigns the partitions, or "classic", in which the members do
-        record_ms   how long it takes for each record
+        record_ms   how long it spends on each record
         commit_ms   how often it commits its offsets
-        poll_ms     how long it may take between two records; if it takes longer, it leaves the group
+        poll_ms     the maximum time between two records; if it takes longer, it leaves the group
 
         A member that sends no heartbeats is removed after the session timeout: 1 s, unless the simulation sets
         group.consumer.session.timeout.ms.
@@ -464,10 +464,10 @@ class Simulation:
         every_ms: float = 5,
         protocol: Literal["consumer", "classic"] = "consumer",
     ) -> Worker:
-        """A client that makes an invoice of each order: it reads from one topic and writes to another.
+        """Creates a client that reads orders from one topic, and writes an invoice for each to another topic.
 
-        exactly_once   it writes and commits in a transaction; otherwise first the one, and then the other
-        batch          how many records it deals with at a time
+        exactly_once   whether it writes and commits in one transaction; otherwise it writes first and then commits
+        batch          how many records it processes at a time
         every_ms       the time between two of its steps: read, write, commit
 
         >>> sim = ottla.Simulation(nodes=3)
@@ -512,9 +512,9 @@ class Simulation:
         group: str | None = None,
         transaction: str | None = None,
     ) -> str:
-        """Explains where the high watermark of a topic is, why it has no leader, what a client waits for or does, who
-        reads what in a group, what holds back readers of a transaction. For a workload it says whether every invariant
-        held.
+        """Explains the current state: where a topic's high watermark is, why it has no leader, what a client is doing
+        or waiting for, who reads what in a group, or what holds back the readers of a transaction. For a workload, it
+        says whether every invariant held.
         """
         if self._workload_result is not None:
             return self._workload_result
@@ -534,11 +534,11 @@ class Simulation:
         group: str | None = None,
         transaction: str | None = None,
     ) -> Table:
-        """What happened to a partition, a group or a producer's transactions. There is a row for each change, which
-        holds until the next one, and last rows for now.
+        """Returns the history of a partition, a group or a producer's transactions. There is one row per change, which
+        applies until the next one, and final rows for the current time.
 
         topic        a row for each node: ms, node, alive, role, epoch, log_start, log_end, synced_end, high_watermark,
-                     in_isr. A node that does not run keeps the offsets that it had last. `role` is the node's own view
+                     in_isr. A node that is not running keeps its last offsets. `role` is the node's own view
         group        a row for each partition: ms, topic, partition, member, committed, end, lag. `member` is None while
                      nobody reads it
         transaction  a row for each partition to which the producer of that name writes: ms, state, topic, partition,
@@ -560,8 +560,7 @@ class Simulation:
         )
 
     def log(self, topic: str, *, partition: int = 0, node: int | None = None) -> Table:
-        """The records in the log of a node (by default the leader): offset, kind, record, producer, producer_epoch,
-        state.
+        """Returns the log of a node (by default the leader): offset, kind, record, producer, producer_epoch, state.
 
         `state` is that of the record's transaction: "open", "committed" or "aborted". A record outside a transaction
         is "committed" even above the high watermark; `history` has the high watermark.
@@ -569,28 +568,26 @@ class Simulation:
         return self._table("log", topic, partition=partition, node=node)
 
     def lost(self, topic: str | None = None) -> Table:
-        """Records that were acknowledged and that no reader will get: record, topic, partition, offset,
-        acknowledged_ms.
-        """
+        """Returns acknowledged records that no reader will get: record, topic, partition, offset, acknowledged_ms."""
         return self._table("lost", *([topic] if topic is not None else []))
 
     def duplicates(self, topic: str | None = None) -> Table:
-        """Records that readers get again at a later offset: record, topic, partition, offset, first_offset."""
+        """Returns records that appear again at a later offset: record, topic, partition, offset, first_offset."""
         return self._table("duplicates", *([topic] if topic is not None else []))
 
     def events(self, *, all: bool = False) -> Table:
-        """What happened, line by line: ms, who, what. With `all` it has every message, too."""
+        """Returns the event log: ms, who, what. With `all`, it also includes every message."""
         return self._table("events", all=all)
 
     @property
     def steps(self) -> Table:
-        """What you did: ms, step."""
+        """Returns the steps that you took: ms, step."""
         return self._table("steps")
 
     def console(self, *, height: int = 720) -> Console:
-        """A page with the replicas of all topics and a slider for the time up to now. A notebook shows it in a frame.
+        """Returns a page with the replicas of all topics and a time slider up to now. A notebook shows it in a frame.
 
-        The page replays the steps. So those that are taken there do not change this simulation.
+        The page works on a replay, so steps that you take there do not change this simulation.
         """
         return Console(self, self._native.console_url(), height)
 

@@ -31,11 +31,11 @@ _running: set[KafkaContainer] = set()  # as in Docker, one that nobody refers to
 
 
 class KafkaContainer:
-    """Takes the place of `testcontainers.kafka.KafkaContainer`. It needs no Docker, and starts in milliseconds.
+    """A replacement for `testcontainers.kafka.KafkaContainer`. It needs no Docker, and starts in milliseconds.
 
-    The image has no effect. `port` is the name by which `get_exposed_port` knows the listener. `nodes` and `topics`
-    are as for `ottla.Cluster`. Methods that need a real container, such as `exec` and `with_network`, raise an
-    AttributeError that says so.
+    The image has no effect. `port` is the container port that identifies the listener in `get_exposed_port`. `nodes`
+    and `topics` are as for `ottla.Cluster`. Methods that need a real container, such as `exec` and `with_network`,
+    raise an AttributeError that says so.
 
     >>> from ottla.testcontainers import KafkaContainer
     >>> with KafkaContainer().with_env("KAFKA_NUM_PARTITIONS", "3") as container:
@@ -66,17 +66,17 @@ class KafkaContainer:
         self._last_report = ""
 
     def with_env(self, key: str, value: object) -> KafkaContainer:
-        """KAFKA_NUM_PARTITIONS is the setting num.partitions. `start` refuses a setting that does not exist."""
+        """Sets a variable. KAFKA_NUM_PARTITIONS means the num.partitions setting. `start` rejects unknown settings."""
         self.env[key] = value
         return self
 
     def with_envs(self, **variables: object) -> KafkaContainer:
-        """As `with_env` for each."""
+        """Calls `with_env` for each variable."""
         self.env.update(variables)
         return self
 
     def with_env_file(self, env_file: str | os.PathLike[str]) -> KafkaContainer:
-        """As `with_env` for each line NAME=VALUE."""
+        """Calls `with_env` for each NAME=VALUE line in the file."""
         for line in map(str.strip, pathlib.Path(env_file).read_text(encoding="utf-8").splitlines()):
             found = re.fullmatch(r"""(?:export )?(\w+) *= *(["']?)(.*?)\2(?: +#.*)?""", line)
             if found:
@@ -90,25 +90,25 @@ class KafkaContainer:
         return self.with_env("CLUSTER_ID", cluster_id)
 
     def with_bind_ports(self, container: str | int, host: str | int | None = None) -> KafkaContainer:
-        """Listens at the port `host`, in place of a free one."""
+        """Listens on port `host` instead of a free port."""
         self._check_port(container)
         self._host_port = int(host or 0)
         return self
 
     def with_kraft(self) -> KafkaContainer:
-        """It has no effect, because Ottla always uses KRaft."""
+        """Has no effect, because Ottla always uses KRaft."""
         return self
 
     def with_name(self, name: str) -> KafkaContainer:
-        """It has no effect."""
+        """Has no effect."""
         return self
 
     def with_exposed_ports(self, *ports: str | int) -> KafkaContainer:
-        """It has no effect."""
+        """Has no effect."""
         return self
 
     def waiting_for(self, strategy: object) -> KafkaContainer:
-        """It has no effect, because `start` returns when the cluster is ready."""
+        """Has no effect, because `start` returns when the cluster is ready."""
         return self
 
     def start(self, timeout: float = 30) -> KafkaContainer:
@@ -142,7 +142,7 @@ class KafkaContainer:
 
     @property
     def cluster(self) -> Cluster:
-        """The running `ottla.Cluster`, which has the faults and the schema registry."""
+        """The running `ottla.Cluster`, which provides the faults and the schema registry."""
         if self._cluster is None:
             raise RuntimeError("the container is not running; call start(), or use a with block")
         return self._cluster
@@ -153,20 +153,20 @@ class KafkaContainer:
         return "not_started" if self._cluster is None else "running"
 
     def get_bootstrap_server(self) -> str:
-        """The value for the clients' setting bootstrap.servers."""
+        """Returns the value for the clients' bootstrap.servers setting."""
         return self.cluster.bootstrap_servers
 
     def get_container_host_ip(self) -> str:
-        """Always 127.0.0.1."""
+        """Always returns 127.0.0.1."""
         return _HOST
 
     def get_exposed_port(self, port: str | int) -> int:
-        """The first node's port."""
+        """Returns the first node's port."""
         self._check_port(port)
         return int(self.get_bootstrap_server().split(",")[0].rpartition(":")[2])
 
     def get_logs(self) -> tuple[bytes, bytes]:
-        """The newest 100,000 lines that the nodes have logged, and nothing for the standard error."""
+        """Returns the nodes' last 100,000 log lines as standard output, and an empty standard error."""
         return "".join(line + "\n" for line in self._lines.copy()).encode(), b""
 
     def __getattr__(self, name: str) -> Any:

@@ -1,4 +1,4 @@
-"""The calls of an operator. Each has the name of its operation in docs/reference/admin.md."""
+"""Admin operations. Each method is named after its operation in docs/reference/admin.md."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ _Entity = Mapping[str, "str | None"]
 
 
 class Admin(AttributeHints):
-    """The calls of an operator: nodes, replicas, settings, users, ACLs, quotas and transactions.
+    """Admin operations on nodes, replicas, settings, users, ACLs, quotas and transactions.
 
-    It is the attribute `admin` of a `Connection` and of a `Cluster`. A method has the name of its operation in
-    docs/reference/admin.md, and returns the JSON that the program `ottla` prints.
+    Get it from the `admin` attribute of a `Connection` or a `Cluster`. Each method is named after its operation in
+    docs/reference/admin.md, and returns the same JSON that the `ottla` command prints.
 
     >>> kafka.admin.describe_cluster()["health"]
     'healthy'
@@ -41,11 +41,11 @@ class Admin(AttributeHints):
 
     @blocking
     async def describe_cluster(self) -> dict[str, Any]:
-        """The nodes, partitions and problems of the cluster, as `ottla cluster --json` prints them.
+        """Returns the nodes, partitions and problems of the cluster, as `ottla cluster --json` prints them.
 
-        Its "health" is "healthy", "degraded", "unavailable" without a quorum, or "unknown" if this user may not
-        describe the quorum. Each of its "problems" has a "problem" and a "remedy". Those with "advice" do not count
-        for its health.
+        "health" is "healthy", "degraded", "unavailable" if there is no quorum, or "unknown" if this user may not
+        describe the quorum. Each entry in "problems" has a "problem" and a "remedy". Entries marked as "advice" do not
+        affect the health.
 
         >>> cluster = kafka.admin.describe_cluster()
         >>> cluster["health"], cluster["problems"], [node["state"] for node in cluster["nodes"]]
@@ -55,20 +55,20 @@ class Admin(AttributeHints):
 
     @blocking
     async def describe_quorum(self) -> Any:
-        """The leader, voters and observers of the metadata quorum. Raises an Error if it has no leader."""
+        """Returns the leader, voters and observers of the metadata quorum. Raises an Error if it has no leader."""
         return await self._connection._admin("describe_quorum")
 
     @blocking
     async def describe_activity(self) -> dict[str, Any]:
-        """The throughput of the "nodes", its "history" of an hour, and the last "events", such as elections."""
+        """Returns the throughput of the "nodes", one hour of "history", and recent "events" such as elections."""
         return dict(await self._connection._admin("describe_activity"))
 
     @blocking
     async def can_stop(self, *nodes: int) -> bool:
-        """Whether the nodes with these ids can stop together now, as `ottla cluster can-stop` tells.
+        """Returns whether the nodes with these ids can all be stopped now, like `ottla cluster can-stop`.
 
         They can if no partition would go offline or fall below min.insync.replicas, and the quorum would keep its
-        majority. Raises an Error if that is not known. `run("can_stop", ...)` also returns the reasons.
+        majority. Raises an Error if that cannot be determined. `run("can_stop", ...)` also returns the reasons.
 
         >>> kafka.admin.can_stop(1)  # it is the only one
         False
@@ -77,17 +77,17 @@ class Admin(AttributeHints):
 
     @blocking
     async def describe_upgrade(self) -> dict[str, Any]:
-        """The finalized "level" of the feature ottla.version, and the levels that the "nodes" support."""
+        """Returns the finalized "level" of the ottla.version feature, and the levels that the "nodes" support."""
         return dict(await self._connection._admin("describe_upgrade"))
 
     @blocking
     async def finalize_upgrade(self, level: int | None = None, *, dry_run: bool = False) -> int:
-        """Finalizes a level of the feature ottla.version, and returns it. No rollback is possible afterwards.
+        """Finalizes a level of the ottla.version feature, and returns it. You cannot roll back afterwards.
 
-        level     by default the highest that all nodes support
-        dry_run   True: it only checks that this is possible
+        level     defaults to the highest level that all nodes support
+        dry_run   if True, only checks that the upgrade is possible
 
-        Raises an Error that names the node if one is down or too old. It does nothing if the level is finalized.
+        If a node is down or too old, raises an Error that names it. Does nothing if the level is already finalized.
         """
         return int((await self._connection._admin("finalize_upgrade", level=level, dryRun=bool(dry_run)))["level"])
 
@@ -95,12 +95,12 @@ class Admin(AttributeHints):
 
     @blocking
     async def describe_topics(self, *topics: TopicOrName) -> list[dict[str, Any]]:
-        """The partitions of these topics, or of all, with the lag of each replica."""
+        """Returns the partitions of these topics, or of all topics, with the lag of each replica."""
         return list(await self._connection._admin("describe_topics", topics=topics))
 
     @blocking
     async def delete_records(self, topic: TopicOrName, offsets: Mapping[int, int]) -> None:
-        """Deletes the records below these offsets, which are given by partition.
+        """Deletes the records below the given offset in each partition.
 
         >>> orders = kafka.topic("orders")
         >>> _ = orders.send(b"tea"), orders.send(b"milk")
@@ -115,15 +115,15 @@ class Admin(AttributeHints):
     async def reassign(
         self, topic: TopicOrName, replicas: Mapping[int, Sequence[int]], *, timeout: float = 600
     ) -> None:
-        """Moves partitions to other nodes, and waits until that is complete. After the timeout the moves go on.
+        """Moves partitions to other nodes, and waits for the moves to finish. They continue after a timeout.
 
-        replicas   the ids of the nodes, by partition. The first is the preferred leader
+        replicas   the node ids for each partition. The first one is the preferred leader
         """
         await self._connection._admin("reassign", timeout, topic=topic_name(topic), replicas=dict(replicas))
 
     @blocking
     async def balance(self, *, dry_run: bool = False, timeout: float = 600) -> dict[str, Any]:
-        """Evens out the replicas and leaders of the nodes as `ottla balance` does, and returns the plan.
+        """Spreads replicas and leaders evenly across the nodes, like `ottla balance`, and returns the plan.
 
         >>> kafka.admin.balance(dry_run=True)["moves"]
         []
@@ -132,35 +132,35 @@ class Admin(AttributeHints):
 
     @blocking
     async def drain(self, *nodes: int, dry_run: bool = False, timeout: float = 600) -> dict[str, Any]:
-        """Moves all replicas off the nodes with these ids as `ottla cluster drain` does, and returns the plan.
+        """Moves all replicas off the nodes with these ids, like `ottla cluster drain`, and returns the plan.
 
-        Raises an Error before anything moves if that cannot succeed.
+        If the drain cannot succeed, raises an Error before anything moves.
         """
         return dict(await self._connection._admin("drain", timeout, nodes=nodes, dryRun=bool(dry_run)))
 
     @blocking
     async def cancel_drain(self, *nodes: int) -> list[dict[str, Any]]:
-        """Cancels the drain of the nodes with these ids, and returns the moves that it has cancelled."""
+        """Cancels the drain of the nodes with these ids, and returns the moves that were cancelled."""
         return list(await self._connection._admin("cancel_drain", nodes=nodes))
 
     @blocking
     async def list_moves(self) -> list[dict[str, Any]]:
-        """The moves that are running. Each has a "topic", a "partition", and the replicas "from" and "to"."""
+        """Returns the moves in progress. Each has a "topic", a "partition", and the "from" and "to" replicas."""
         return list(await self._connection._admin("list_moves"))
 
     @blocking
     async def cancel_moves(self, topic: TopicOrName | None = None) -> list[dict[str, Any]]:
-        """Cancels the moves of a topic, or all, and returns them."""
+        """Cancels the moves of a topic, or all moves, and returns them."""
         return list(await self._connection._admin("cancel_moves", topic=topic))
 
     @blocking
     async def elect_leaders(self, topic: TopicOrName, partition: int | None = None) -> list[dict[str, Any]]:
-        """Elects the preferred leader of a partition, or of all of the topic, and returns the partitions."""
+        """Elects the preferred leader of one partition, or of all partitions of the topic, and returns them."""
         return list(await self._connection._admin("elect_leaders", topic=topic_name(topic), partition=partition))
 
     @blocking
     async def scrub(self, *topics: TopicOrName, timeout: float = 600) -> dict[str, Any]:
-        """Checks the stored records of these topics, or of all, as `ottla scrub` does, and returns its report.
+        """Checks the stored records of these topics, or of all topics, like `ottla scrub`. Returns the report.
 
         >>> kafka.admin.scrub()["damage"]
         []
@@ -171,15 +171,15 @@ class Admin(AttributeHints):
 
     @blocking
     async def describe_settings(self, kind: _Kind, name: TopicOrName | int) -> list[dict[str, Any]]:
-        """All settings of a topic, a group, a node or its logger. Each has a "name", a "value" and a "source".
+        """Returns all settings of a topic, group, node or logger. Each has a "name", a "value" and a "source".
 
-        name   for a node or a logger, the node's id. The node "all" has the defaults of all nodes
+        name   for a node or a logger, the node id. Use "all" for the defaults that apply to every node
         """
         return list(await self._connection._admin("describe_settings", kind=kind, name=_owner(name)))
 
     @blocking
     async def change_settings(self, kind: _Kind, name: TopicOrName | int, settings: Mapping[str, SettingValue]) -> None:
-        """Changes all of these settings, or none. None restores a default.
+        """Changes settings atomically: either all of them change or none does. A value of None restores the default.
 
         >>> orders = kafka.create_topic("orders")
         >>> kafka.admin.change_settings("topic", orders, {"retention.ms": 60_000})
@@ -190,14 +190,15 @@ class Admin(AttributeHints):
 
     @blocking
     async def list_quotas(self, entity: _Entity | None = None) -> list[dict[str, Any]]:
-        """Each "entity" with its "quotas"; with `entity` only those that have these parts."""
+        """Returns each "entity" with its "quotas". With `entity`, returns only those that include its parts."""
         return list(await self._connection._admin("list_quotas", entity=entity))
 
     @blocking
     async def change_quotas(self, entity: _Entity, quotas: Mapping[str, float | None]) -> None:
-        """Sets quotas. None removes one.
+        """Sets quotas. A value of None removes the quota.
 
-        entity   names for "user", "client-id" or "ip". None is the default for all without a quota of their own
+        entity   names for "user", "client-id" or "ip". A name of None sets the default for those without their own
+                 quota
 
         >>> kafka.admin.change_quotas({"client-id": "billing"}, {"producer_byte_rate": 1000})
         >>> kafka.admin.list_quotas()
@@ -209,12 +210,12 @@ class Admin(AttributeHints):
 
     @blocking
     async def list_users(self) -> list[dict[str, Any]]:
-        """Each "user" that has a password, with its "mechanisms"."""
+        """Returns each "user" that has a password, with its "mechanisms"."""
         return list(await self._connection._admin("list_users"))
 
     @blocking
     async def set_password(self, user: str, password: str) -> None:
-        """Adds a user for SCRAM, or changes the password.
+        """Adds a SCRAM user, or changes an existing user's password.
 
         >>> with ottla.Cluster(secure=True) as cluster:
         ...     cluster.admin.set_password("billing", "a secret")
@@ -225,12 +226,12 @@ class Admin(AttributeHints):
 
     @blocking
     async def delete_user(self, user: str) -> None:
-        """Deletes the password of a user. Its ACLs stay, and apply to any token or certificate with that name."""
+        """Deletes a user's password. The ACLs remain, and apply to any token or certificate with that name."""
         await self._connection._admin("delete_user", user=user)
 
     @blocking
     async def list_acls(self) -> list[dict[str, Any]]:
-        """All ACLs, as `ottla acl list` prints them."""
+        """Returns all ACLs, as `ottla acl list` prints them."""
         return list(await self._connection._admin("list_acls"))
 
     @blocking
@@ -244,11 +245,11 @@ class Admin(AttributeHints):
         host: str = "*",
         deny: bool = False,
     ) -> None:
-        """Allows a user an operation on a resource, or denies it.
+        """Creates an ACL that allows or denies a user an operation on a resource.
 
         operation   such as "read", "write" or "all"
-        type        of the resource, such as "topic", "group" or "cluster"
-        name        of the resource. With a final * it is a prefix. The cluster has none
+        type        the resource type, such as "topic", "group" or "cluster"
+        name        the resource name. A trailing * makes it a prefix. The cluster resource has no name
 
         >>> with ottla.Cluster(secure=True) as cluster:
         ...     cluster.admin.create_acl("billing", "read", "topic", "orders*")
@@ -270,7 +271,7 @@ class Admin(AttributeHints):
         host: str = "*",
         deny: bool = False,
     ) -> None:
-        """Deletes the ACL that `create_acl` makes of the same arguments."""
+        """Deletes the ACL that `create_acl` creates from the same arguments."""
         await self._connection._admin(
             "delete_acl", user=user, operation=operation, type=type, name=name, host=host, deny=deny
         )
@@ -279,7 +280,7 @@ class Admin(AttributeHints):
     async def explain_acl(
         self, user: str, operation: str, type: str, name: TopicOrName | None = None, *, host: str = "*"
     ) -> dict[str, Any]:
-        """Whether the operation is "allowed", with the "acl" that decides it and an "explanation"."""
+        """Returns whether the operation is "allowed", along with the deciding "acl" and an "explanation"."""
         return dict(
             await self._connection._admin(
                 "explain_acl", user=user, operation=operation, type=type, name=name, host=host
@@ -290,26 +291,26 @@ class Admin(AttributeHints):
     async def describe_permissions(
         self, *, topic: TopicOrName | None = None, group: str | None = None
     ) -> dict[str, Any]:
-        """The operations that this client may do on the "cluster", the "topic" and the "group"."""
+        """Returns the operations that this client may perform on the "cluster", the "topic" and the "group"."""
         return dict(await self._connection._admin("describe_permissions", topic=topic, group=group))
 
     # --- Transactions
 
     @blocking
     async def list_transactions(self) -> dict[str, Any]:
-        """The "transactions" that the coordinators know, whether the list is "complete", and the "missing" nodes."""
+        """Returns the coordinators' "transactions", whether the list is "complete", and the "missing" nodes."""
         return dict(await self._connection._admin("list_transactions"))
 
     @blocking
     async def list_hanging_transactions(self) -> list[dict[str, Any]]:
-        """The transactions that are open in a partition, and unknown to their coordinators."""
+        """Returns the transactions that are open in a partition but unknown to their coordinators."""
         return list(await self._connection._admin("list_hanging_transactions"))
 
     @blocking
     async def abort_transaction(self, id: str | None = None, *, partition: str | None = None) -> None:
         """Aborts the open transaction of a transactional id, and fences its producer.
 
-        partition   in place of an id: aborts the hanging transactions of a partition, such as "orders-0"
+        partition   use instead of an id to abort the hanging transactions of a partition, such as "orders-0"
         """
         await self._connection._admin("abort_transaction", id=id, partition=partition)
 
@@ -317,7 +318,7 @@ class Admin(AttributeHints):
 
     @blocking
     async def list_mirrors(self) -> list[dict[str, Any]]:
-        """The mirror topics with their "state", "lag" and "problem". `ottla.Mirror` creates and promotes them.
+        """Lists the mirror topics with their "state", "lag" and "problem". `ottla.Mirror` creates and promotes them.
 
         >>> kafka.admin.list_mirrors()
         []
@@ -328,7 +329,7 @@ class Admin(AttributeHints):
 
     @blocking
     async def run(self, operation: str, arguments: Mapping[str, Any] | None = None, *, timeout: float = 30) -> Any:
-        """Runs any operation of docs/reference/admin.md with any of its arguments, and returns its result.
+        """Runs any operation from docs/reference/admin.md with the given arguments, and returns its result.
 
         It finds the responsible nodes, retries until the timeout, and raises the brokers' errors.
 
@@ -341,12 +342,12 @@ class Admin(AttributeHints):
     async def send_request(
         self, api: str, body: Mapping[str, Any] | None = None, *, to: str = "", timeout: float = 30
     ) -> Any:
-        """Sends any request of Kafka's protocol and returns the response. Both are dictionaries with Kafka's names.
+        """Sends any Kafka protocol request and returns the response. Both are dictionaries with Kafka's field names.
 
         to    the destination: any broker, "broker 2", "partition 0 of orders" (its leader), "group ID" or
               "transaction ID" (its coordinator)
 
-        Raises an Error if no response arrives. The broker's error codes are in the response.
+        Raises an Error if no response arrives. Error codes from the broker are returned in the response.
 
         >>> response = kafka.admin.send_request("DescribeGroups", {"groups": ["billing"]}, to="group billing")
         >>> response["groups"][0]["groupId"]

@@ -1,4 +1,4 @@
-"""What `Consumer.poll_arrow` returns: records as Arrow tables, without a Python object for each."""
+"""The result of `Consumer.poll_arrow`: records as Arrow tables, without a Python object per record."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ from ottla._common.hints import AttributeHints
 
 
 class Records(AttributeHints):
-    """The records of one topic in a `RecordBatch`, as a table for every tool that reads Arrow, any number of times.
+    """One topic's records in a `RecordBatch`. Any tool that accepts Arrow can read them, any number of times.
 
-    Its columns are partition, offset, timestamp, key, value and headers, as those of a `Range`. Keys and values are
-    bytes, whatever the consumer's serdes are. The records of each partition are in order.
+    As in a `Range`, the columns are partition, offset, timestamp, key, value and headers. Keys and values are bytes,
+    regardless of the consumer's serdes. Within each partition, the records are in order.
 
-    So that no record makes the table unreadable, a header's name has U+FFFD for bytes that are not UTF-8. A timestamp
-    more than 140,000 years from 1970 is -1 ms, as that of a record without one.
+    Two substitutions prevent a single record from making the table unreadable. In a header name, bytes that are not
+    UTF-8 become U+FFFD. A timestamp more than 140,000 years from 1970 becomes -1 ms, which means no timestamp.
 
     topic   the name of its topic
 
@@ -36,18 +36,21 @@ class Records(AttributeHints):
         self._count = count
 
     def decoded(self, topic: Any) -> Records:
-        """Decodes the keys or values that are typed in `topic`, a `Topic`. Returns the records with more columns.
+        """Decodes the keys or values that `topic`, a `Topic`, declares as typed. Returns the records with extra
+        columns.
 
-        decoded_key     only if the topic's key is typed. It has the type of the class or schema, as in a `Range`. With
-                        "registry" that is the subject's latest version when this `Topic` object first decodes a batch
+        decoded_key     present only if the topic's key is typed. Its type comes from the class or schema, as in a
+                        `Range`. With "registry", the schema is the subject's latest version at the time this `Topic`
+                        object first decodes a batch
         decoded_value   the same for the value
-        problem         text: why the key or the value cannot be decoded, which is null then. Null for a good record
+        problem         why the key or value could not be decoded, as text; the decoded column is then null. Null for a
+                        valid record
 
-        A map with the same key twice and a timestamp beyond 64 bits of microseconds are problems, as DuckDB would fail
-        on the whole table.
+        A map with a duplicate key, and a timestamp that does not fit in 64 bits as microseconds, are also reported as
+        problems, because DuckDB would otherwise fail on the whole table.
 
-        A key or value that is null stays null, and is no problem. This call waits for the registry, also in an event
-        loop. A registry that does not answer raises an error, and makes no record bad.
+        A null key or value stays null, and is not a problem. This call blocks on the registry, even in an event loop.
+        If the registry does not respond, the call raises an error instead of marking records as bad.
 
         >>> import duckdb
         >>> numbers = kafka.topic("numbers", value=ottla.Schema('"long"'))
@@ -87,13 +90,13 @@ class Records(AttributeHints):
 
 
 class RecordBatch(AttributeHints):
-    """What one `Consumer.poll_arrow` has read. `len` counts its records; it may have none.
+    """The result of one `Consumer.poll_arrow` call. `len` gives the number of records, which may be zero.
 
-    topics        the `Records` of each topic that has some
-    offsets       the next offset of each partition whose position has moved. A position also moves past transaction
-                  markers and aborted records, so a batch without records can have offsets
-    end_offsets   the last stable offset of each assigned partition, as the latest fetch has told it; the high watermark
-                  with read_uncommitted. A partition is missing until its first fetch is answered
+    topics        the `Records` of each topic that has any
+    offsets       the next offset of each partition whose position has advanced. A position also advances past
+                  transaction markers and aborted records, so a batch without records can still have offsets
+    end_offsets   the last stable offset of each assigned partition, as of the latest fetch, or the high watermark with
+                  read_uncommitted. A partition is missing until its first fetch returns
 
     >>> kafka.topic("orders").send_many([b"tea", b"milk", b"sugar"])
     3

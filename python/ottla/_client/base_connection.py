@@ -1,4 +1,4 @@
-"""The lower half of a connection: its native client and producer, its shutdown, and the requests that others share.
+"""The lower half of a connection: its native client and producer, its shutdown, and common requests.
 
 Topics, consumers and groups are built on it. `ottla.Connection` adds the methods that create them.
 """
@@ -64,7 +64,7 @@ class Flushable(Protocol):
 
 
 class OffsetBounds(NamedTuple):
-    """By partition: the leader, the log start offset, and the last stable offset."""
+    """For each partition: the leader, the log start offset, and the last stable offset."""
 
     leaders: dict[int, int]
     starts: dict[int, int]
@@ -162,7 +162,7 @@ class BaseConnection:
     def flush(self, timeout: float | None = None) -> None:
         """Waits until all records that were sent are stored.
 
-        Raises a DeliveryError if some have failed and nobody has checked their deliveries.
+        Raises a DeliveryError if any failed and their deliveries were never checked.
 
         >>> delivery = kafka.topic("orders").send(b"tea")
         >>> kafka.flush()
@@ -177,7 +177,7 @@ class BaseConnection:
             member._on_flush_error(failed)
 
     def _flush_failure(self) -> Error | None:
-        """The last failure that a flush has raised. Only one flush raises it, but others may depend on its records."""
+        """The last failure that a flush raised. Only one flush raises it, but others may depend on its records."""
         return None if self._created_producer is None else self._created_producer.flush_failure
 
     def _is_sending(self) -> bool:
@@ -187,9 +187,9 @@ class BaseConnection:
     def close(self, timeout: float | None = None) -> None:
         """Waits for the records in flight, and closes the connection.
 
-        Without a `timeout` it waits until they are stored or have failed, which takes up to delivery.timeout.ms.
+        Without a `timeout` it waits until they are stored or fail, which can take up to delivery.timeout.ms.
 
-        It also closes the connection's consumers and queues. A loop that waits for records raises a ClosedError.
+        It also closes the connection's consumers and queues. A loop that is waiting for records raises a ClosedError.
         """
         if self._closed:
             return
@@ -212,7 +212,7 @@ class BaseConnection:
             return list(self._members) if self._pid == os.getpid() else []
 
     def _members_in_process(self) -> list[_Member]:
-        """Those of all connections to the same servers."""
+        """The group members of all connections in this process to the same servers."""
         servers = dict(self._settings).get("bootstrap.servers")
         with _lock:
             same = [other for other in list(_open) if dict(other._settings).get("bootstrap.servers") == servers]
@@ -267,18 +267,18 @@ class BaseConnection:
     # --- The methods that block. `ottla.aio` overrides them (see _common/sync.py).
 
     async def _run(self, operation: Callable[..., None], *args: Any, timeout: float | None = None) -> tuple[int, str]:
-        """Starts an operation of the library, and returns the error code and the text of its result."""
+        """Starts a library operation, and returns the error code and the text of its result."""
         queue = _native.Queue(1)
         operation(*args, queue, 0)
         results = queue.poll(-1 if timeout is None else milliseconds(timeout))
         return results[0][1:] if results else no_response(timeout)
 
     async def _poll_once(self, source: Readable, poll: Callable[[int], T], seconds: float) -> T:
-        """Returns poll(wait_ms). If that has nothing, some of the time has passed."""
+        """Returns poll(wait_ms). If the result is empty, part of the wait time has elapsed."""
         return poll(math.ceil(min(seconds, _POLL_STEP_S) * 1000))
 
     async def _send_all(self, producer: Producer, sending: _native.Sending, waits: bool) -> None:
-        """With `waits` the records have their results afterwards, and a failure ends the sending."""
+        """With `waits`, returns only when every record has a result, and stops sending at the first failure."""
         while sending.send(_RECORDS_AT_ONCE) and not (waits and sending.has_failed()):
             pass
         if waits:
@@ -288,7 +288,7 @@ class BaseConnection:
         time.sleep(seconds)
 
     async def _drains_within(self, timeout: float) -> bool:
-        """Waits like a flush, but leaves the failures to the next one."""
+        """Waits like a flush, but leaves the failures for the next flush to raise."""
         producer = self._cached_producer
         return producer is None or producer.drains_within(timeout)
 
@@ -314,7 +314,7 @@ class BaseConnection:
     async def _poll_reader(
         self, reader: _native.Reader, topic: TopicSerdes, *, blocks: bool = False
     ) -> list[Record[Any, Any]] | None:
-        """The next records; None at the end. With `blocks` it needs no event loop, also if the connection has one."""
+        """Returns the next records, or None at the end. With `blocks`, it works without the connection's event loop."""
         poll_once = functools.partial(BaseConnection._poll_once, self) if blocks else self._poll_once
         while not reader.at_end():
             _ = self._client  # raises if it is closed
@@ -326,7 +326,7 @@ class BaseConnection:
         return await self._run(self._client.admin, operation, arguments, timeout_ms)
 
     async def _load_schemas(self, records: Collection[Record[Any, Any]]) -> None:
-        """Fetches the schemas that records of one typed topic name. Afterwards they are decoded without a request."""
+        """Fetches the schemas that these records of a typed topic refer to, so that decoding needs no request."""
         for loader in next(iter(records))._topic._schema_loaders(records) if records else ():
             await self._call(loader)
 
@@ -351,7 +351,7 @@ class BaseConnection:
         return (await self._admin("list_offsets", topics=[topic], timestamps=timestamps, **arguments))["topics"][0]
 
     async def _offsets_at(self, topic: str, timestamp: int | str, **arguments: Any) -> dict[int, int]:
-        """By partition; -1 where all records are older."""
+        """Returns the first offset at or after the timestamp in each partition, or -1 if all records are older."""
         found = await self._list_offsets(topic, timestamp, **arguments)
         return {listed["partition"]: listed["offsets"][0] for listed in found["partitions"]}
 

@@ -1,7 +1,7 @@
-"""Sends the last records of a child of `multiprocessing`.
+"""Flushes the remaining records when a `multiprocessing` child process exits.
 
-Such a child ends by `os._exit`, which skips `atexit`. If it is a daemon or the worker of a `Pool`, its parent may end
-it by SIGTERM.
+Such a child exits through `os._exit`, which skips `atexit`. If it is a daemon or a `Pool` worker, its parent may
+terminate it with SIGTERM.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ _sigterm_pid = -1  # the process whose SIGTERM handler is installed
 
 
 def flush_when_child_exits(flush: Flush) -> None:
-    """Arranges a call of flush(timeout) when this process exits, if it is a child of `multiprocessing`."""
+    """Arranges for flush(timeout) to be called at exit, if this process is a `multiprocessing` child."""
     global _hooked_pid
     if _hooked_pid == os.getpid() or "multiprocessing" not in sys.modules:
         return
@@ -64,7 +64,7 @@ def _running() -> list[threading.Thread]:
 
 
 def _flush_after_threads(flush: Flush) -> None:
-    """The child waits for its threads after its finalizers, and so for this one, too."""
+    """The child joins its threads after running its finalizers, so it also waits for the thread that runs this."""
 
     def run() -> None:
         while threads := _running():

@@ -1,8 +1,8 @@
 """The two kinds of consumers: `Consumer`, which is polled like Kafka's, and `Consumption`, which a loop iterates.
 
-The library alone knows which records a consumer has returned. They are current until `advance()`, processed from then
-on, and acknowledged by `ack_processed()`. Nothing here keeps a record or an offset. If an exception comes between the
-library and the caller, `rewind()` gives the current records back.
+Only the library tracks which records a consumer has returned. They are "current" until `advance()`, "processed" after
+that, and acknowledged by `ack_processed()`. This module stores no records or offsets. If an exception occurs before the
+records reach the caller, `rewind()` returns the current records to the library.
 """
 
 from __future__ import annotations
@@ -42,9 +42,9 @@ T = TypeVar("T")
 _SPECIAL_TIMESTAMPS = {"earliest": -2, "latest": -1}  # of ListOffsets
 
 TopicPartition = tuple[str, int]
-"""A partition, as the name of its topic and its number: ("orders", 0)."""
+"""A partition, as a pair of topic name and partition number: ("orders", 0)."""
 RebalanceListener = Callable[[Collection[TopicPartition]], Any]
-"""A function that gets the partitions that were assigned, revoked or lost: see `ottla.Consumer.subscribe`."""
+"""A function that receives the assigned, revoked or lost partitions. See `ottla.Consumer.subscribe`."""
 
 _log = logging.getLogger("ottla")
 
@@ -91,7 +91,7 @@ class BaseConsumer:
         self._connection._add_member(self)
 
     async def _poll(self, poll: Callable[[int], T], deadline: float) -> T | None:
-        """Calls poll(wait_ms) until it returns something. None at the deadline, at the end, and after stop()."""
+        """Calls poll(wait_ms) until it has a result. Returns None at the deadline, at the end, and after stop()."""
         while True:
             self._check_usable()
             if self._stopped:
@@ -120,7 +120,7 @@ class BaseConsumer:
         await self._connection._result(self._native.close, timeout=timeout)
 
     def _on_flush_error(self, failed: list[Report]) -> None:
-        """A flush of the blocking client raises these failures, on any thread. No other flush will."""
+        """Called on any thread when a blocking flush raises these failures. No other flush will raise them."""
 
     def _abandon(self) -> None:
         """Leaves the group without acknowledging more, and without waiting."""
@@ -151,7 +151,7 @@ class BaseConsumer:
 
 
 class _Polling:
-    """The time until the caller has the records. Nobody gets them if the poll raises or is cancelled."""
+    """Guards the time until the caller receives the records. If the poll raises or is cancelled, nobody gets them."""
 
     def __init__(self, consumer: BaseConsumer) -> None:
         self._consumer = consumer
@@ -179,7 +179,7 @@ class _SerdesByTopic(dict[str, TopicSerdes]):
         return self[name]
 
     def adopt(self, topics: Iterable[object]) -> None:
-        """A `Topic` brings its serdes along, where the consumer has the default ones."""
+        """Uses the serdes of each `Topic` wherever the consumer has only the default ones."""
         key, value, connection = self._arguments
         for topic in topics:
             if isinstance(topic, NamedTopic):
@@ -210,14 +210,14 @@ def checked_offsets(what: str, offsets: Mapping[TopicPartition, int]) -> list[tu
 
 
 class Consumer(BaseConsumer, Generic[K, V]):
-    """A consumer like Kafka's; `Connection.consumer` creates it. `Topic.consume` is simpler, and often enough.
+    """A Kafka-style consumer, created by `Connection.consumer`. `Topic.consume` is simpler, and often sufficient.
 
-    A partition is a pair: ("orders", 0). Each `poll()` acknowledges the records of the previous one. Their offsets are
-    committed in the background, before a partition is revoked, and at the close. The records of the last `poll()` are
-    redelivered unless `commit()` follows, because the loop may have been left early. With `auto_ack=False` only
-    `commit()` commits. Flush what your handlers have sent before you commit.
+    A partition is a pair: ("orders", 0). Each `poll()` acknowledges the records from the previous poll. Their offsets
+    are committed in the background, before a partition is revoked, and on close. The records from the last `poll()` are
+    redelivered unless you call `commit()`, because your loop may have exited early. With `auto_ack=False`, only
+    `commit()` commits. Before you commit, flush the records that your handlers sent.
 
-    It belongs to the thread that polls.
+    Use it only from the thread that polls.
 
     >>> kafka.topic("orders", value="int").send_many(range(20))
     20
@@ -259,14 +259,16 @@ class Consumer(BaseConsumer, Generic[K, V]):
         on_revoked: RebalanceListener | None = None,
         on_lost: RebalanceListener | None = None,
     ) -> None:
-        """Subscribes to topics as a member of the group. The next call replaces the subscription.
+        """Subscribes to topics as a member of the group. A later call replaces the subscription.
 
-        topics        names, or a compiled pattern that whole names must match, also those of topics created later
-        on_assigned   gets the newly assigned partitions; it may `seek()` before their first record
-        on_revoked    gets the revoked ones, while their offsets can still be committed; also at the close
-        on_lost       gets those that were lost because this member timed out. It defaults to on_revoked
+        topics        topic names, or a compiled pattern that must match the whole name. A pattern also matches topics
+                      created later
+        on_assigned   called with the newly assigned partitions. It may `seek()` before their first record is returned
+        on_revoked    called with the revoked partitions while their offsets can still be committed, and on close
+        on_lost       called with the partitions that were lost because this member timed out. Defaults to on_revoked
 
-        `poll()` calls the listeners. A `Topic` brings its serdes along, where the consumer has the default ones.
+        The listeners are called from `poll()`. If the consumer has the default serdes, it uses those of a `Topic`
+        instead.
 
         >>> kafka.topic("orders").send_many([b"tea"])
         1
@@ -289,7 +291,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
         self._listeners = {_ASSIGNED: on_assigned, _REVOKED: on_revoked, _LOST: on_lost or on_revoked}
 
     def assign(self, partitions: Iterable[TopicPartition]) -> None:
-        """Assigns partitions manually. The next call replaces them; those that remain keep their positions.
+        """Assigns partitions manually. A later call replaces the assignment; retained partitions keep their positions.
 
         >>> _ = kafka.create_topic("orders", partitions=2)
         >>> with kafka.consumer() as consumer:
@@ -306,15 +308,15 @@ class Consumer(BaseConsumer, Generic[K, V]):
         self._assigned = assigned
 
     def assignment(self) -> set[TopicPartition]:
-        """The partitions that are assigned to it now."""
+        """Returns the currently assigned partitions."""
         return set(self._assigned)
 
     @blocking
     async def poll(self, timeout: float = 1, max_records: int | None = None) -> list[Record[K, V]]:
         """Returns the next records.
 
-        timeout       how many seconds it waits for the first one; -1 waits without a limit
-        max_records   the most records that it returns; by default max.poll.records, or 500
+        timeout       how many seconds to wait for the first record; -1 waits indefinitely
+        max_records   the maximum number of records to return. Defaults to max.poll.records, or 500
 
         >>> kafka.topic("numbers", value="int").send_many(range(10))
         10
@@ -337,17 +339,18 @@ class Consumer(BaseConsumer, Generic[K, V]):
     async def poll_arrow(
         self, timeout: float = 1, max_records: int = 50_000, *, ends: Mapping[TopicPartition, int] | None = None
     ) -> RecordBatch:
-        """Returns the next records of all partitions as Arrow tables. It acknowledges as `poll()` does.
+        """Returns the next records of all partitions as Arrow tables. Acknowledgement works as in `poll()`.
 
-        timeout       how many seconds it waits until a position moves. Then it takes what has come, and waits no more
-        max_records   the most records that it returns; max.poll.records does not apply
-        ends          offsets at which partitions stop, for this call. It returns no record from there on, and moves no
-                      position past them. It does not wait if all partitions are at their ends. An end of 0 holds a
-                      partition back and keeps what is fetched of it, while `pause()` drops that
+        timeout       how many seconds to wait for any position to advance. It then returns what has arrived, without
+                      waiting further
+        max_records   the maximum number of records to return; max.poll.records does not apply
+        ends          end offsets for this call, by partition. No record at or after an end is returned, and no position
+                      advances past it. The call does not wait if all partitions are at their ends. An end of 0 holds a
+                      partition back but keeps its fetched data, whereas `pause()` discards that data
 
-        A position that the partition does not have, for instance after retention, follows auto.offset.reset. With
-        `ottla.connect(..., auto_offset_reset="none")` each poll raises the error OFFSET_OUT_OF_RANGE instead. Then
-        `seek()` in each assigned partition that has no committed offset, before the first poll.
+        If a position is out of range, for example after retention, auto.offset.reset applies. With `ottla.connect(...,
+        auto_offset_reset="none")`, each poll raises OFFSET_OUT_OF_RANGE instead. With that setting, call `seek()`
+        before the first poll for each assigned partition that has no committed offset.
 
         After `seek()` or `resume()`, a partition may wait for up to fetch.max.wait.ms while the others are idle.
 
@@ -380,7 +383,8 @@ class Consumer(BaseConsumer, Generic[K, V]):
     def seek(self, partition: TopicPartition, position: Position) -> None:
         """Seeks to an offset, to "earliest" or "latest", or to a time: a datetime, or "-1h" for an hour ago.
 
-        The next `poll()` or `commit()` acknowledges the new position, so the group skips or repeats those records too.
+        The next `poll()` or `commit()` acknowledges the new position, so the whole group skips or repeats those
+        records.
 
         >>> kafka.topic("numbers", value="int").send_many(range(10))
         10
@@ -402,7 +406,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
             self._looked_up.add(partition)
 
     def pause(self, partition: TopicPartition) -> None:
-        """Returns no records of the partition until `resume()`. It stays assigned."""
+        """Stops returning records from the partition until `resume()`. The partition stays assigned."""
         self._check_usable()
         self._native.pause(*_checked(partition))
 
@@ -413,13 +417,13 @@ class Consumer(BaseConsumer, Generic[K, V]):
 
     @blocking
     async def position(self, partition: TopicPartition) -> int:
-        """The offset of the next record."""
+        """Returns the offset of the next record."""
         self._check_usable()
         return await self._position(_checked(partition))
 
     @blocking
     async def lag(self) -> int:
-        """The distance from its positions to the last stable offsets, summed over its partitions."""
+        """Returns the distance from the current positions to the last stable offsets, summed over all partitions."""
         lag = 0
         for name in {topic for topic, _ in self._assigned}:
             ends = (await self._connection._offset_bounds(name)).ends
@@ -434,7 +438,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
     async def commit(self, offsets: Mapping[TopicPartition, int] | None = None, *, wait: bool = True) -> None:
         """Commits the positions after the records that `poll()` has returned, or the given offsets.
 
-        wait    False: returns at once. A later poll or commit logs a failure
+        wait    if False, returns immediately. A failure is logged by a later poll or commit
 
         >>> _ = kafka.create_topic("orders")
         >>> with kafka.consumer("billing", auto_ack=False) as consumer:
@@ -471,7 +475,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
 
     @blocking
     async def committed(self, partition: TopicPartition) -> int | None:
-        """The group's committed offset; None if it has none for this partition."""
+        """Returns the group's committed offset for this partition, or None if there is none."""
         self._check_usable()
         if self._group is None:
             return None
@@ -480,7 +484,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
     # --- Internals
 
     def _ack_polled(self) -> None:
-        """The caller is back, so it has processed the records of the last poll()."""
+        """The caller has called again, so it must have processed the records from the last poll()."""
         if not self._is_polling:  # another task may commit meanwhile
             self._native.advance()
         self._native.ack_processed()
@@ -549,21 +553,21 @@ class Consumer(BaseConsumer, Generic[K, V]):
 
 
 class Consumption(BaseConsumer, Generic[K, V]):
-    """The records of one member of a consumer group, as an iterable; `Topic.consume` creates it.
+    """An iterable over the records of one consumer group member, created by `Topic.consume`.
 
-    A record is acknowledged when the loop asks for the next one and everything that this connection has sent until then
-    is stored. If the loop ends early, also by an exception, the current record is redelivered: to you, or to the member
-    that takes over. Acknowledged offsets are committed every auto.commit.interval.ms, before a partition is revoked, by
-    `commit()`, and at the end of the `with` block.
+    A record is acknowledged once the loop asks for the next one and everything that this connection has sent so far is
+    stored. If the loop exits early, including through an exception, the current record is redelivered, either to you or
+    to the member that takes over. Acknowledged offsets are committed every auto.commit.interval.ms, before a partition
+    is revoked, on `commit()`, and at the end of the `with` block.
 
-    With `auto_ack=False` only `ack(record)` acknowledges a record, from any thread and in any order. The committed
-    offset never passes the first unacknowledged record.
+    With `auto_ack=False`, only `ack(record)` acknowledges a record. You can call it from any thread and in any order.
+    The committed offset never passes the first unacknowledged record.
 
-    If a record takes longer than max.poll.interval.ms, a warning names it and the member leaves the group. It rejoins
-    when the loop asks for the next record.
+    If processing a record takes longer than max.poll.interval.ms, a warning identifies the record and the member leaves
+    the group. It rejoins when the loop asks for the next record.
 
-    It belongs to the thread that iterates. Other threads may call only `ack()`, `stop()` and `close()`, and signal
-    handlers only `stop()`. After `stop()` the loop ends, and after `close()` it raises a ClosedError.
+    Use it only from the thread that iterates. Other threads may call only `ack()`, `stop()` and `close()`, and signal
+    handlers only `stop()`. After `stop()` the loop ends normally; after `close()` it raises a ClosedError.
 
     >>> orders = kafka.topic("orders", value="str")
     >>> orders.send_many(["tea", "milk", "sugar"])
@@ -600,7 +604,7 @@ class Consumption(BaseConsumer, Generic[K, V]):
             connection._note_steps()
 
     def ack(self, record: Record[K, V]) -> None:
-        """Acknowledges a record, with `auto_ack=False`.
+        """Acknowledges a record. Requires `auto_ack=False`.
 
         >>> numbers = kafka.topic("numbers", value="int")
         >>> numbers.send_many(range(4))
@@ -651,7 +655,7 @@ class Consumption(BaseConsumer, Generic[K, V]):
                     yield record
 
     def batches(self, size: int, timeout: float = 1) -> Iterator[list[Record[K, V]]]:
-        """Yields up to `size` records at once, and waits up to `timeout` seconds to fill a batch.
+        """Yields up to `size` records at a time, waiting up to `timeout` seconds to fill a batch.
 
         A batch is acknowledged when the loop asks for the next one.
 
@@ -677,12 +681,12 @@ class Consumption(BaseConsumer, Generic[K, V]):
             self._loop_count -= 1
 
     def _is_idle(self) -> bool:
-        """Whether this thread has iterated it, and has left the loop."""
+        """Whether this thread iterated over it earlier and has since left the loop."""
         has_ended = self._loop_count == 0 if self._has_loop_ended is None else self._has_loop_ended()
         return has_ended and not self._closed and self._thread == threading.get_ident()
 
     def _restart_loop(self) -> None:
-        """A new loop starts with the records at which the last one has ended."""
+        """A new loop starts with the records that the previous loop stopped at."""
         self._check_usable()
         self._native.rewind(False)
 
@@ -731,7 +735,7 @@ class Consumption(BaseConsumer, Generic[K, V]):
         return await self._poll(poll, deadline)
 
     async def _ack_processed(self) -> None:
-        """What the handlers have sent must be stored first."""
+        """Acknowledges the processed records, once everything that their handlers sent is stored."""
         self._ack_at = monotonic() + self._ack_interval_s
         if not self._auto_ack or self._in_transaction or not self._native.has_processed():
             return
@@ -747,7 +751,7 @@ class Consumption(BaseConsumer, Generic[K, V]):
             self._native.ack_processed()
 
     def _on_flush_error(self, failed: list[Report]) -> None:
-        """The handler's own flush settles the failures of the current records, but no earlier ones."""
+        """When the handler's own flush raises, that covers failures for the current records, but not earlier ones."""
         if self._thread != threading.get_ident() or any(getattr(each, "_step", 0) < self._step for each in failed):
             self._failed = failed
 
@@ -792,7 +796,7 @@ class Consumption(BaseConsumer, Generic[K, V]):
 
 
 def close_idle_members(connection: BaseConnection, topic: str, group: str) -> None:
-    """An interrupted cell of a notebook leaves its member open. That would hold records for max.poll.interval.ms."""
+    """An interrupted notebook cell leaves its member open, which would hold records for max.poll.interval.ms."""
     for member in connection._members_in_process():
         if (
             isinstance(member, Consumption)

@@ -1,4 +1,4 @@
-"""Subclasses of the client that yield to an event loop where their bases block. `ottla.aio` wraps them."""
+"""Client subclasses that yield to an event loop where their base classes block. `ottla.aio` wraps them."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ _with_backlog: set[LoopConnection] = set()  # they must not be garbage-collected
 
 
 class LoopProducer(Producer):
-    """The event loop polls it, so it needs no thread."""
+    """A producer that the event loop polls, so it needs no thread."""
 
     backlog_failure: Error | None = None  # of a record that never reached the library; a transaction must not commit
 
@@ -75,7 +75,7 @@ class _BulkSend:
 
 
 def _in_thread(function: Callable[[], T]) -> concurrent.futures.Future[T]:
-    """The event loop's executor would not do: records are still sent when the loop has ended."""
+    """The event loop's executor cannot be used here, because records are still sent after the loop has ended."""
     future: concurrent.futures.Future[T] = concurrent.futures.Future()
     future.set_running_or_notify_cancel()
 
@@ -90,7 +90,7 @@ def _in_thread(function: Callable[[], T]) -> concurrent.futures.Future[T]:
 
 
 class LoopConnection(Connection):
-    """Watches the file descriptors of two kinds of queues: one has delivery reports, the other responses."""
+    """Watches the file descriptors of two kinds of queues: one for delivery reports, and one for responses."""
 
     _has_event_loop = True
 
@@ -175,7 +175,7 @@ class LoopConnection(Connection):
             self._progress.set_result(None)
 
     def track(self, producer: Producer, topic: str | None, sent: Sent) -> None:
-        """Lets the caller's loops and the topic's readers wait for it. A transaction waits for its records itself."""
+        """Lets the caller's loops and the topic's readers wait for this send. A transaction tracks its own records."""
         if producer is self._created_producer:
             if topic is not None:
                 self._sends_by_topic[topic].add(sent)
@@ -202,7 +202,7 @@ class LoopConnection(Connection):
         send: Callable[[], Delivery],
         on_sent: Callable[[Delivery | None, Error | None], None],
     ) -> None:
-        """Like `send`, but first runs functions that wait for the schema registry. Records share a running one."""
+        """Like `send`, but first runs functions that wait for the schema registry. Records share a call in progress."""
         self._preparations = {prepare: future for prepare, future in self._preparations.items() if not future.done()}
         for prepare in preparations:
             if prepare not in self._preparations:
@@ -324,7 +324,7 @@ class LoopConnection(Connection):
                 await self.wait_for_progress(None)
 
     async def _flush_topic(self, topic: str) -> None:
-        """A failure may be another task's, so it is left to the next flush."""
+        """A failure may belong to another task, so it is left for the next flush to raise."""
         await self.wait_for_sends(list(self._sends_by_topic.get(topic, ())))
 
     async def _drains_within(self, timeout: float | None) -> bool:
@@ -361,7 +361,7 @@ class LoopConnection(Connection):
         super().flush(timeout)
 
     def close(self, timeout: float | None = None) -> None:
-        """For the exit of the interpreter. Consumers and queues cannot wait without the event loop."""
+        """Called at interpreter exit. Consumers and queues cannot wait without the event loop."""
         for member in self._own_members():
             member._abandon()
         super().close(timeout)
@@ -422,7 +422,7 @@ class LoopTransactionalProducer(TransactionalProducer):
             await self._connection.wait_for_progress(deadline)
 
     async def _end(self, commit: bool, has_offsets: bool = False) -> tuple[int, BaseException | None]:
-        """Records in the backlog belong to this transaction: they must neither miss it, nor get into the next one."""
+        """Records in the backlog belong to this transaction, so they must be sent before it ends."""
         producer = self._open_producer()
         assert isinstance(producer, LoopProducer)
         try:

@@ -1,4 +1,4 @@
-"""Groups as seen from outside: their members, offsets, lag and settings."""
+"""Inspects and administers groups: their members, offsets, lag and settings."""
 
 from __future__ import annotations
 
@@ -40,18 +40,18 @@ class GroupMember(NamedTuple):
 
 
 class GroupProgress(NamedTuple):
-    """How far a group has come in one partition. A number that is not known is None.
+    """A group's progress in one partition. Unknown numbers are None.
 
     topic                 the topic's name
     partition             the partition's index
-    offset                the committed offset; a share group has finished all records below it
-    end                   the offset behind the last record
-    lag                   how many records the group has not read, or a share group has not finished
-    unfinished            how many of those a share group has delivered at least once
-    dead                  how many records of a share group were rejected or ran out of attempts, since its last reset
+    offset                the committed offset; for a share group, all records below it are finished
+    end                   the offset after the last record
+    lag                   the number of records that the group has not read or, for a share group, has not finished
+    unfinished            how many of those records a share group has delivered at least once
+    dead                  how many records a share group has rejected or run out of attempts for since its last reset
     dead_letter_problem   why a share group's dead letters cannot be written, or None
 
-    Apache Kafka does not report the last three.
+    Apache Kafka does not report the last three fields.
 
     >>> _ = kafka.topic("orders").send(b"tea").result()
     >>> _ = kafka.group("billing").reset("earliest", "orders")
@@ -70,14 +70,14 @@ class GroupProgress(NamedTuple):
 
 
 def _offset_spec(to: Position) -> str:
-    """A position as the operation reset_offsets takes it."""
+    """Converts a position to the form that the reset_offsets operation takes."""
     if isinstance(to, int) or to in ("earliest", "latest"):
         return str(to)
     return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(timestamp_of(to, "to") // 1000))
 
 
 class Group(Displayable):
-    """A consumer group, share group or streams group of any client; `Connection.group` creates it.
+    """A consumer group, share group or streams group, whichever client its members use. See `Connection.group`.
 
     name   the group id
 
@@ -101,7 +101,7 @@ class Group(Displayable):
 
     @blocking
     async def members(self) -> list[GroupMember]:
-        """The current members, and their assignments."""
+        """Returns the current members and their assignments."""
         return sorted(
             GroupMember(
                 member["memberId"],
@@ -114,12 +114,12 @@ class Group(Displayable):
 
     @blocking
     async def offsets(self) -> dict[tuple[str, int], int]:
-        """The committed offsets, by topic and partition. A share group has finished all records below its offsets."""
+        """Returns the committed offsets by topic and partition. For a share group, all earlier records are finished."""
         return await self._committed()
 
     @blocking
     async def lag(self, topic: TopicOrName | None = None) -> int:
-        """The distance from the committed to the last stable offsets: in one topic, or in all that have commits.
+        """Returns the distance from the committed to the last stable offsets, for one topic or for all with commits.
 
         The lag of a share group is the number of records that it has not finished.
         """
@@ -127,16 +127,16 @@ class Group(Displayable):
 
     @blocking
     async def progress(self) -> list[GroupProgress]:
-        """The offset and the lag in each partition of the topics that the group reads. The group must exist."""
+        """Returns the offset and lag for each partition of the topics that the group reads. The group must exist."""
         fields = ("topic", "partition", "offset", "logEndOffset", "lag", "unfinished", "dead", "deadLetterProblem")
         rows = await self._connection._admin("describe_group", group=self.name)
         return [GroupProgress._make(map(row.get, fields)) for row in rows if row["topic"] is not None]
 
     @blocking
     async def wait_until_caught_up(self, topic: TopicOrName | None = None, timeout: float = 10) -> None:
-        """Waits until the group has no lag in the topic; without a topic, in those for which it has committed offsets.
+        """Waits until the group has no lag in the topic, or by default in any topic for which it has committed offsets.
 
-        It has to wait for the members' commits, and most clients commit every five seconds.
+        This depends on the members' commits, and most clients commit only every five seconds.
         """
         await self._connection._flush()
         deadline = monotonic() + timeout
@@ -158,14 +158,14 @@ class Group(Displayable):
     async def reset(
         self, to: Position, topic: TopicOrName | None = None, *, partition: int | None = None, share: bool = False
     ) -> dict[tuple[str, int], int]:
-        """Moves the offsets of a group without members, and returns the new ones.
+        """Resets the offsets of a group that has no members, and returns the new offsets.
 
         to          "earliest", "latest", an offset, or a time as in `Topic.read`, which is rounded down to a second
-        topic       only this topic; otherwise all that the group has read
-        partition   only this partition of the topic
-        share       a group that does not exist yet becomes a share group, not a consumer group
+        topic       reset only this topic. By default, all topics that the group has read are reset
+        partition   reset only this partition of the topic
+        share       if the group does not exist yet, create it as a share group instead of a consumer group
 
-        A share group gets every record from there on again, also those that it has finished.
+        A share group receives every record from that position again, including those that it has already finished.
 
         >>> _ = kafka.topic("orders").send_many([b"tea", b"milk"])
         >>> kafka.group("billing").reset("latest", "orders")
@@ -181,18 +181,18 @@ class Group(Displayable):
 
     @blocking
     async def delete(self, *, missing_ok: bool = False) -> None:
-        """Deletes a group without members, and its offsets. Its settings stay."""
+        """Deletes a group that has no members, along with its offsets. Its settings remain."""
         await self._connection._admin("delete_group", group=self.name, missingOk=bool(missing_ok))
 
     @blocking
     async def settings(self) -> dict[str, str | None]:
-        """All settings of the group, also those that have their defaults."""
+        """Returns all settings of the group, including those at their default values."""
         found = await self._connection._admin("describe_settings", kind="group", name=self.name)
         return {setting["name"]: setting["value"] for setting in found}
 
     @blocking
     async def configure(self, settings: Mapping[str, SettingValue]) -> None:
-        """Changes all of these settings, or none. None restores a default. The group need not exist yet.
+        """Changes settings atomically. A value of None restores the default. The group does not need to exist yet.
 
         >>> kafka.group("workers").configure({"share.delivery.count.limit": 3})
         >>> kafka.group("workers").settings()["share.delivery.count.limit"]
@@ -201,7 +201,7 @@ class Group(Displayable):
         await self._connection._admin("change_settings", kind="group", name=self.name, settings=changes_of(settings))
 
     async def _positions(self) -> dict[tuple[str, int], Any]:
-        """Each has an offset, and for a share group a lag."""
+        """The group's position in each partition: an offset and, for a share group, a lag."""
         offsets = await self._connection._admin("group_offsets", group=self.name)
         return {(position["topic"], position["partition"]): position for position in offsets}
 

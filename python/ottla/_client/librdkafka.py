@@ -1,6 +1,7 @@
-"""Translates the configuration of confluent-kafka, which is librdkafka's, to the settings of Kafka's Java clients.
+"""Translates a confluent-kafka (librdkafka) configuration into the settings of Kafka's Java clients.
 
-A name that no table here has is passed on. The library then obeys it, warns of it or refuses it, as for any setting.
+Names that are not in these tables are passed through. The library then applies, warns about or rejects them like any
+other setting.
 """
 
 from __future__ import annotations
@@ -150,7 +151,7 @@ def _add(settings: dict[str, Any], name: str, value: Any) -> None:
 
 
 def translate(configuration: Mapping[str, Any]) -> dict[str, Any]:
-    """Returns the settings by Kafka's names. Logs those without effect, and refuses those that it cannot obey."""
+    """Returns the settings under Kafka's names. Logs those that have no effect, and rejects unsupported ones."""
     given = {**(configuration.get("default.topic.config") or {}), **configuration, "default.topic.config": None}
     given = {str(name): value for name, value in given.items() if value is not None}
     settings = _take_credentials(given)

@@ -1,4 +1,4 @@
-"""Tells the records of one `async for` loop from those that other tasks send on the same connection.
+"""Distinguishes the records sent by one `async for` loop from those that other tasks send on the same connection.
 
 A loop acknowledges its input only when its own output is stored. A context variable marks the task that iterates, and
 the tasks that it starts inherit the mark.
@@ -37,7 +37,7 @@ class _Connection(Protocol):
 
 
 class Sends:
-    """Some of a connection's records. It forgets those that are done."""
+    """A subset of a connection's records. Completed records are dropped from it."""
 
     def __init__(self) -> None:
         self._sent: dict[Sent, int] = {}  # each with the step of the loop in which it was sent
@@ -58,7 +58,7 @@ class Sends:
 
 
 class OwnSends(Sends):
-    """The records of one consumer's or queue's loop. It keeps a failure until the program has checked it."""
+    """The records sent by one consumer or queue loop. A failure is kept until the program has checked it."""
 
     def __init__(self, connection: _Connection, *, is_flushed: bool = True) -> None:
         super().__init__()
@@ -73,7 +73,7 @@ class OwnSends(Sends):
 
     @staticmethod
     def of_caller(connection: _Connection) -> Iterator[OwnSends]:
-        """Those of the loops in which the caller runs."""
+        """Returns the `OwnSends` of the loops that the caller is running in."""
         for mark in _marks.get():
             if (sends := mark()) is not None and sends._connection is connection:
                 yield sends
@@ -89,7 +89,7 @@ class OwnSends(Sends):
         self._task = None
 
     def on_next(self) -> None:
-        """The caller asks for the next record."""
+        """Called when the caller asks for the next record."""
         self._step += 1
         task = asyncio.current_task(self._connection.loop)
         if task is not self._task:
@@ -98,7 +98,7 @@ class OwnSends(Sends):
             self.add_caller()
 
     def on_handled(self) -> None:
-        """If a task has fetched the current record and ended, any other may have handled it. Then all records count."""
+        """If the task that fetched the current record has ended, any task may have handled it, so all records count."""
         self._is_untraceable |= self.has_loop_ended()
 
     def has_loop_ended(self) -> bool:
@@ -109,7 +109,7 @@ class OwnSends(Sends):
             await self._connection.wait_for_progress(None)
 
     def on_flush_error(self, error: Error) -> None:
-        """The handler's own flush has raised. That settles the failures of the current record, but no earlier ones."""
+        """Called when the handler's own flush raises. That covers the current record's failures, not earlier ones."""
         self._failure = error
         self._sent = {sent: step for sent, step in self._sent.items() if step < self._step or sent._is_pending()}
 

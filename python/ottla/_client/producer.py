@@ -57,12 +57,12 @@ class RecordMetadata(NamedTuple):
 
 
 def with_reason(text: str, reason: bytes | None) -> str:
-    """Adds what the broker has said about a refused record."""
+    """Appends the broker's reason for rejecting a record."""
     return f"{text}: {reason.decode(errors='replace')}" if reason else text
 
 
 class Delivery(_native.Delivery, AttributeHints):
-    """The future result of a record that is sent. The record is sent in the background, even if nobody waits for it.
+    """The pending result of a send. The record is sent in the background, even if nobody waits for it.
 
     topic   the name of the record's topic
 
@@ -85,14 +85,14 @@ class Delivery(_native.Delivery, AttributeHints):
         return self._code is not None
 
     def result(self, timeout: float | None = None) -> RecordMetadata:
-        """Waits until the record is stored, and returns where. It is sent at once, without waiting for linger.ms."""
+        """Waits until the record is stored, and returns its position. Sends it immediately, ignoring linger.ms."""
         error = self.exception(timeout)
         if error is not None:
             raise error
         return RecordMetadata(self.topic, self._partition, self._offset)
 
     def exception(self, timeout: float | None = None) -> Error | None:
-        """Waits like `result`, and returns the error; None if the record is stored.
+        """Waits like `result`, and returns the error, or None if the record was stored.
 
         >>> _ = kafka.create_topic("small", settings={"max.message.bytes": 1000})
         >>> kafka.topic("small").send(bytes(2000)).exception().name
@@ -106,7 +106,7 @@ class Delivery(_native.Delivery, AttributeHints):
         return error_with(self._code, with_reason(f"topic {self.topic}: the record was not stored", self._reason))
 
     def add_done_callback(self, callback: Callable[[Delivery], Any]) -> None:
-        """Calls callback(delivery) when it is done: on a thread of the connection, or at once if it is done already.
+        """Calls callback(delivery) on one of the connection's threads when done, or immediately if already done.
 
         >>> import queue
         >>> done = queue.Queue()
@@ -122,7 +122,7 @@ class Delivery(_native.Delivery, AttributeHints):
             callback(self)
 
     def future(self) -> Future[RecordMetadata]:
-        """The delivery as a `concurrent.futures.Future`. The record is sent at once, and cannot be cancelled."""
+        """Returns it as a `concurrent.futures.Future`. The record is sent at once and cannot be cancelled."""
         from concurrent.futures import Future  # imported late, because few programs need it
 
         future: Future[RecordMetadata] = Future()
@@ -211,7 +211,7 @@ class Producer:
         self._poller = self._start_poller()
 
     def note_steps(self) -> None:
-        """Deliveries note the latest step from now on. That takes time, so only a connection with loops asks for it."""
+        """Makes deliveries record the latest step. This has a cost, so only connections with loops enable it."""
         native_send = self._native.send
 
         def send(*record: Any) -> Delivery:
@@ -238,7 +238,7 @@ class Producer:
         self.raise_unseen(on_error)
 
     def raise_unseen(self, on_error: Callable[[list[Report]], None] | None = None) -> None:
-        """Raises the failures that nobody has checked, once. `on_error` gets them before another flush can return."""
+        """Raises unchecked failures, once each. `on_error` receives them before another flush can return."""
         with self._failed_lock:
             unreported = self._unreported.copy()  # first, because another thread moves them to _failed
             failed = dict.fromkeys([*(self._failed.popleft() for _ in range(len(self._failed))), *unreported])
@@ -255,7 +255,7 @@ class Producer:
             delivery._is_raised = True
 
     def flush_at_exit(self, timeout: float | None) -> None:
-        """Waits for all records, because the process exits. Nobody could catch an error, so it is logged."""
+        """Waits for all records, because the process is exiting. Nobody could catch an error, so it is logged."""
         if not self.drains_within(SLOW_CLOSE_SECONDS if timeout is None else timeout):
             if timeout is not None:
                 _log.error("the process is terminating with unacknowledged records; they may not be stored")

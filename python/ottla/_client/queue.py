@@ -37,7 +37,7 @@ _FLUSH_INTERVAL_S = 0.1  # so long, the jobs of one fetch share a flush of what 
 
 
 class Outcome(enum.IntEnum):
-    """OTTLA_JOB_... in ottla.h."""
+    """The OTTLA_JOB_... constants of ottla.h."""
 
     DONE = 1
     RETRIED = 2
@@ -123,7 +123,7 @@ class BaseJob(Record[K, V], AttributeHints):
         await queue._finish([self], outcome, self._sends_of(queue), reason)
 
     def _sends_of(self, queue: Queue[Any, Any]) -> Flushable:
-        """They include all that the caller has sent for this job."""
+        """The sends to wait for. They include everything that the caller has sent for this job."""
         return queue._sends
 
     async def _end_block(self, error: BaseException | None) -> None:
@@ -147,9 +147,9 @@ class BaseJob(Record[K, V], AttributeHints):
 
 
 class Job(BaseJob[K, V]):
-    """A `Record` that a worker of a `Queue` holds. Any thread may finish it.
+    """A `Record` held by a `Queue` worker. Any thread may finish it.
 
-    attempt   how often the group has delivered it, from 1 on
+    attempt   how many times the group has delivered it, starting at 1
 
     `with job:` calls `done()` at the end of the block, or `retry()` after an exception.
 
@@ -173,14 +173,15 @@ class Job(BaseJob[K, V]):
 
     @blocking
     async def retry(self) -> None:
-        """Releases the job. It comes again after the back-off, to any worker, unless this was its last attempt."""
+        """Releases the job. Unless this was its last attempt, it is redelivered to any worker after the back-off."""
         await self._finish(Outcome.RETRIED)
 
     @blocking
     async def reject(self, reason: str | BaseException = "") -> None:
-        """Gives the job up. It goes to the dead-letter topic, or else a warning is logged. It waits as `done()` does.
+        """Rejects the job. It goes to the dead-letter topic if there is one, or a warning is logged. Waits like
+        `done()`.
 
-        reason   for the header `__dlq.errors.message` of the dead letter. It is cut to 1000 bytes
+        reason   the value of the dead letter's `__dlq.errors.message` header, truncated to 1000 bytes
         """
         await self._reject(reason)
 
@@ -194,17 +195,17 @@ class Job(BaseJob[K, V]):
 
 
 class Queue(BaseConsumer, Generic[K, V]):
-    """The jobs of one worker of a share group, as an iterable; `Topic.queue` creates it.
+    """An iterable over the jobs of one worker in a share group, created by `Topic.queue`.
 
-    A job is done when the loop asks for the next one and everything that this connection has sent until then is stored.
-    If the loop ends early, also by an exception, the current job comes again. With `auto_ack=False` only the methods of
-    `Job` finish it, and the loop waits while the worker holds `prefetch` jobs.
+    A job is done once the loop asks for the next one and everything that this connection has sent so far is stored. If
+    the loop exits early, including through an exception, the current job is redelivered. With `auto_ack=False`, only
+    the methods of `Job` finish a job, and the loop waits while the worker holds `prefetch` jobs.
 
-    The locks of the jobs are renewed for up to max.poll.interval.ms. If a lock or an outcome is lost, for instance in
-    a failover, a warning is logged and the job comes again.
+    Job locks are renewed for up to max.poll.interval.ms. If a lock or an outcome is lost, for example in a failover, a
+    warning is logged and the job is redelivered.
 
-    It belongs to the thread that iterates, and serves one loop at a time.
-    Other threads and signal handlers may call `stop()`.
+    Use it only from the thread that iterates, and in one loop at a time. Other threads and signal handlers may call
+    `stop()`.
 
     >>> jobs = kafka.topic("jobs", value="str")
     >>> jobs.send_many(["cat.png", "notes.txt"])
@@ -249,9 +250,10 @@ class Queue(BaseConsumer, Generic[K, V]):
 
     @blocking
     async def commit(self, timeout: float = 30) -> None:
-        """Waits until the cluster has confirmed all outcomes, so that no job that is done can come again.
+        """Waits until the cluster has confirmed all outcomes, so that no finished job can be redelivered.
 
-        It raises if a job was lost since the last commit. The current job has no outcome until you call its `done()`.
+        Raises an Error if a job was lost since the last commit. The current job has no outcome until you call its
+        `done()`.
         """
         seconds = milliseconds(timeout) / 1000
         self._check_usable()
@@ -260,7 +262,7 @@ class Queue(BaseConsumer, Generic[K, V]):
 
     @blocking
     async def close(self) -> None:
-        """Sends the outcomes, releases the jobs that are not finished, and leaves the group."""
+        """Sends the outcomes, releases unfinished jobs, and leaves the group."""
         await self._close()
 
     def __iter__(self) -> Iterator[Job[K, V]]:
@@ -269,10 +271,11 @@ class Queue(BaseConsumer, Generic[K, V]):
             yield jobs[0]
 
     def batches(self, size: int, timeout: float = 1) -> Iterator[list[Job[K, V]]]:
-        """Yields up to `size` jobs at once, and waits up to `timeout` seconds to fill a batch.
+        """Yields up to `size` jobs at a time, waiting up to `timeout` seconds to fill a batch.
 
-        The worker holds up to `size` jobs, even if `prefetch` is lower. The jobs of a batch are on the same attempt,
-        and a batch of retried jobs is not filled up. So a job on its last attempt cannot fail because of another.
+        The worker holds up to `size` jobs, even if `prefetch` is lower. All jobs in a batch are on the same attempt,
+        and a batch of retried jobs is not topped up. This keeps a job on its last attempt from failing because of
+        another job.
 
         >>> numbers = kafka.topic("numbers", value="int")
         >>> numbers.send_many(range(4))
@@ -287,7 +290,7 @@ class Queue(BaseConsumer, Generic[K, V]):
             yield jobs
 
     def _restart_loop(self) -> int:
-        """Returns the number of the new loop. The jobs at which the last one ended have failed."""
+        """Returns the number of the new loop. The jobs that the previous loop stopped at count as failed."""
         self._check_loop(self._loop_count)
         self._report(self._delivered, Outcome.RETRIED)
         self._delivered = []
@@ -295,14 +298,14 @@ class Queue(BaseConsumer, Generic[K, V]):
         return self._loop_count
 
     def _check_loop(self, loop: int) -> None:
-        """One loop would accept the job on which another is still working."""
+        """Rejects a second loop, which would accept a job that the first one is still working on."""
         self._check_usable()
         if self._is_waiting or loop != self._loop_count:
             text = "another loop is taking these jobs; each loop needs its own queue()"
             raise Error(ErrorCode.INVALID_STATE, f"{self._name}: {text}")
 
     async def _next_batch(self, loop: int, size: int, timeout: float) -> list[Any]:
-        """Delivers the next jobs; none at the end, and after stop(). The loop has processed its current ones."""
+        """Returns the next jobs, or none at the end and after stop(). The loop must have processed its current jobs."""
         self._check_loop(loop)
         self._processed += self._delivered
         self._delivered = []
@@ -381,7 +384,7 @@ class Queue(BaseConsumer, Generic[K, V]):
         self._report(jobs, outcome, reason)
 
     def _check_stored(self, jobs: list[Any], failure: Error | None) -> None:
-        """A record that is not stored may belong to any job that was running then."""
+        """A record that was not stored may belong to any job that was running at the time."""
         for job in jobs:
             if job._outcome is None and self._connection._closed:
                 text = f"{job._position()} will be redelivered: its connection was closed"

@@ -26,7 +26,7 @@ K = TypeVar("K")
 V = TypeVar("V")
 
 Position = Union[int, str, datetime.datetime, datetime.timedelta, None]
-"""An offset or a time. A timedelta counts back from now. `ottla.Topic.read` lists the texts."""
+"""An offset or a time. A timedelta counts back from now. `ottla.Topic.read` lists the accepted strings."""
 
 _SHOWN_MAX = 10  # records in a display
 _UNITS = {"s": "seconds", "m": "minutes", "h": "hours", "d": "days", "w": "weeks"}
@@ -91,17 +91,17 @@ def record_grid(records: list[Record[Any, Any]], cell_max: int) -> Grid:
 
 
 class Range(Generic[K, V], AttributeHints, Displayable):
-    """The records of a topic between fixed start and end offsets; `Topic.read` creates it.
+    """The records of a topic between fixed start and end offsets, created by `Topic.read`.
 
-    Each loop reads the same records. With `follow` there is no end, and the loop waits for new records.
+    Every iteration yields the same records. With `follow`, there is no end and the loop waits for new records.
 
-    A range with an end is true if it has a record, and has a length and an index like a list. Those two fetch all its
-    records and keep them, while a loop keeps none. A notebook and `print()` show its first ten records.
+    A range with an end is truthy if it contains a record, and supports `len` and indexing like a list. Both fetch and
+    keep all its records, whereas iterating keeps none. A notebook and `print()` show the first ten records.
 
-    A range is also a table for every tool that reads Arrow: polars.DataFrame(recent), or
-    duckdb.sql("select key, count(*) from recent group by key"). Its columns are partition, offset, timestamp, key,
-    value and headers. Keys and values with the serde str or json are text. Those of a typed topic have the type of its
-    class or schema, or with "registry" that of the subject's latest version. Others are bytes.
+    A range is also a table for any tool that reads Arrow: polars.DataFrame(recent), or duckdb.sql("select key, count(*)
+    from recent group by key"). Its columns are partition, offset, timestamp, key, value and headers. Keys and values
+    with the str or json serde are text. In a typed topic, their type comes from the class or schema or, with
+    "registry", from the subject's latest version. All others are bytes.
 
     >>> numbers = kafka.topic("numbers", value="int")
     >>> numbers.send_many([1, 2])
@@ -173,7 +173,7 @@ class Range(Generic[K, V], AttributeHints, Displayable):
             raise IndexError(f"{self!r} has no record at index {index}; it has {len(self)}") from None
 
     def __eq__(self, other: object) -> bool:
-        """Otherwise `read() != []` would always hold."""
+        """Compares like a list. Otherwise `read() != []` would always be true."""
         return self._all() == other if isinstance(other, list) else NotImplemented
 
     __hash__ = object.__hash__
@@ -183,7 +183,7 @@ class Range(Generic[K, V], AttributeHints, Displayable):
         return _library("pyarrow", "to_arrow").table(self)
 
     def to_pandas(self) -> Any:
-        """Fetches the records as a `pandas.DataFrame`. It needs pyarrow, too."""
+        """Fetches the records as a `pandas.DataFrame`. This also requires pyarrow."""
         return pandas_frame(self)
 
     def to_polars(self) -> Any:
@@ -251,7 +251,7 @@ class Range(Generic[K, V], AttributeHints, Displayable):
     async def _newest(
         self, count: int, poll: Callable[..., Awaitable[list[Record[K, V]] | None]]
     ) -> list[Record[K, V]]:
-        """Starts near the end, and earlier if too many offsets there have no record (markers, compaction)."""
+        """Starts near the end, and goes further back if too many offsets there have no record (markers, compaction)."""
         window = count
         while True:
             starts = {
@@ -268,9 +268,9 @@ class Range(Generic[K, V], AttributeHints, Displayable):
             window *= 8
 
     async def _keep_first(self, count: int, lowest: int, deadline: float) -> list[Record[K, V]]:
-        """Becomes the range of its first records from the offset `lowest` on, and waits for those that are missing.
+        """Narrows this range to its first `count` records from offset `lowest`, and waits for any that are missing.
 
-        The deadline ends only that wait, so the records that are there already always count.
+        The deadline limits only that wait, so records that already exist are always included.
         """
         found: list[Record[K, V]] = []
         reader = self._open_reader(self._starts, False)
@@ -290,7 +290,7 @@ class Range(Generic[K, V], AttributeHints, Displayable):
         return self._kept
 
     async def _first(self, count: int) -> list[Record[K, V]]:
-        """Keeps nothing, waits for no new record, and gives up soon if the cluster does not respond."""
+        """Fetches a preview. It caches nothing, waits for no new records, and gives up quickly without a response."""
         deadline = monotonic() + TIMEOUT_SECONDS
 
         async def poll(reader: Any, topic: TopicSerdes) -> list[Record[K, V]] | None:

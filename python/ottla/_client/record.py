@@ -49,7 +49,7 @@ class TopicSerdes(NamedTopic):
         self._specs = (key, value)
 
     def _schema_loaders(self, records: Collection[Record[Any, Any]]) -> list[Callable[[], None]]:
-        """The functions that fetch the schemas which these records name, unless they are known."""
+        """Returns functions that fetch any unknown schemas that these records refer to."""
         loaders = []
         for typed in self._typed:
             part = "key_bytes" if typed is self._typed_key else "value_bytes"
@@ -76,13 +76,14 @@ class Record(_native.Record, Generic[K, V]):
     topic          the name of its topic
     partition      its partition
     offset         its offset in that partition
-    key            the key, decoded on access by the topic's serde; None is a null. A DecodeError names the record
+    key            the key, decoded on access by the topic's serde; None if it is null. A DecodeError identifies the
+                   record
     value          the value, decoded like the key
     key_bytes      the serialized key
     value_bytes    the serialized value
     timestamp      its create time or log append time, in UTC
     timestamp_ms   the same in milliseconds since 1970
-    headers        pairs of a name and bytes or None
+    headers        pairs of a name and a value, which is bytes or None
 
     >>> orders = kafka.topic("orders", value="json")
     >>> _ = orders.send({"id": 1}, key="eu", headers={"source": b"shop"})
@@ -132,7 +133,7 @@ class Record(_native.Record, Generic[K, V]):
         return DecodeError(ErrorCode.MALFORMED, f"{position}: cannot decode the {what}: {error}")
 
     def _decoded_now(self, what: str) -> SerdeSpec:
-        """A serde with the result of decoding this record. Another process has no connection to the registry."""
+        """Returns a serde that holds the decoded result, because another process has no connection to the registry."""
         try:
             return bytes, functools.partial(_replay, getattr(self, what), None)
         except DecodeError as error:

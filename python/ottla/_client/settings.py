@@ -1,4 +1,4 @@
-"""Turns Python's values into settings as Kafka writes them."""
+"""Converts Python values into settings in Kafka's string format."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def text_of(name: str, value: object) -> str:
 
 
 def changes_of(settings: Mapping[str, SettingValue]) -> dict[str, str | None]:
-    """The texts of settings that are to be changed. None restores a default."""
+    """Converts changed settings to strings. None restores the default."""
     if not isinstance(settings, Mapping):
         raise TypeError(f"settings must be a dictionary, not {type(settings).__name__}")
     return {name: None if value is None else text_of(name, value) for name, value in settings.items()}
@@ -84,7 +84,7 @@ def is_only_for_clients(name: str) -> bool:
 
 
 def read_properties(file: str | os.PathLike[str]) -> dict[str, str]:
-    """Reads a Java properties file: name=value on each line. A backslash at its end continues a line."""
+    """Reads a Java properties file: name=value per line. A trailing backslash continues a line."""
 
     def unescaped(escape: re.Match[str]) -> str:
         return (

@@ -12,7 +12,7 @@ from ottla._serialization.schema import Schema
 from ottla.errors import RegistryError
 
 SchemaSpec = Union[Schema, str, type]
-"""A `Schema`, its text, or a class as `ottla.Connection.topic` takes it."""
+"""A `Schema`, its text, or a class that `ottla.Connection.topic` accepts."""
 
 _SUBJECT_IS_SOFT_DELETED, _VERSION_IS_SOFT_DELETED = 40404, 40406
 
@@ -25,10 +25,10 @@ def _schema_of(spec: SchemaSpec) -> tuple[Schema, Imports]:
 
 
 class Subject:
-    """The versions of a schema in the registry; `Connection.subject` creates it.
+    """The versions of a schema in the registry. Get one from `Connection.subject`.
 
-    The values of the topic orders have the subject orders-value, and its keys orders-key. What the registry refuses
-    raises a RegistryError.
+    The values of a topic named orders use the subject orders-value, and its keys use orders-key. If the registry
+    rejects a request, a RegistryError is raised.
 
     name   its name
 
@@ -58,19 +58,19 @@ class Subject:
 
     @blocking
     async def versions(self) -> list[int]:
-        """The numbers of its versions, without the deleted ones."""
+        """Returns the version numbers, excluding deleted versions."""
         return sorted(await self._request("GET", f"{self._path}/versions"))
 
     @blocking
     async def schema(self, version: int | None = None) -> Schema:
-        """One version; by default the latest. As the `value` of a topic, it is the version that is read and written."""
+        """Returns one version, by default the latest. Pass it as a topic's `value` to read and write that version."""
         check_int("version", version, 1)
         registry = self._connection._registry
         return await self._connection._call(lambda: registry.version(self.name, version))
 
     @blocking
     async def register(self, schema: SchemaSpec) -> Schema:
-        """Adds a version, unless the subject has this schema already. Returns it with its id and its version."""
+        """Adds a version, unless the subject already has this schema. Returns the schema with its id and version."""
         registry, parts = self._connection._registry, _schema_of(schema)
         registered = await self._connection._call(lambda: registry.register(self.name, *parts))
         registered.message = parts[0].message
@@ -78,16 +78,16 @@ class Subject:
 
     @blocking
     async def check(self, schema: SchemaSpec) -> list[str]:
-        """The reasons why the schema is incompatible with this subject; none if it could be registered.
+        """Returns the reasons why the schema is incompatible with this subject, or none if it could be registered.
 
-        It registers nothing. So the files that a Protobuf class imports must be registered already.
+        It does not register anything, so any files that a Protobuf class imports must already be registered.
         """
         registry, parts = self._connection._registry, _schema_of(schema)
         return await self._connection._call(lambda: registry.incompatibilities(self.name, *parts))
 
     @blocking
     async def compatibility(self) -> str:
-        """The compatibility level: its own, or else that of the registry."""
+        """Returns the subject's compatibility level, or the registry's if the subject has none."""
         return str((await self._request("GET", f"{self._config}?defaultToGlobal=true"))["compatibilityLevel"])
 
     @blocking
@@ -97,9 +97,9 @@ class Subject:
 
     @blocking
     async def delete(self, version: int | None = None, *, permanent: bool = False) -> list[int]:
-        """Deletes one version, or all, and returns their numbers.
+        """Deletes one version, or all versions, and returns their numbers.
 
-        permanent   also deletes the schemas. Records that were written with them cannot be decoded afterwards
+        permanent   also deletes the schemas. Records written with them can no longer be decoded
         """
         check_int("version", version, 1)
         target = self._path if version is None else f"{self._path}/versions/{version}"

@@ -1,4 +1,4 @@
-"""A topic of a cluster: sends records to it, and reads them."""
+"""A topic in a cluster, for sending and reading records."""
 
 from __future__ import annotations
 
@@ -57,8 +57,8 @@ class PartitionState(NamedTuple):
 
     partition      the partition's number
     leader         the id of its leader; None if it has none
-    replicas       the ids of the nodes that have a replica
-    isr            the ids of those that are in sync
+    replicas       the ids of the nodes that hold a replica
+    isr            the ids of the in-sync replicas
     start_offset   the log start offset; None without a leader
     end_offset     the last stable offset; None without a leader
 
@@ -77,7 +77,7 @@ class PartitionState(NamedTuple):
 
 
 def _check_microseconds(frame: Any) -> None:
-    """The rows of a polars frame have Python's times, whose resolution is a microsecond."""
+    """Checks the times of a polars frame, because its rows use Python's times, which have microsecond resolution."""
     for name, kind in frame.schema.items():
         if re.search(r"'ns'|(^|[( ])Time\b", str(kind)) and (
             kind.is_nested() or (frame[name].to_physical() % 1000 != 0).any()
@@ -117,7 +117,7 @@ def _record_options(
 
 
 def _id_as_text(key: Any) -> Any:
-    """Turns an integer or a UUID into text. The serde judges anything else."""
+    """Turns an integer or a UUID into text. Other values are left for the serde to validate."""
     if hasattr(key, "__index__") and not isinstance(key, bool):
         return str(operator.index(key))
     return str(key) if isinstance(key, uuid.UUID) else key
@@ -165,7 +165,7 @@ def _is_relation(values: Any) -> bool:
 
 
 def _changes_in_arrow(relation: Any, is_typed: bool) -> bool:
-    """Whether DuckDB's export alters values, or gives a typed topic other ones than its rows have."""
+    """Whether DuckDB's Arrow export changes values, or gives a typed topic different values than the rows would."""
     altered = "UHUGEINT|TIME WITH TIME ZONE" + r"|TUPLE|TIMESTAMP_NS" * is_typed
     has_duplicates = len(set(relation.columns)) < len(relation.columns)
     return has_duplicates or any(re.search(rf"\b({altered})\b", str(kind)) for kind in relation.types)
@@ -202,7 +202,7 @@ def _identity(encoded: Any) -> Any:
 
 
 class Topic(TopicSerdes, Generic[K, V], Displayable):
-    """A topic, with the serdes of its keys and values; `Connection.topic` creates it.
+    """A topic with the serdes for its keys and values, created by `Connection.topic`.
 
     name         its name
     connection   the `Connection` that it uses
@@ -233,11 +233,11 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
     ) -> Delivery:
         """Sends a record in the background, and returns its delivery.
 
-        By default keys are partitioned as by Kafka's Java producer. A `value` of None is a null: a tombstone in a
-        compacted topic. If the buffer is full, this blocks for up to max.block.ms.
+        By default, keys are partitioned the same way as in Kafka's Java producer. A `value` of None sends a null, which
+        is a tombstone in a compacted topic. If the buffer is full, this blocks for up to max.block.ms.
 
-        timestamp   milliseconds since 1970, or a datetime from then on; a naive one is local time. Fractions of a
-                    millisecond are dropped, with a warning
+        timestamp   milliseconds since 1970, or a datetime in 1970 or later; a naive datetime means local time.
+                    Fractions of a millisecond are dropped, with a warning
 
         >>> kafka.topic("orders", value="str").send("tea", key="eu", headers={"source": b"shop"}).result()
         RecordMetadata(topic='orders', partition=0, offset=0)
@@ -266,7 +266,7 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         return [typed for typed, part in parts if typed is not None and part is not None and not typed.can_write()]
 
     def _dumped(self, value: Any, key: Any) -> tuple[Any, Any]:
-        """The two in a form that can be checked first and encoded later."""
+        """Returns the value and key in a form that can be validated now and encoded later."""
         return (
             value if value is None or self._typed_value is None else self._typed_value.dumped(value),
             key if key is None or self._typed_key is None else self._typed_key.dumped(key),
@@ -309,17 +309,18 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         key: str | Callable[[Any], K | None] | None = None,
         timestamp: str | None = None,
     ) -> int:
-        """Sends all values, and returns their number when all are stored.
+        """Sends all values, waits until they are stored, and returns their count.
 
-        A data frame, or any other Arrow table, gives one value for each row: an object with its columns. In JSON,
-        timestamps become ISO 8601, and NaN is an error. A typed topic encodes each row by its schema.
+        For a data frame or any other Arrow table, each row becomes one value: an object with the row's columns. In
+        JSON, timestamps become ISO 8601 strings and NaN is an error. A typed topic encodes each row with its schema.
 
-        key         a function that returns the key of a value, or the name of the field that holds it. If the
-                    topic's keys are str, an integer or a UUID in that field becomes its text
-        timestamp   the name of the field or column that has the record's time; without it, or for a null, that is now.
-                    It is rounded down to milliseconds, and is in UTC if it has no time zone
+        key         a function that returns the key of a value, or the name of the field that holds it. If the topic's
+                    keys are str, an integer or a UUID in that field is converted to a string
+        timestamp   the name of the field or column that holds the record's time. If omitted or null, the current time
+                    is used. It is rounded down to milliseconds, and is taken as UTC if it has no time zone
 
-        Raises a DeliveryError if a record is not stored; its `stored` is the number of records before that one.
+        Raises a DeliveryError if a record is not stored. Its `stored` attribute is the number of records before that
+        one.
 
         >>> orders = kafka.topic("orders", value="json")
         >>> orders.send_many([{"id": 1, "country": "de"}, {"id": 2, "country": "fr"}], key="country")
@@ -368,19 +369,20 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
 
     @blocking
     async def send_arrow(self, table: Any) -> int:
-        """Sends a record for each row of a data frame or any other Arrow table, and returns their number when all are
-        stored. The columns are the parts of the records, and only `value` is required.
+        """Sends one record per row of a data frame or any other Arrow table, waits until they are stored, and returns
+        their count. Each column is one part of the record, and only `value` is required.
 
-        value       bytes or text, which are sent as they are; a null is a tombstone. If the topic's value is typed, a
-                    text is plain JSON, which the schema encodes
+        value       bytes or text, sent unchanged; a null is a tombstone. If the topic's value is typed, text is taken
+                    as plain JSON and encoded with the schema
         key         the same for the key
-        timestamp   timestamps, or milliseconds since 1970; a null is now. Timestamps are rounded down to milliseconds,
-                    and are in UTC if they have no time zone
+        timestamp   timestamps, or milliseconds since 1970; a null means now. Timestamps are rounded down to
+                    milliseconds, and are taken as UTC if they have no time zone
         headers     lists of structs of a name and a value, or maps
-        partition   integers; for a null the key chooses, as in `send`
+        partition   integers; for a null, the key determines the partition, as in `send`
 
-        A column `offset` is left out, so records that were read can be sent again. Any other column is an error. So is
-        a row that cannot become a record, after the rows before it were sent. It raises a DeliveryError as `send_many`.
+        An `offset` column is ignored, so you can send records that you have read. Any other column is an error. A row
+        that cannot become a record is also an error, raised after the earlier rows were sent. Raises a DeliveryError
+        like `send_many`.
 
         >>> import duckdb
         >>> orders = kafka.topic("orders", value="str")
@@ -392,7 +394,7 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         return await self._send_arrow(table, True)
 
     async def _send_arrow(self, table: Any, waits: bool) -> int:
-        """Without `waits` the rows are in a transaction, whose next call reports a record that has failed."""
+        """Without `waits` the rows are part of a transaction, whose next call reports any failed record."""
         producer, stream = self._connection._producer, arrow_stream(table)
         texts = names_of(columns_of(stream), TEXT_FORMATS) if self._typed else []
         encoding = [typed for typed in self._typed if typed._what in texts]
@@ -409,7 +411,7 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
     async def _table_sending(
         self, producer: Producer, values: Any, key: str | Callable[[Any], Any] | None, timestamp: str | None
     ) -> _native.Sending | None:
-        """None unless the library can turn these values into records."""
+        """Returns None unless the library can turn these values into records."""
         typed = self._typed_value
         if not _is_table(values) or callable(key) or (key is not None and self._key.name != "str"):
             return None
@@ -453,17 +455,19 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         follow: bool = False,
         bad_rows: Literal["raise", "null"] = "raise",
     ) -> Range[K, V]:
-        """Returns the committed records that are in the topic now, including those that this connection has sent.
+        """Returns the committed records that are currently in the topic, including those sent on this connection.
 
         start, end   an offset, "earliest", "latest", a datetime, "-1h" for an hour ago, or
                      "2026-01-31T12:00:00+00:00"; the end is exclusive
-        last         only this many records, the newest ones
-        count        waits until there are this many records from `start` on, and returns these, but no later ones. It
-                     also waits for the topic to be created
-        timeout      how many seconds `count` waits; by default 10. The TimedOutError shows the records that have come
-        partition    only this partition
+        last         return only this many of the newest records
+        count        wait until there are this many records from `start`, and return exactly those. Also waits for the
+                     topic to be created
+        timeout      how many seconds to wait for `count`; 10 by default. The TimedOutError shows the records that did
+                     arrive
+        partition    read only this partition
         follow       keep waiting for new records
-        bad_rows     "null": in a table, a typed key or value that cannot be decoded is null, and no error
+        bad_rows     with "null", a typed key or value that cannot be decoded becomes null in a table instead of raising
+                     an error
 
         >>> numbers = kafka.topic("numbers", value="int")
         >>> numbers.send_many(range(10))
@@ -535,10 +539,10 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
     async def consume(self, group: str, *, follow: bool = True, auto_ack: bool = True) -> Consumption[K, V]:
         """Joins a consumer group, and returns the records of this member. A new group starts at the earliest offset.
 
-        follow     False: the loop ends when the group has read the records that are there now. It waits for those
-                   that other members hold, which after a crash takes until the session timeout. It closes the members
-                   that earlier loops of this thread have left open
-        auto_ack   False: only `ack(record)` acknowledges a record, from any thread; the loop's next iteration does not
+        follow     if False, the loop ends once the group has read the records that exist now. It waits for records held
+                   by other members, which after a crash takes until the session timeout. It also closes members that
+                   earlier loops on this thread left open
+        auto_ack   if False, only `ack(record)` acknowledges a record, from any thread; advancing the loop does not
 
         >>> orders = kafka.topic("orders", value="str")
         >>> orders.send_many(["tea", "milk"])
@@ -567,17 +571,18 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         backoff: float | None = None,
         dead_letters: TopicOrName | None = None,
     ) -> Queue[K, V]:
-        """Returns the jobs of one worker of a share group. A new group starts at the earliest offset.
+        """Returns the jobs for one worker in a share group. A new group starts at the earliest offset.
 
-        follow         False: the loop ends when the group has finished the jobs that were there when it began
-        auto_ack       False: only the methods of `Job` finish a job, from any thread
-        prefetch       how many jobs this worker holds at most. More is faster, and less fair. Those that the loop has
-                       not got by the close lose no attempt
-        attempts       how often the group delivers a job before it gives up; 5 for a new group
-        backoff        the seconds before the second attempt, which double with each further one; 1 for a new group
+        follow         if False, the loop ends once the group has finished the jobs that existed when the loop began
+        auto_ack       if False, only the methods of `Job` finish a job, from any thread
+        prefetch       the maximum number of jobs that this worker holds. Higher values are faster but less fair. Jobs
+                       that the loop has not received by the time it closes do not use up an attempt
+        attempts       how many times the group delivers a job before it gives up; 5 for a new group
+        backoff        the delay in seconds before the second attempt. It doubles with each further attempt; 1 for a new
+                       group
         dead_letters   the topic for jobs that are rejected or out of attempts, such as "dlq.jobs"; "" for none
 
-        The last three are settings of the group. They hold for all its workers, and None leaves one as it is.
+        The last three are group settings, so they apply to all its workers. None leaves a setting unchanged.
 
         >>> jobs = kafka.topic("jobs", value="str")
         >>> jobs.send_many(["cat.png", "dog.png"])
@@ -593,7 +598,7 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
 
     @blocking
     async def partitions(self) -> list[PartitionState]:
-        """The leader, replicas, ISR and offsets of each partition, in order.
+        """Returns the leader, replicas, ISR and offsets of each partition, in order.
 
         >>> orders = kafka.create_topic("orders", partitions=2)
         >>> [(one.partition, one.isr) for one in orders.partitions()]

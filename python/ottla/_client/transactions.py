@@ -25,7 +25,7 @@ _GRACE_MS = 30  # how long to wait for the end of a transaction after Ctrl-C
 
 class QuietProducer(Producer):
     def report_failure(self, delivery: Report) -> None:
-        """The commit of the transaction reports it."""
+        """Does nothing, because the transaction's commit reports the failure."""
 
 
 class _SendOnlyConnection:
@@ -66,7 +66,7 @@ class Transaction:
         return found
 
     def send(self, topic: str | Topic[Any, Any], value: Any, **options: Any) -> Delivery:
-        """Sends a record as `Topic.send` does. `topic` is a topic, or the name of one whose values are bytes."""
+        """Sends a record like `Topic.send`. `topic` is a `Topic`, or a topic name if the values are bytes."""
         return self._topic(topic).send(value, **options)
 
     def send_many(
@@ -81,19 +81,20 @@ class Transaction:
         return self._topic(topic).send_many(values, key=key, timestamp=timestamp)
 
     def send_arrow(self, topic: str | Topic[Any, Any], table: Any) -> int:
-        """Sends a table as `Topic.send_arrow` does, but does not wait until its records are stored. The commit does.
+        """Sends a table like `Topic.send_arrow`, but leaves it to the commit to wait until the records are stored.
 
-        A record that is not stored raises its error in a later `send_arrow` or in the commit.
+        If a record is not stored, a later `send_arrow` or the commit raises the error.
 
-        In a transaction no batch grows beyond batch.size. For large tables raise it, up to the topics'
+        In a transaction, batches never exceed batch.size. For large tables, increase it up to the topics'
         max.message.bytes: `ottla.connect(..., batch_size=512 * 1024)`.
         """
         return run_blocking(self._topic(topic)._send_arrow(table, False))
 
     def send_offsets(self, group: str, offsets: Mapping[TopicPartition, int]) -> None:
-        """Has the transaction commit these next offsets, of any topics, for a group that has no members.
+        """Adds these next offsets, from any topics, to the transaction. The group must have no members.
 
-        A transaction has the offsets of one group. Only its transactional id fences an older writer of them.
+        A transaction can hold the offsets of only one group. An older writer of those offsets is fenced only through
+        the transactional id.
 
         >>> kafka.topic("orders").send_many([b"tea", b"milk"])
         2
@@ -113,7 +114,7 @@ class Transaction:
 
 
 class TransactionalProducer:
-    """A transactional producer; `Connection.transactional` creates it. One thread at a time may use it.
+    """A transactional producer, created by `Connection.transactional`. Use it from one thread at a time.
 
     >>> with kafka.transactional("billing-1") as producer, producer.transaction() as out:
     ...     _ = out.send("invoices", b"invoice 1").result()
@@ -132,10 +133,10 @@ class TransactionalProducer:
 
     @contextlib.contextmanager
     def transaction(self, records: Consumption[Any, Any] | None = None) -> Iterator[Transaction]:
-        """Begins a transaction. The end of the `with` block commits it, and an exception aborts it.
+        """Begins a transaction. It commits at the end of the `with` block, or aborts on an exception.
 
-        records    what `Topic.consume` returns. The transaction commits the offsets of its current records, and after
-                   an abort they are redelivered. With `auto_ack=False` it is refused
+        records    the result of `Topic.consume`. The transaction commits the offsets of its current records, which are
+                   redelivered after an abort. Not allowed with `auto_ack=False`
 
         >>> orders = kafka.topic("orders")
         >>> orders.send_many([b"tea", b"milk"])
@@ -156,7 +157,7 @@ class TransactionalProducer:
         run_blocking(self._commit(records))
 
     def close(self) -> None:
-        """Closes the producer. An open transaction is aborted."""
+        """Closes the producer, and aborts any open transaction."""
         if self._producer is not None:
             self._producer.close()
             self._producer = None
@@ -182,7 +183,7 @@ class TransactionalProducer:
             raise error_with(code, f"transactional id {self._id}")
 
     async def _end(self, commit: bool, has_offsets: bool = False) -> tuple[int, BaseException | None]:
-        """Ends the transaction. Returns the error code, and the exception of a signal handler if one has raised.
+        """Ends the transaction. Returns the error code, and any exception that a signal handler raised.
 
         Such an exception does not end the wait, since the transaction ends anyway. Ctrl-C does, and closes the
         producer. A commit with offsets needs a second Ctrl-C: a member that left now could overwrite the transaction's

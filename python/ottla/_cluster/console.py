@@ -28,14 +28,14 @@ _USE_PROXY = """async (id, shownMs) => {
 
 
 class Console:
-    """The web console of a `Cluster` or a `Simulation`. A notebook shows it in its cell, and a browser opens its `url`.
+    """The web console of a `Cluster` or a `Simulation`. Display it in a notebook cell, or open its `url` in a browser.
 
-    It listens on loopback only. A Jupyter on another machine shows it through jupyter-server-proxy, behind Jupyter's
-    login; without that, the cell says what to do. It serves until its cluster closes, or as long as its simulation or
-    this object exists.
+    It listens only on loopback. If Jupyter runs on another machine, the console appears through jupyter-server-proxy,
+    behind Jupyter's login; without that proxy, the cell explains what to do. It keeps serving until its cluster closes,
+    or for as long as its simulation or this object exists.
 
-    url      its address. It has a token: whoever knows it can do what a client can, and kill nodes
-    height   of its frame in a notebook, in pixels
+    url      its address, including a token. Anyone who has the token can do whatever a client can, and can kill nodes
+    height   the height of its frame in a notebook, in pixels
 
     >>> with ottla.Cluster(nodes=3) as cluster:
     ...     print(cluster.console().url)

@@ -1,4 +1,4 @@
-"""Mirrors and backups. The calls run the program of the package, so a copy takes neither the GIL nor this heap."""
+"""Mirrors and backups. These calls run the bundled program, so copying uses neither the GIL nor this process's heap."""
 
 from __future__ import annotations
 
@@ -94,9 +94,10 @@ def _factor(replication_factor: int | None) -> list[str]:
 
 
 class Copier:
-    """A process that runs a mirror or continuous backups: `Mirror.start` and `Archive.follow` return it.
+    """A process that runs a mirror or continuous backups, returned by `Mirror.start` and `Archive.follow`.
 
-    It ends with `close()`, with its `with` block, or with this process. Its warnings go to the logger "ottla".
+    It stops on `close()`, at the end of its `with` block, or when this process exits. Its warnings go to the "ottla"
+    logger.
 
     >>> import tempfile
     >>> with tempfile.TemporaryDirectory() as folder, ottla.Archive(folder).follow(kafka) as copier:
@@ -163,11 +164,11 @@ class Copier:
 
     @property
     def running(self) -> bool:
-        """Whether the process still runs. A mirror ends by itself when its topics are promoted."""
+        """Whether the process is still running. A mirror exits on its own when its topics are promoted."""
         return self._reader.is_alive()
 
     def wait(self, timeout: float | None = None) -> None:
-        """Waits until the process ends. Raises an Error if it has failed, and a TimedOutError if it still runs."""
+        """Waits for the process to exit. Raises an Error if it failed, or a TimedOutError if it is still running."""
         self._reader.join(timeout)
         if self.running:
             raise TimedOutError(ErrorCode.TIMED_OUT, f"the copier is still running after {timeout:.3g} s")
@@ -180,7 +181,7 @@ class Copier:
             raise error_with(self._code, self._warnings[-1])
 
     def close(self) -> None:
-        """Stops the process, which loses nothing. Raises an Error if it had failed."""
+        """Stops the process without losing any data. Raises an Error if it had failed."""
         self._stop()
         self.wait()
 
@@ -212,17 +213,17 @@ def _run(words: list[str], clusters: Mapping[str, bytes]) -> list[dict[str, Any]
 
 
 class Mirror:
-    """Copies topics, groups and schemas from Apache Kafka or Ottla into Ottla, with the same offsets.
+    """Copies topics, groups and schemas from Apache Kafka or Ottla into Ottla, preserving offsets.
 
-    The methods do what the subcommands of `ottla mirror` do, and return their JSON. All state is in the target, so the
-    object may be made again at any time.
+    The methods correspond to the subcommands of `ottla mirror`, and return their JSON. All state is kept in the target,
+    so you can recreate this object at any time.
 
     source, target       each a `Cluster`, a `Connection` with its TLS, SASL and registry settings, or "host:port"
-    topics, exclude      regular expressions for whole names, or topics. By default all are copied
-    schemas              False: the schema registry is left out
-    acls, quotas         True: these are copied too. A backup has them whenever it may read them
-    throttle             the most bytes in a second
-    replication_factor   by default the target's
+    topics, exclude      regular expressions that match whole names, or topic objects. By default, all topics are copied
+    schemas              if False, the schema registry is not copied
+    acls, quotas         if True, these are also copied. A backup always includes them if it is allowed to read them
+    throttle             the maximum number of bytes per second
+    replication_factor   defaults to the target's setting
 
     >>> orders = kafka.topic("orders")
     >>> _ = orders.send(b"tea"), orders.send(b"milk")
@@ -256,36 +257,38 @@ class Mirror:
         return {**target, "from-config": _properties(self._source, "source")} if with_source else target
 
     def start(self) -> Copier:
-        """Starts to copy in the background, and returns when the target has the topics.
+        """Starts copying in the background, and returns once the topics exist in the target.
 
-        Raises a TopicExistsError if the target has one of them already, and has no mirror of this source.
+        Raises a TopicExistsError if one of them already exists in the target and the target does not mirror this
+        source.
         """
         return Copier(["mirror", *self._options], self._clusters(with_source=True))._await_start()
 
     def status(self) -> list[dict[str, Any]]:
-        """The mirror topics with their "state", "lag" and "problem". It does not need the source."""
+        """Returns the mirror topics with their "state", "lag" and "problem". The source need not be reachable."""
         return _run(["mirror", "status", *self._options], self._clusters(with_source=False))
 
     def verify(self) -> dict[str, Any]:
-        """Compares all records and schemas, also after a promotion. The list "differences" is empty if they match.
+        """Compares all records and schemas, even after a promotion. The "differences" list is empty if they match.
 
         "uncompared" counts the records of compacted topics that only one side still has.
         """
         return _run(["mirror", "verify", *self._options], self._clusters(with_source=True))[0]
 
     def promote(self, *, quiet: _Span | None = None, timeout: _Span | None = None) -> dict[str, Any]:
-        """Copies the rest when the source stands still, and lets producers write to the target. Nothing is lost.
+        """Waits until the source is idle, copies the remaining records, and makes the target writable. Nothing is lost.
 
-        quiet     for how long the source must have got no record; by default half a second
-        timeout   after which it raises a TimedOutError, and the topics stay mirrors; by default five minutes
+        quiet     how long the source must receive no records; half a second by default
+        timeout   how long to wait before raising a TimedOutError, in which case the topics remain mirrors; five minutes
+                  by default
         """
         words = ["mirror", "promote", *_span("quiet", quiet), *_span("timeout", timeout), *self._options]
         return _run(words, self._clusters(with_source=True))[0]
 
     def failover(self) -> dict[str, Any]:
-        """Lets producers write to the target at once, without the source. What was not copied is lost.
+        """Makes the target writable immediately, without contacting the source. Records not yet copied are lost.
 
-        The result has the "abortedTransactions" by topic, and the "mirrors" with their last known lag.
+        The result contains the "abortedTransactions" by topic, and the "mirrors" with their last known lag.
         """
         return _run(["mirror", "failover", *self._options], self._clusters(with_source=False))[0]
 
@@ -293,8 +296,9 @@ class Mirror:
 class Archive:
     """The backups of one cluster, which may be Apache Kafka, in a directory or in "s3://BUCKET/PREFIX".
 
-    The methods do what `ottla backup` and `ottla restore` do, and return their JSON. For S3 the variables AWS_* have
-    the endpoint and the credentials. A `cluster` and the other arguments are as for a `Mirror`.
+    The methods correspond to `ottla backup` and `ottla restore`, and return their JSON. For S3, the endpoint and
+    credentials come from the AWS_* environment variables. `cluster` and the other arguments are the same as for a
+    `Mirror`.
 
     >>> import tempfile
     >>> _ = kafka.topic("orders").send(b"tea")
@@ -325,25 +329,25 @@ class Archive:
         self._options = _selection(topics, exclude, schemas, acls, quotas, throttle)
 
     def backup(self, cluster: _Cluster, *, keep: _Span | None = None, anew: _Topics = ()) -> dict[str, Any]:
-        """Adds what the cluster has got since the last backup. Raises an Error if something could not be copied.
+        """Backs up everything that is new since the last backup. Raises an Error if anything could not be copied.
 
-        keep   removes the backups that a restore of the last so long does not need, such as "30d"
-        anew   topics to copy from their beginning, because they were truncated, or are damaged in the archive
+        keep   a period such as "30d". Backups that are not needed to restore any moment in that period are removed
+        anew   topics to copy again from the beginning, because they were truncated or are damaged in the archive
         """
         words = ["backup", self._location, *_span("keep", keep), *_patterns("anew", anew), *self._options]
         return _run(words, {"command-config": _properties(cluster, "cluster")})[0]
 
     def follow(self, cluster: _Cluster, *, interval: _Span | None = None, keep: _Span | None = None) -> Copier:
-        """Makes backups in the background, so that the newest is at most `interval` old: by default a minute."""
+        """Takes backups in the background, so that the newest is at most `interval` old (one minute by default)."""
         words = ["backup", self._location, "--follow", *_span("interval", interval), *_span("keep", keep)]
         return Copier(words + self._options, {"command-config": _properties(cluster, "cluster")})._await_start()
 
     def backups(self) -> list[dict[str, Any]]:
-        """The backups with their "time" in milliseconds and their "problems", the oldest first."""
+        """Returns the backups, oldest first, each with its "time" in milliseconds and its "problems"."""
         return _run(["backup", "list", self._location], {})
 
     def verify(self, *, until: _Moment | None = None) -> dict[str, Any]:
-        """Checks that the backup can be restored. In the result, "errors" says why not, and "lost" lists offsets."""
+        """Checks that the backup can be restored. In the result, "errors" says why not and "lost" lists offsets."""
         return _run(["backup", "verify", self._location, *_until(until), *self._options], {})[0]
 
     def restore(
@@ -354,14 +358,15 @@ class Archive:
         replication_factor: int | None = None,
         salvage: bool = False,
     ) -> dict[str, Any]:
-        """Creates the topics in a cluster of Ottla, with their offsets, groups and schemas.
+        """Creates the topics in an Ottla cluster, with their offsets, groups and schemas.
 
-        until     the moment to restore, if not that of the newest backup. A timedelta counts back from now
-        salvage   True: it restores what is intact of a backup that is damaged or has problems. The result's "lost" has
-                  the offsets that are missing
+        until     the point in time to restore; by default the newest backup. A timedelta counts back from now
+        salvage   if True, restores the intact parts of a backup that is damaged or has problems. "lost" in the result
+                  lists the missing offsets
 
-        The topics get retention.ms=-1, and the result has what they had in "retentionMs". Its "warnings" name what
-        else was left out or changed. If one of the topics exists, it raises TopicExistsError and changes nothing.
+        The restored topics get retention.ms=-1, and "retentionMs" in the result holds their original values. "warnings"
+        lists anything else that was skipped or changed. If any of the topics exists, this raises a TopicExistsError and
+        changes nothing.
         """
         words = ["restore", self._location, *_until(until), *_factor(replication_factor), *self._options]
         words += ["--salvage"] * salvage

@@ -32,7 +32,7 @@ def delete_topics_and_groups(connection: Connection) -> None:
 
 
 def _reset_group_settings(connection: Connection) -> None:
-    """They outlive their groups."""
+    """Group settings outlive their groups, so they must be reset separately."""
     response = connection.admin.send_request("ListConfigResources", {"resourceTypes": [_GROUP_RESOURCE]})
     if response["errorCode"]:
         raise error_with(response["errorCode"], "cannot list the groups that have settings")

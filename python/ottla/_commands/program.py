@@ -1,4 +1,4 @@
-"""Runs the program `ottla` that comes with the package, for `python -m ottla` and the command `ottla`."""
+"""Runs the bundled `ottla` program, for `python -m ottla` and the `ottla` command."""
 
 from __future__ import annotations
 

@@ -99,7 +99,7 @@ def main(arguments: Sequence[str]) -> int:
 
 
 def _execute(sim: Simulation, line: str, printed: int, all: bool) -> int:
-    """Executes one line, and prints the events since the last one. Returns how many there are now."""
+    """Executes one line, and prints the events since the last one. Returns the new event count."""
     print(f"> {line}")
     if line.split()[0] in TABLES:
         print(Table(sim._native.table(line)))

@@ -148,7 +148,7 @@ def _read_config(file: str | None) -> dict[str, str]:
 
 
 def _connect(options: argparse.Namespace) -> Connection:
-    """The same rules as those of the program's other commands."""
+    """Connects by the same rules as the program's other commands."""
     settings = dict(setting.split("=", 1) for setting in options.set)
     servers, config = settings.pop("bootstrap.servers", options.bootstrap_server), options.command_config
     if options.profile is not None or not (servers or config):
@@ -173,7 +173,7 @@ def _connect(options: argparse.Namespace) -> Connection:
 
 
 def complain(problem: object) -> None:
-    """Writes to standard error. The text may quote a record."""
+    """Writes to standard error. Control characters are escaped, because the text may quote a record."""
     text = problem.message if isinstance(problem, Error) else str(problem)
     print("ottla:", "\n".join(map(printable, text.split("\n"))), file=sys.stderr, flush=True)
 

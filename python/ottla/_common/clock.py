@@ -1,8 +1,8 @@
-"""The clock of all timeouts. It goes on while a test has frozen the time with freezegun or time-machine."""
+"""The clock for all timeouts. It keeps running when a test freezes time with freezegun or time-machine."""
 
 import time
 
 
 def monotonic() -> float:
-    """The seconds of `time.monotonic()`, by a call that those libraries leave alone."""
+    """The same as `time.monotonic()`, but through a call that those libraries do not patch."""
     return time.clock_gettime(time.CLOCK_MONOTONIC)

@@ -30,7 +30,7 @@ _HINTS = {
 
 
 class AttributeHints:
-    """Adds a hint to an AttributeError. That slows down all attribute access, so records and topics do without it."""
+    """Adds a hint to an AttributeError. That slows down all attribute access, so records and topics do not use it."""
 
     __slots__ = ()
     _own_hints: ClassVar[Mapping[str, str]] = {}

@@ -39,7 +39,7 @@ def blocking(method: Callable[P, Coroutine[Any, Any, T]]) -> Callable[P, T]:
 
 
 def unwrapped(method: Any) -> Any:
-    """As inspect.unwrap, whose module takes long to import."""
+    """Like inspect.unwrap, which is avoided because its module is slow to import."""
     return unwrapped(method.__wrapped__) if hasattr(method, "__wrapped__") else method
 
 

@@ -24,7 +24,7 @@ def milliseconds(seconds: Any, what: str = "timeout") -> int:
 
 
 def check_int(what: str, value: Any, minimum: int) -> None:
-    """Accepts None, too."""
+    """Checks that the value is None, or an integer that is at least `minimum`."""
     if value is not None and (not isinstance(value, int) or value < minimum):
         raise (ValueError if isinstance(value, int) else TypeError)(
             f"{what}: expects a whole number of {minimum} or more, not {value!r}"

@@ -34,7 +34,7 @@ def matplotlib(module: str) -> Any:
 
 
 def panels(height: float, rows: int = 1, columns: int = 1, **options: Any) -> list[Any]:
-    """The axes of a new figure that is as wide as a page, and so many inches high."""
+    """The axes of a new figure that is as wide as a page, and `height` inches high."""
     _, grid = matplotlib("pyplot").subplots(
         rows, columns, figsize=(9, height), layout="constrained", squeeze=False, **options
     )
@@ -146,9 +146,7 @@ def _topic(table: Table, axes: Any) -> None:
 
 
 def _truncated_tails(table: Table, rows: list[Any]) -> Iterator[tuple[float, float, int, int]]:
-    """What a node had from an old leader epoch, beyond the offset where the next one began: from when to when, and
-    which offsets.
-    """
+    """What each node held from an old leader epoch beyond the start of the next: the time span and the offsets."""
     begins = {row.epoch: row for row in reversed(list(table)) if row.role == "leader"}
     ended = None
     for before, after in zip(rows, rows[1:]):
@@ -163,7 +161,7 @@ def _truncated_tails(table: Table, rows: list[Any]) -> Iterator[tuple[float, flo
 
 
 def _high_watermark(table: Table) -> tuple[list[float], list[int]]:
-    """Of whoever leads; followers learn of it a moment later."""
+    """The current leader's high watermark. Followers learn it slightly later."""
     times: list[float] = []
     marks: list[int] = []
     highest = 0
@@ -199,7 +197,7 @@ def _group(table: Table, axes: Any) -> None:
 
 
 def _transaction(table: Table, axes: Any) -> None:
-    """The end of the log and the last stable offset of each partition. Between them lies what readers must wait for."""
+    """The end of the log and the last stable offset of each partition. Readers must wait for the records in between."""
     for place, (topic, partition) in enumerate(sorted({(row.topic, row.partition) for row in table})):
         rows = list(table.where(topic=topic, partition=partition))
         colour = COLOURS[place % len(COLOURS)]

@@ -22,13 +22,13 @@ _LENGTHS = " ▏▎▍▌▋▊▉█"
 
 
 def bar(value: float, maximum: float, width: int = 12) -> str:
-    """A line of blocks: as long as the width if the value is the largest one."""
+    """A horizontal bar of block characters. The maximum value fills the whole width."""
     eighths = round(8 * width * min(value, maximum) / maximum) if maximum > 0 else 0
     return _LENGTHS[8] * (eighths // 8) + _LENGTHS[eighths % 8].strip()
 
 
 def heights(values: Iterable[float], width: int = 32) -> str:
-    """A block for each value, as high as it is.
+    """One block character per value, with a height proportional to the value.
 
     If there are more than the width, each block stands for the largest of several.
     """
@@ -146,7 +146,7 @@ def count(number: int, noun: str) -> str:
 
 
 def printable(text: str, size_max: int | None = None) -> str:
-    """Anybody may have written a record, and a terminal obeys control characters."""
+    """Escapes control characters, because anyone may have written a record and a terminal would execute them."""
     if size_max is not None and len(text) > size_max:
         text = text[: size_max - 3] + "..."
     if text.isprintable():

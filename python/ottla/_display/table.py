@@ -13,9 +13,9 @@ Column = tuple[str, str, list[Any]]  # its name, its format in Arrow, and its va
 
 
 class Table(Displayable):
-    """A table with named columns. Every tool that reads Arrow accepts it: polars.DataFrame(table).
+    """A table with named columns. Any tool that reads Arrow accepts it: polars.DataFrame(table).
 
-    `table["name"]` is a column as a list. A loop yields the rows as named tuples, and `len` counts them.
+    `table["name"]` is a column as a list. Iterating yields the rows as named tuples, and `len` counts them.
 
     >>> sim = ottla.Simulation(nodes=3)
     >>> sim.create_topic("orders")
@@ -51,7 +51,7 @@ class Table(Displayable):
         return map(row._make, zip(*(values for _, _, values in self._columns)))
 
     def where(self, **values: Any) -> Table:
-        """The rows whose columns have these values."""
+        """Returns the rows whose columns have these values."""
         wanted = [(self[name], value) for name, value in values.items()]
         kept = [at for at in range(len(self)) if all(column[at] == value for column, value in wanted)]
         return Table([(name, kind, [column[at] for at in kept]) for name, kind, column in self._columns])
@@ -59,7 +59,7 @@ class Table(Displayable):
     def plot(self, *columns: str, ax: Any = None) -> Any:
         """Plots a simulation's log or history, or only these columns of a history, and returns matplotlib's axes.
 
-        `ax` are the axes to use. It needs matplotlib. `ottla.plot` has more plots.
+        `ax` specifies the axes to draw on. This requires matplotlib. See `ottla.plot` for more plots.
         """
         from ottla._display.plots import plot  # imported late, because few programs need it
 

@@ -49,7 +49,7 @@ _FORMS = (
 
 
 class _HasPydanticClass(Exception):
-    """Pydantic must treat the whole value."""
+    """Raised if a type contains a Pydantic class, in which case Pydantic must handle the whole value."""
 
 
 def _is_typed_dict(cls: Any) -> bool:
@@ -98,7 +98,7 @@ def _record_binding(cls: Any, fields: list[Field], absent_if_null: list[str]) ->
         return Binding(dict, make_dict, dict, [field.name for field in fields if not field.may_be_absent])
 
     def parts(value: Any) -> dict[str, Any]:
-        """Also those that a subclass adds, which the schema then refuses."""
+        """Includes fields that a subclass adds, which the schema then rejects."""
         if type(value) is cls:
             return {name: getattr(value, name) for name in names}
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
@@ -116,7 +116,7 @@ def _record_binding(cls: Any, fields: list[Field], absent_if_null: list[str]) ->
 
 
 def _symbol_finder(members: dict[str, Any]) -> Callable[[Any], str | None]:
-    """A row may have the symbol of a member, or its value. What is both is refused."""
+    """A row may hold a member's symbol or its value. Anything that could be either is rejected."""
     by_member = {member: name for name, member in members.items() if isinstance(member, enum.Enum)}
     plain: dict[Any, str | None] = {name: name for name in members}
     for member, name in by_member.items():
@@ -303,7 +303,7 @@ class _Deriver:
 
 
 def _names_of(cls: type, namespace: str) -> dict[str, Any]:
-    """The module is no part of the name, because moving a class must not change its schema."""
+    """The module is not part of the name, because moving a class must not change its schema."""
     generic = getattr(cls, "__pydantic_generic_metadata__", {}).get("origin")
     name = cls.__name__
     if generic is not None:  # Page[list[shop.Order]] is called Page_list_Order
@@ -375,7 +375,7 @@ def _written(avro: Any, namespace: str, defined: set[str]) -> Any:
 def avro_of(cls: type) -> tuple[Any, dict[str, Binding], Shapes | None]:
     """The schema, the classes of its named types, and Pydantic's view if the class is or contains one of Pydantic's.
 
-    A TypeError names the field that Avro has no form for.
+    A TypeError names the field that Avro cannot represent.
     """
     try:
         deriver = _Deriver(None)

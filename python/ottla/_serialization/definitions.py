@@ -1,4 +1,4 @@
-"""Turns what a user calls a schema into its text: a class, a `Schema`, or a str."""
+"""Converts a user's schema (a class, a `Schema` or a str) into schema text."""
 
 from __future__ import annotations
 
@@ -45,7 +45,8 @@ def _zigzag(number: int) -> bytes:
 def message_indexes(serialized: Schema, full_name: str) -> bytes:
     """The position of a message in a registered file, as it precedes a payload.
 
-    The class itself cannot say it: in the registry's text, the entries of maps may come before the nested messages.
+    The class itself cannot provide this: in the registry's text, the entries of maps may come before the nested
+    messages.
     """
     descriptors = importlib.import_module("google.protobuf.descriptor_pb2")
     file = descriptors.FileDescriptorProto.FromString(base64.b64decode(serialized.text))

@@ -1,4 +1,4 @@
-"""Turns the frames of pandas, and the tables of pyarrow, into rows or into Arrow without a change of their values.
+"""Converts pandas frames and pyarrow tables into rows or into Arrow without changing their values.
 
 A frame's own export to Arrow is not used. Whether that keeps the index depends on the index's values, and it guesses
 one type for a column of Python objects.
@@ -21,7 +21,7 @@ def nanoseconds_error(column: str) -> ValueError:
 
 
 def is_a(value: Any, *classes: str, module: str = "pandas") -> bool:
-    """It imports nothing: without the module there are no such values."""
+    """An isinstance check that imports nothing: if the module is not loaded, no such value can exist."""
     return isinstance(value, tuple(getattr(sys.modules.get(module), name, ()) for name in classes))
 
 
@@ -61,7 +61,7 @@ def _has_arrow_type(column: Any) -> bool:
 
 
 def is_exact_in_arrow(values: Any) -> bool:
-    """Otherwise its rows must pass through Python. A series has values, and no rows."""
+    """Whether Arrow preserves the values. If not, the rows must go through Python. A series has no rows."""
     if is_a(values, "Series") or importlib.util.find_spec("pyarrow") is None:
         return False
     columns = _columns(values)
@@ -75,7 +75,7 @@ def _check_types(table: Any) -> None:
 
 
 def for_arrow(table: Any) -> Any:
-    """Any other table is returned as it is."""
+    """Prepares a pandas frame for Arrow. Any other table is returned unchanged."""
     if is_a(table, "DataFrame"):
         import pyarrow  # type: ignore
 
@@ -119,7 +119,7 @@ def _cells(column: Any, maps_as_dicts: bool) -> Any:
 
 
 def rows_of_frame(frame: Any, maps_as_dicts: bool) -> Iterator[dict[str, Any]]:
-    """What pandas calls missing is None: NaN, NaT and NA."""
+    """Values that pandas treats as missing (NaN, NaT and NA) become None."""
     columns = _columns(frame)
     for name, column in columns.items():
         if "time64[ns]" in str(column.dtype):

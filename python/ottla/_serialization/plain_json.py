@@ -1,7 +1,7 @@
 """Converts Python's values to the plain JSON that the library encodes, and back (see ottla_schema_describe).
 
-The library checks what it can see in the JSON. This module checks what JSON hides: a str is no bytes and no date, and a
-float is no decimal.
+The library checks what it can see in the JSON. This module checks what JSON hides: a str is not bytes or a date, and a
+float is not a decimal.
 """
 
 from __future__ import annotations
@@ -155,7 +155,7 @@ class _Integer(_Scalar):
 
 
 def _is_float32(number: float) -> bool:
-    """Whether it is a float of 32 bits, or such a float in decimal digits, as 0.1 is."""
+    """Whether it is a 32-bit float, or the decimal form of one, such as 0.1."""
     try:
         [stored] = _FLOAT32.unpack(_FLOAT32.pack(number))
     except OverflowError:

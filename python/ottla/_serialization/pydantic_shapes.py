@@ -66,7 +66,7 @@ class _Shape(NamedTuple):
 
 
 def made_by(factory: Any) -> Any:
-    """Any other factory, such as uuid4, may give another value each time, and with it another schema."""
+    """Accepts only factories with a constant result. One such as uuid4 would give a different schema each time."""
     return factory() if factory in (list, dict) else NO_DEFAULT
 
 
@@ -126,7 +126,7 @@ class Shapes:
             raise ValueError(f"a validator raised {error!r}") from error
 
     def _marked(self, dumped: Any, original: Any) -> Any:
-        """Gives each dict the class that it was made of, which chooses the branch of a union."""
+        """Tags each dict with the class that it came from, which selects the branch of a union."""
         while getattr(original, "__pydantic_root_model__", False):
             original = original.root
         if isinstance(dumped, enum.Enum):
@@ -291,7 +291,7 @@ class Shapes:
 
     @staticmethod
     def _of_member(member: enum.Enum) -> Any:
-        """An enum whose values are no names of Avro is stored as these values."""
+        """An enum whose values are not valid Avro names is stored as those values."""
         values = [one.value for one in type(member)]
         return type(member) if _are_symbols(values) else _union(map(type, values))
 

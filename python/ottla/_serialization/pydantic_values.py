@@ -50,7 +50,7 @@ def json_value_of(value: Any) -> Any:
 
 
 class Model:
-    """A type as Pydantic treats it. A value that it refuses raises a ValueError."""
+    """A type as Pydantic handles it. An invalid value raises a ValueError."""
 
     def __init__(self, hint: Any) -> None:
         self.adapter = _adapter(hint)
@@ -123,11 +123,11 @@ def _json_reader(adapter: Any) -> Callable[[bytes], Any]:
 
 
 class Json(tuple[Callable[[object], bytes], Callable[[bytes], T]], Generic[T]):
-    """The serde for a Pydantic model as plain JSON, without a schema registry. It takes any other type that Pydantic
-    knows, too: a dataclass, `list[Order]`, a union of models.
+    """The serde for a Pydantic model as plain JSON, without a schema registry. It also accepts any other type that
+    Pydantic supports, such as a dataclass, `list[Order]` or a union of models.
 
-    Values are written as by `model_dump_json(by_alias=True)`, and read as by `model_validate_json`. A dict that is sent
-    is validated first.
+    Values are written as with `model_dump_json(by_alias=True)`, and read as with `model_validate_json`. If you send a
+    dict, it is validated first.
 
     >>> import pydantic
     >>> class Order(pydantic.BaseModel):

@@ -76,7 +76,7 @@ class Registry:
         return _schema_in(self.request("GET", target, about=f"subject {subject}"))
 
     def register(self, subject: str, schema: Schema, imports: Imports) -> Schema:
-        """Only the lookup says the version in every registry. If it finds the schema, nothing is registered."""
+        """Registers a schema unless a lookup finds it. Only the lookup returns the version in every registry."""
         body = _body(schema, [_reference(path, self.register(path, *file)) for path, *file in imports.files])
         try:
             return self._look_up(subject, body)
@@ -114,7 +114,7 @@ class Registry:
         return [] if response["is_compatible"] else response.get("messages") or ["the registry gave no reason"]
 
     def parse(self, schema: Schema) -> _native.Codec:
-        """Fetches its references."""
+        """Parses a schema, and fetches the schemas that it references."""
         return self.native.parse(SCHEMA_TYPES[schema.type], schema.text, json.dumps(_body(schema, [])["references"]))
 
     def codec(self, subject: str, registered: Schema) -> _native.Codec:

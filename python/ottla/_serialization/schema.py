@@ -13,8 +13,8 @@ class SchemaReference(NamedTuple):
     """A registered schema that another one uses.
 
     name      what the other schema calls it: an Avro type, the path of a Protobuf import, or the URL in a $ref
-    subject   the subject that has it
-    version   its version there
+    subject   the subject that it is registered under
+    version   its version in that subject
 
     >>> ottla.SchemaReference("shop.Money", "money", 1)
     SchemaReference(name='shop.Money', subject='money', version=1)
@@ -36,11 +36,11 @@ def _type_of(text: str) -> str:
 
 
 class Schema:
-    """A schema in Avro, Protobuf or JSON Schema. A topic takes it as `key` or `value`; its records are dicts then.
+    """An Avro, Protobuf or JSON schema. Pass it as a topic's `key` or `value` to send and read dicts.
 
     text         its text. The constructor also takes a dict, for Avro and JSON Schema
-    type         "AVRO", "PROTOBUF" or "JSON". By default a text that is not JSON is Protobuf, one with "$schema" or
-                 with the type "object" is JSON Schema, and any other is Avro
+    type         "AVRO", "PROTOBUF" or "JSON". By default, text that is not JSON is Protobuf, JSON with "$schema" or the
+                 type "object" is JSON Schema, and anything else is Avro
     references   the registered schemas that it uses
     message      the full name of a Protobuf message; None means the first
     id           its id, if it came from a `Subject`; otherwise None
@@ -92,11 +92,11 @@ def _same(value: Any) -> Any:
 
 
 class Avro:
-    """Attributes, by Avro's names, that refine the schema of a class.
+    """Avro attributes that refine the schema derived from a class.
 
-    In `Annotated` they belong to a field's type: `precision` and `scale`, `logicalType` or `type`; `aliases` and `doc`
-    belong to the field. In the class attribute `__avro__` they belong to a record or an enum: `name`, `namespace`,
-    `aliases`, `doc`, and an enum's `default`.
+    In `Annotated`, `precision` and `scale`, `logicalType` or `type` apply to the field's type, while `aliases` and
+    `doc` apply to the field. In the class attribute `__avro__`, `name`, `namespace`, `aliases` and `doc` apply to the
+    record or enum, and `default` applies to an enum.
 
     >>> from dataclasses import dataclass
     >>> from decimal import Decimal

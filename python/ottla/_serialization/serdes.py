@@ -39,7 +39,7 @@ _long, _double = struct.Struct(">q"), struct.Struct(">d")
 
 
 class _HasDecimal(Exception):
-    """The module json cannot write all digits of a Decimal."""
+    """Raised for a Decimal, because the json module cannot write all of its digits."""
 
 
 def _is_dataclass_object(value: Any) -> bool:
@@ -55,7 +55,7 @@ def _has_numpy_numbers(value: Any) -> bool:
 
 
 def _json_default(value: Any) -> Any:
-    """Converts a value that JSON lacks, as `Topic.send_many` converts the columns of a table."""
+    """Converts a value that JSON cannot represent, the same way `Topic.send_many` converts the columns of a table."""
     if isinstance(value, datetime.datetime):
         if value != value:
             raise ValueError(f"JSON cannot represent {value!r}; use None for null")

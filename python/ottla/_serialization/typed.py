@@ -156,14 +156,14 @@ class TypedSerde:
         return None if converter is None else converter.takes(columns)
 
     def snapshot(self, value: Any) -> Any:
-        """A copy to encode later. It is checked as far as that needs no registry."""
+        """A copy to encode later. It is checked as far as possible without the registry."""
         value = self.dumped(value)
         if self._own is not None and not (self._class is not None and isinstance(value, self._class)):
             self._to_json(self._own, value)
         return value if isinstance(value, _Dumped) else copy.deepcopy(value)
 
     def dumped(self, value: Any) -> Any:
-        """Pydantic gets a value only once, because validation may use up an iterator or change a dict."""
+        """Passes a value to Pydantic only once, because validation may consume an iterator or modify a dict."""
         if self._shapes is None or isinstance(value, _Dumped):
             return value
         try:
@@ -279,7 +279,7 @@ class TypedSerde:
             raise ValueError(str(error)) from error
 
     def table_decoder(self) -> _native.Decoder:
-        """Its reader schema gives a column its type."""
+        """Returns a decoder whose reader schema determines the column's type."""
         if self._definition is not None:
             return self._open_decoder()
         registry = self._registry()
@@ -287,14 +287,14 @@ class TypedSerde:
         return _native.Decoder(registry.native, self._subject, latest, None)
 
     def batch_decoder(self) -> _native.Decoder:
-        """The same one for each call, so that all polled batches have the same columns."""
+        """Returns the same decoder on every call, so that all polled batches have the same columns."""
         if self._batch_decoder is None:
             self._batch_decoder = self.table_decoder()
         return self._batch_decoder
 
 
 def forget_schemas(connection: Any) -> None:
-    """Has the connection's topics register their schemas again, because the registry has lost them."""
+    """Makes the connection's topics register their schemas again, because the registry has lost them."""
     for serde in list(_all):
         if serde._connection is connection:
             serde._forget_handles()

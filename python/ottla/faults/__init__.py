@@ -1,1 +1,1 @@
-"""The faults of a `Cluster`, in a module for each subject. `ottla` exports the public names."""
+"""The faults of a `Cluster`, with one module per subject. `ottla` exports the public names."""

@@ -37,9 +37,9 @@ def duration_ms(what: str, duration: Seconds | None) -> int | None:
 
 
 class UnmatchedFaultWarning(UserWarning):
-    """The block of a fault has ended, and nothing met the fault. So the test has not tested what it was meant to.
+    """A fault's block ended without the fault ever being triggered, so the test did not exercise what it should.
 
-    The option `-W error::ottla.UnmatchedFaultWarning` of pytest makes such a test fail.
+    To make such a test fail, run pytest with `-W error::ottla.UnmatchedFaultWarning`.
 
     >>> import warnings
     >>> with ottla.Cluster() as cluster, warnings.catch_warnings(record=True) as caught:
@@ -52,9 +52,9 @@ class UnmatchedFaultWarning(UserWarning):
 
 
 class Fault:
-    """A fault that lasts until its `with` block ends, or until it is healed. It is active from its creation on.
+    """A fault that is active from its creation until its `with` block ends or it is healed.
 
-    id            its number in its cluster
+    id            its number within the cluster
     description   what it does, in one line
 
     >>> with ottla.Cluster(nodes=3) as cluster:
@@ -83,9 +83,9 @@ class Fault:
 
     @property
     def hits(self) -> int:
-        """How often it has taken effect. It is 0 for a fault with nothing to count, such as a killed node.
+        """How many times it has taken effect. It is 0 for a fault with nothing to count, such as a killed node.
 
-        After the cluster has closed, only a fault whose block or `heal` has ended it knows its hits.
+        After the cluster has closed, this is available only if the fault was ended by its block or by `heal`.
         """
         if "error" in self._update():
             raise self._state["error"]
@@ -113,7 +113,7 @@ class Fault:
             warnings.warn(f"this fault never matched: {self.description}", UnmatchedFaultWarning, stacklevel=2)
 
     def _report_failure(self) -> None:
-        """The block has raised an exception."""
+        """Called when the block raises an exception."""
 
     def __repr__(self) -> str:
         return f"<ottla.Fault {self.id}: {self.description}>"
@@ -122,7 +122,7 @@ class Fault:
 class Node:
     """One node of a cluster in this process.
 
-    number   its number, counted from 1
+    number   its number, starting at 1
 
     >>> with ottla.Cluster(nodes=3) as cluster:
     ...     node = cluster.nodes[2]
@@ -139,27 +139,27 @@ class Node:
         self.number = number
 
     def kill(self) -> None:
-        """Ends the node as `kill -9` ends a process."""
+        """Kills the node, like `kill -9`."""
         self._cluster._fault("kill", node=self.number)
 
     def stop(self) -> None:
         """Shuts the node down cleanly, as SIGTERM does.
 
-        It hands its partitions over to other leaders, answers the requests that it has begun, and syncs its files.
+        It hands its partitions over to other leaders, finishes the requests in progress, and syncs its files.
         """
         self._cluster._await_unhindered_sends()
         self._cluster._fault("stop", node=self.number)
 
     def restart(self) -> None:
-        """Starts the node again after it was stopped or killed, with its data and at its port."""
+        """Restarts a stopped or killed node, with the same data and port."""
         self._cluster._fault("restart", node=self.number, timeout=None)
 
     def pause(self) -> None:
-        """Pauses the node, as SIGSTOP pauses a process: it keeps its connections, and does nothing."""
+        """Pauses the node, like SIGSTOP. It keeps its connections open but does nothing."""
         self._cluster._fault("pause", node=self.number)
 
     def resume(self) -> None:
-        """Resumes a paused node. It does not notice the pause, but the others may have fenced it meanwhile."""
+        """Resumes a paused node. It does not notice the pause, but the other nodes may have fenced it by then."""
         self._cluster._fault("resume", node=self.number)
 
     @property
@@ -203,7 +203,7 @@ class FaultApi:
         return json.loads(self._native.fault(operation, text, -1 if wait_ms is None else wait_ms))
 
     def _drains_within(self, seconds: float) -> bool:
-        """Whether the records of the cluster's client are stored or have failed by then. It raises no failure."""
+        """Waits up to `seconds`, and returns whether the client's records are done. It raises no failure."""
         raise NotImplementedError
 
     def _await_sends(self, seconds: float = _SEND_SECONDS) -> None:
@@ -212,7 +212,7 @@ class FaultApi:
             raise TimedOutError(ErrorCode.TIMED_OUT, text, retriable=True)
 
     def _await_unhindered_sends(self) -> None:
-        """Keeps a new fault from earlier records. If an older fault holds them back, that may be the test's purpose."""
+        """Waits so that a new fault does not hit earlier records. An older fault may hold them back on purpose."""
         if not self._drains_within(_FAULTY_SEND_SECONDS) and not self._fault("list"):
             self._await_sends()
 
@@ -240,13 +240,13 @@ class FaultApi:
         return self._known_fault_id
 
     def faults(self) -> list[Fault]:
-        """The active faults, the oldest first. Stopped, killed and paused nodes and cut links are among them."""
+        """Returns the active faults, oldest first. These include stopped, killed and paused nodes, and cut links."""
         return [Fault(self, state) for state in self._fault("list")]
 
     def heal(self, timeout: Seconds = 60) -> None:
         """Ends all faults, and waits until all nodes serve clients and all replicas are in sync.
 
-        It does not bring back records that a fault has lost or expired.
+        It does not bring back records that were lost or expired because of a fault.
 
         >>> with ottla.Cluster(nodes=3) as cluster:
         ...     cluster.nodes[0].kill()

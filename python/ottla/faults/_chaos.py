@@ -12,9 +12,9 @@ from ottla.faults._report import fault_table
 
 
 class Chaos(Fault):
-    """Random faults; `Cluster.chaos` starts them. If its block raises, it prints the seed and the faults to stderr.
+    """Random faults, started by `Cluster.chaos`. If its block raises, it prints the seed and the faults to stderr.
 
-    seed   the number that decides the faults
+    seed   the number that determines the faults
 
     >>> with ottla.Cluster() as cluster, cluster.chaos(seed=7) as chaos:
     ...     _ = cluster.topic("orders").send(b"tea").result()
@@ -43,12 +43,12 @@ class ChaosFaults(FaultApi):
     """The methods of a `Cluster` for random faults."""
 
     def chaos(self, seed: int | None = None) -> Chaos:
-        """Causes random faults that a correct Kafka client survives, until the block ends.
+        """Injects random faults that a correct Kafka client can survive, until the block ends.
 
         Requests fail with retriable errors, acknowledgements are lost, and groups rebalance. With two nodes, leaders
-        move, too. With three, a node pauses or crashes. No record is lost that was acknowledged with acks=all.
+        also move. With three, a node may also pause or crash. No record acknowledged with acks=all is lost.
 
-        The seed repeats the faults, not the client's timing. It is random by default.
+        The seed reproduces the faults but not the client's timing. It is random by default.
 
         >>> with ottla.Cluster(nodes=3) as cluster:
         ...     numbers = cluster.topic("numbers", value="int")

@@ -38,9 +38,9 @@ class ClusterFaults(FaultApi):
         return self._move("move_coordinator", group=group, transactional_id=transactional_id, to=to)
 
     def rebalance(self, group: str | Group) -> None:
-        """Starts a rebalance. It does not wait for the members, which learn of it with their next heartbeat.
+        """Starts a rebalance. It does not wait for the members, which find out on their next heartbeat.
 
-        They revoke their partitions and get them assigned again. Only those of a classic group with a cooperative
+        They revoke their partitions and get them assigned again. Only members of a classic group with a cooperative
         assignor keep theirs while they rejoin.
         """
         self._fault("rebalance", group=group)
@@ -57,18 +57,18 @@ class ClusterFaults(FaultApi):
         self._fault("fence_producer", transactional_id=transactional_id)
 
     def slow_follower(self, node: Node | int, delay: Seconds) -> Fault:
-        """Delays the records that a node replicates. Those on their way are lost if their leader is killed.
+        """Delays the records that a node replicates. Records in transit are lost if their leader is killed.
 
-        Writes with acks=all wait for the node, until it leaves their ISR after ottla.replica.stall.timeout.ms (3 s).
+        Writes with acks=all wait for the node until it leaves the ISR after ottla.replica.stall.timeout.ms (3 s).
         """
         self._await_unhindered_sends()
         return Fault(self, self._fault("slow_follower", node=node, delay_ms=duration_ms("delay", delay)))
 
     def unclean_election(self, topic: TopicOrName, partition: int = 0, to: Node | int | None = None) -> int | None:
-        """Elects a replica that is behind, by default the one with the shortest log. Records that it lacks are lost.
+        """Elects a lagging replica, by default the one with the shortest log. Records that it does not have are lost.
 
-        Returns their number, or None if the former leader does not run. Raises an Error if no replica is behind: call
-        `slow_follower()` first, and write some records.
+        Returns the number of lost records, or None if the former leader is not running. Raises an Error if no replica
+        is behind, so first call `slow_follower()` and write some records.
 
         >>> with ottla.Cluster(nodes=3, topics=["orders"], replica_lag_time_max_ms=300) as cluster:
         ...     leader = cluster.move_leader("orders", to=1)

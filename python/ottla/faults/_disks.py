@@ -9,7 +9,7 @@ from ottla.faults._base import Fault, FaultApi, Node, Seconds, duration_ms
 
 @dataclass(frozen=True)
 class LostRecords:
-    """The records that one replica has lost in a power cut. Other replicas may still have them.
+    """The records that one replica lost in a power cut. Other replicas may still have them.
 
     node        the id of the replica's node
     topic       the topic, which may be an internal one
@@ -34,26 +34,26 @@ class DiskFaults(FaultApi):
     """The methods of a `Cluster` for faults of disks."""
 
     def slow_disk(self, node: Node | int, delay: Seconds) -> Fault:
-        """Makes each of a node's writes of records take `delay` longer, and each sync that a producer waits for.
+        """Adds `delay` to each record write on a node, and to each sync that a producer waits for.
 
-        That delays producers and commits at this node, and `acks=all` wherever it is an in-sync follower.
+        This delays producers and commits on this node, and `acks=all` writes wherever the node is an in-sync follower.
         """
         self._await_unhindered_sends()
         return Fault(self, self._fault("slow_disk", node=node, delay_ms=duration_ms("delay", delay)))
 
     def full_disk(self, node: Node | int) -> Fault:
-        """Leaves a node no disk space for the records of producers. Reads and offset commits go on.
+        """Leaves a node with no disk space for produced records. Reads and offset commits continue.
 
-        Its partitions continue without it if `min.insync.replicas` other replicas have space. The others refuse writes
-        with KAFKA_STORAGE_ERROR.
+        Its partitions continue without it if `min.insync.replicas` other replicas have space. The remaining partitions
+        reject writes with KAFKA_STORAGE_ERROR.
         """
         self._await_unhindered_sends()
         return Fault(self, self._fault("full_disk", node=node))
 
     def power_cut(self, *nodes: Node | int, restart: bool = True) -> list[LostRecords]:
-        """Ends these nodes at the same moment, or all nodes, and loses the records that they have not synced.
+        """Cuts the power to these nodes, or to all nodes, at the same moment. Records they have not synced are lost.
 
-        Returns what each replica has lost. The nodes that ran start again, unless `restart` is false.
+        Returns what each replica lost. Nodes that were running are restarted, unless `restart` is false.
 
         >>> with ottla.Cluster() as cluster:
         ...     _ = cluster.topic("clicks").send_many([b"a", b"b"])

@@ -1,4 +1,4 @@
-"""Keeps the faults of one test from the next, for the pytest plugin."""
+"""Keeps one test's faults from affecting the next test, for the pytest plugin."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ class Checkpoint:
         self._after = cluster._last_fault_id()
 
     def heal(self) -> None:
-        """Ends the later faults. The earlier ones belong to fixtures that still live."""
+        """Heals the faults created after this checkpoint. Earlier ones belong to fixtures that are still active."""
         if not self.cluster.closed and self.cluster._last_fault_id() != self._after:
             self.cluster._fault("heal", after=self._after, restart_fenced=True)
         self._flush()
 
     def _flush(self) -> None:
-        """Tests share the cluster's client. A record that it still retries would hold up the next test's flush."""
+        """Tests share the cluster's client. A record that it is still retrying would hold up the next test's flush."""
         if self.cluster._connection is not None:
             try:
                 self.cluster._connection.flush(_FLUSH_SECONDS)

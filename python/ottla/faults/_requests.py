@@ -33,21 +33,21 @@ def _with_attributes(value: Any) -> Any:
 
 @dataclasses.dataclass(frozen=True)
 class LoggedRequest:
-    """A request that a client has sent. Any other attribute is a field of `request`, such as `acks`.
+    """A request sent by a client. Fields of `request`, such as `acks`, are also available as attributes.
 
     time        when it arrived
-    node        the id of the node that got it
+    node        the id of the node that received it
     client_id   the client's `client.id`
     api         such as "Produce"
-    version     of that API
+    version     the API version
     groups      the names of its groups
-    topics      the names of its topics, also if it has only their ids
+    topics      the names of its topics, even if the request contains only their ids
     duration    in seconds; None while it is pending
     outcome     "answered", "pending", "unacknowledged" (acks=0), "request lost" or "response lost"
     errors      the names of the errors in its response
     faults      what faults did to it
     request     its fields, with Kafka's names in snake_case; None if it is too large for the log
-    response    the same, also if the response was lost; None if there is none
+    response    the response's fields, even if the response was lost; None if there is none
 
     >>> with ottla.Cluster() as cluster:
     ...     cluster.record_requests()
@@ -89,9 +89,9 @@ def _logged_request(entry: dict[str, Any]) -> LoggedRequest:
 
 
 class RequestLog(Displayable, list[LoggedRequest]):
-    """A list of requests in the order of their arrival. `print()` and a notebook show it as a table.
+    """A list of requests in order of arrival. `print()` and a notebook show it as a table.
 
-    dropped   how many old requests the full log has dropped, whether they match or not
+    dropped   how many old requests were dropped because the log was full, whether or not they match
 
     >>> with ottla.Cluster() as cluster:
     ...     cluster.record_requests()
@@ -106,7 +106,7 @@ class RequestLog(Displayable, list[LoggedRequest]):
         self.dropped = dropped
 
     def to_pandas(self) -> Any:
-        """A DataFrame with a column for each attribute of `LoggedRequest`. It needs pandas."""
+        """Returns a DataFrame with a column for each attribute of `LoggedRequest`. Requires pandas."""
         columns = [field.name for field in dataclasses.fields(LoggedRequest)]
         return _library("pandas", "to_pandas").DataFrame(map(vars, self), columns=columns)
 
@@ -153,25 +153,25 @@ class RequestFaults(FaultApi):
         probability: float | None = None,
         seed: int | None = None,
     ) -> Fault:
-        """Makes the requests that arrive from now on fail, wait or get lost. It also turns the request log on.
+        """Makes subsequent requests fail, wait or get lost. It also turns on the request log.
 
-        A request must match all of `api`, `node`, `topic`, `partition`, `group` and `client_id` that are given.
-        The call first waits for the records that the cluster's own client has sent, but only for a second while another
+        A request must match every filter that is given: `api`, `node`, `topic`, `partition`, `group` and `client_id`.
+        The call first waits for the records that the cluster's own client has sent, but for only a second if another
         fault is active.
 
         The API "SchemaRegistry" stands for all requests to the schema registry. Its `error` is an HTTP status such as
-        503, or a code of the registry such as 40401. It takes no filter, and no other action.
+        503, or a registry error code such as 40401. It accepts no filters and no other actions.
 
-        error         answers with this error: its name, or an `ErrorCode`. It needs `api`
+        error         responds with this error, given as a name or an `ErrorCode`. Requires `api`
         delay         holds each request for this long
-        throttle      answers with this throttle time, and serves nothing more on the connection meanwhile
+        throttle      responds with this throttle time, and serves nothing else on the connection during that time
         drop          loses the request or its response. The connection is silent for `delay` or 1 s, and then closes
         disconnect    closes the connection
         applied       the request takes effect, and the error, the delay or the disconnect hits only its response
-        times         hits at most this many requests in the whole cluster
+        times         affects at most this many requests in the whole cluster
         after         lets this many matching requests pass first
-        probability   hits each request with this probability
-        seed          repeats the same draws
+        probability   affects each request with this probability
+        seed          makes the random choices reproducible
 
         >>> with ottla.Cluster() as cluster:
         ...     with cluster.inject("Produce", error="NOT_ENOUGH_REPLICAS", times=1) as fault:
@@ -220,13 +220,14 @@ class RequestFaults(FaultApi):
         failed: bool | None = None,
         last: int | None = None,
     ) -> RequestLog:
-        """The logged requests that match all the arguments. Each retry is a request of its own.
+        """Returns the logged requests that match all the arguments. Each retry counts as a separate request.
 
         error    only those whose response has this error
         failed   only those that got an error or were lost; if False, only the others
         last     only this many of the newest
 
-        Raises an Error if the log is off. Warns if the result may lack requests that the full log has dropped.
+        Raises an Error if the log is off. Warns if the result may be missing requests that were dropped because the log
+        was full.
 
         >>> with ottla.Cluster() as cluster:
         ...     cluster.record_requests()

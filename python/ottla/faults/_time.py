@@ -1,4 +1,4 @@
-"""The passing of time."""
+"""Simulates the passing of time."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ class TimeFaults(FaultApi):
         seconds: float = 0,
         timeout: Seconds = 30,
     ) -> None:
-        """Ages what the cluster holds, and waits until retention, compaction and expiration have caught up.
+        """Ages the cluster's data, and waits until retention, compaction and expiration have caught up.
 
-        The records of all topics age, and so do committed offsets, open transactions and the ids of producers. What is
-        written afterwards is new. No clock and no timestamp changes. It first waits for the records that the
-        cluster's own client has sent, so they age, too.
+        This ages the records of all topics, committed offsets, open transactions and producer ids. Anything written
+        afterwards is new. No clock or timestamp changes. It first waits for the records that the cluster's own client
+        has sent, so that they also age.
 
         by    seconds or a timedelta. It is added to the other amounts
 

@@ -1,4 +1,4 @@
-"""The handles of continuous queries for asyncio. Their waits run on threads, and do not block the event loop."""
+"""asyncio handles for continuous queries. Their waits run on threads, and do not block the event loop."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ T = TypeVar("T")
 
 
 async def _cancellable(connection: BaseConnection, context: Context, function: Callable[[], T]) -> T:
-    """Calls it on a thread of its own. If the wait is cancelled, its pull queries are interrupted."""
+    """Calls the function on a separate thread. If the wait is cancelled, its pull queries are interrupted."""
     event = threading.Event()
 
     def call() -> T:
@@ -81,7 +81,7 @@ class Query:
         return await _cancellable(self._connection, self._inner._context, functools.partial(method, *arguments))
 
     async def wait(self, timeout: float | None = 60) -> None:
-        """Waits until all that was sent before is in the result."""
+        """Waits until everything that was sent earlier is reflected in the result."""
         await self._call(self._inner.wait, timeout)
 
     async def status(self) -> Status:
@@ -89,11 +89,11 @@ class Query:
         return await self._call(self._inner.status)
 
     async def pause(self) -> None:
-        """Stops it and keeps its state."""
+        """Pauses the query, keeping its state."""
         await self._call(self._inner.pause)
 
     async def resume(self) -> None:
-        """Lets it continue."""
+        """Resumes the query."""
         await self._call(self._inner.resume)
 
     async def flink(self, *, topic: str | None = None) -> str:
@@ -101,15 +101,15 @@ class Query:
         return await self._call(functools.partial(self._inner.flink, topic=topic))
 
     async def submit_to_flink(self, gateway: str, *, topic: str | None = None) -> Job:
-        """Starts that script through the SQL Gateway at this URL. The methods of the job block."""
+        """Starts that script through the SQL Gateway at this URL. The job's methods are blocking."""
         return await self._call(functools.partial(self._inner.submit_to_flink, gateway, topic=topic))
 
     async def rows(self) -> Rows:
-        """Returns all rows that are committed now."""
+        """Returns all rows committed so far."""
         return await self._call(self._inner.rows)
 
     async def get(self, key: Any) -> Row | None:
-        """Returns the row of a table with this key, or None."""
+        """Returns the row with this key in a table, or None."""
         return await self._call(self._inner.get, key)
 
     async def __getitem__(self, key: Any) -> Row:
@@ -138,7 +138,7 @@ class Query:
 
 
 class Changes:
-    """A push query, like the blocking `Changes`. A wait that is cancelled loses no row.
+    """A push query, like the blocking `Changes`. Cancelling a wait does not lose any rows.
 
     columns   the names of the columns
 
@@ -177,11 +177,11 @@ class Changes:
         return await self._next(self._inner._next_row)
 
     def batches(self) -> AsyncIterator[Rows]:
-        """Yields the rows that come together, without a Python object for each."""
+        """Yields rows in batches as they arrive, without creating a Python object per row."""
         return _Batches(self)
 
     async def close(self) -> None:
-        """Ends the query, and a loop over it."""
+        """Ends the query, and any loop over it."""
         await self._connection._call(self._inner.close)
 
     async def __aenter__(self) -> Changes:

@@ -75,7 +75,7 @@ class Screen:
 
 
 class Watch(Background):
-    """Shows a page again when it has changed."""
+    """Redraws a page whenever it changes."""
 
     def __init__(self, page: Callable[[], Page], deadline: float) -> None:
         super().__init__()

@@ -63,7 +63,7 @@ class Context:
         self._flush()
 
     def run(self, definition: Definition, *, is_new: bool) -> None:
-        """A query that exists stays with the workers. If another program runs it, this one takes over after it."""
+        """Runs a query here. An existing one stays with the workers; if another program runs it, this stands by."""
         is_running = not is_new and self.status(definition).state not in ("stopped", "paused")
         if is_running and not any(status.get("since") for status in self.catalog.statuses(definition).values()):
             return
@@ -84,7 +84,7 @@ class Context:
         return worker.status(self.link, self.catalog, query, self.local)
 
     def warn_of_dead_letters(self, queries: Iterable[Definition]) -> None:
-        """Once for each time that a query has more."""
+        """Warns once each time that a query has new dead letters."""
         for query in queries:
             tasks = worker.task_statuses(self.catalog, query, self.local)
             late, bad = sum(task.late for task in tasks), sum(task.bad for task in tasks)
@@ -93,7 +93,7 @@ class Context:
                 warn(f"query {query.name}: {dead_letters_text(query, late, bad)}")
 
     def warn_of_gaps(self, relations: Iterable[Relation]) -> None:
-        """Of what these lack, because a query that leads to them is not running, or has left records out."""
+        """Warns if these relations are missing rows because an upstream query is not running or has skipped records."""
         queries = list(worker.leading_to(self.catalog, {relation.topic for relation in relations}, set()))
         self.warn_of_dead_letters(queries)
         for query in queries:

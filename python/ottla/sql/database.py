@@ -1,4 +1,4 @@
-"""Connections to DuckDB, and the quoting of names and texts."""
+"""Connections to DuckDB, and the quoting of names and strings."""
 
 from __future__ import annotations
 
@@ -29,14 +29,14 @@ CREATE MACRO session(source, ts, k, gap) AS TABLE
               FROM query_table(source)))
   WINDOW w AS (PARTITION BY k, _session);
 """
-"""What the three windows mean. Pull queries run these macros, and continuous queries give the same rows."""
+"""Defines the three window functions. Pull queries run these macros, and continuous queries give the same rows."""
 
 
 def connect(*, directory: str | None = None, memory_limit: int | None = None, sql: str | None = None) -> Connection:
     """An empty database in memory, in UTC, with the windows and ksqlDB's functions.
 
     With a `directory` it is for a continuous query or a read-only connection. It then has one thread, spills into that
-    directory, and can reach no other file and no URL. With `sql` it has only those of ksqlDB's functions that this text
+    directory, and can reach no other file and no URL. With `sql` it has only those of ksqlDB's functions that the SQL
     mentions.
     """
     config: dict[str, str | bool | int | float | list[str]] = {}

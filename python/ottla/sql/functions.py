@@ -133,7 +133,7 @@ INTERNAL = ("instr_from", "java_double", "json_joined", "subsets", "wrapped_inte
 
 
 def define(db: duckdb.DuckDBPyConnection, sql: str | None = None, defined: set[str] | None = None) -> None:
-    """Defines the macros that `sql` mentions, or all, except those in `defined`. All take 0.1 s."""
+    """Defines the macros that `sql` mentions, or all, except those in `defined`. Defining all takes 0.1 s."""
     defined = set() if defined is None else defined
     words = MACROS.keys() if sql is None else set(re.findall(r"\w+", sql.lower()))
     for name in sorted(MACROS.keys() & words):

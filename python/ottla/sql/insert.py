@@ -1,4 +1,4 @@
-"""INSERT INTO: values get the types of their columns, and one that this would change is refused."""
+"""INSERT INTO. Values are cast to the types of their columns, and rejected if the cast would change them."""
 
 from __future__ import annotations
 
@@ -131,7 +131,7 @@ def values(db: database.Connection, select: Select) -> list[str]:
 def records(
     db: database.Connection, relation: Relation, columns: Sequence[Column], selects: list[str], text: str
 ) -> Any:
-    """Checks and encodes all rows, so that none is sent if one is wrong. The first column of a SELECT orders them."""
+    """Checks and encodes all rows, so that none is sent if one is invalid. The first column of a SELECT orders them."""
     own = {name for name, _ in relation.columns}
     for at, select in enumerate(selects):
         db.execute(f"CREATE OR REPLACE TEMP TABLE _given AS {select}")

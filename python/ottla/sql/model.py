@@ -29,7 +29,7 @@ KEY_BYTES = "_key_bytes"
 """An internal column of every stream and table: the key of the record, as a BLOB."""
 
 INTERNAL_COLUMNS = (KEY_BYTES, "_partition", "_offset", "_timestamp", "_deleted", "_problem", "_key", "_arrival")
-"""Rows have these columns on their way from and to records, so no stream or table can."""
+"""Rows have these columns on their way from and to records, so the names are reserved."""
 
 WINDOW_BOUNDS = ("WINDOWSTART", "WINDOWEND")
 """In ksqlDB's dialect, the last two columns of a windowed key. They are milliseconds since 1970."""

@@ -41,7 +41,7 @@ def _check_cancellation() -> None:
 
 
 def warn(text: str) -> None:
-    """The warning names the line of the program that has called Ottla."""
+    """Issues a warning that points to the line of user code that called Ottla."""
     level, frame = 1, sys._getframe()
     while frame.f_back is not None and frame.f_globals.get("__name__", "").startswith("ottla."):
         level, frame = level + 1, frame.f_back
@@ -98,7 +98,7 @@ class Puller:
         last: int | None = None,
         by_offset: bool = False,
     ) -> Rows:
-        """Runs a SELECT on these columns of these relations. `last` reads only so many offsets of a stream's ends."""
+        """Runs a SELECT on these columns of these relations. `last` limits a stream to its newest offsets."""
         with self._lock:
             try:
                 self._running = cancellation.get(), db

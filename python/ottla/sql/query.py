@@ -1,4 +1,4 @@
-"""The handles of continuous queries: a persistent `Query`, and the `Changes` of a push query."""
+"""Handles for continuous queries: `Query` for a persistent query, and `Changes` for a push query."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ _BATCHES_AHEAD_MAX = 2  # a push query waits when nobody takes its rows
 
 @dataclasses.dataclass(frozen=True)
 class Status(Displayable):
-    """How far a persistent query is.
+    """The state and progress of a persistent query.
 
     state         "starting", "running", "recovering", "paused", or "stopped" if no process runs it
     reason        why it is not running, or None
@@ -48,12 +48,12 @@ class Status(Displayable):
     lag           how many offsets of its sources it has not processed
     watermark     the event time, in UTC, up to which its input is complete; None if it has none
     waits_for     what an open window waits for, or None
-    records_in    how many records it has read
-    records_out   how many it has written
-    late          how many it has sent to the topic NAME_dead_letters, because they were late
-    bad           how many it has sent there for another reason
+    records_in    the number of records that it has read
+    records_out   the number of records that it has written
+    late          the number of records that it sent to the NAME_dead_letters topic because they were late
+    bad           the number of records that it sent there for any other reason
     state_size    the size of its state in bytes
-    warning       says that its result lacks late or bad records, or None
+    warning       a note that its result is missing late or bad records, or None
 
     >>> _ = kafka.sql("CREATE STREAM orders (id BIGINT); INSERT INTO orders VALUES (1), (2)")
     >>> status = kafka.sql("CREATE STREAM copied AS SELECT * FROM orders", run=False).status()
@@ -83,7 +83,7 @@ class Status(Displayable):
 
 
 def status_of(context: Context, definition: Definition) -> Status:
-    """As the catalog was last read."""
+    """Returns the status as of the last time that the catalog was read."""
     found = context.status(definition)
     known = {**vars(found), "warning": dead_letters_text(definition, found.late, found.bad)}
     fields = {field.name: known[field.name] for field in dataclasses.fields(Status)}
@@ -94,10 +94,10 @@ def status_of(context: Context, definition: Definition) -> Status:
 
 
 class Query(Displayable):
-    """A persistent query; CREATE ... AS SELECT, INSERT INTO ... SELECT, PAUSE and RESUME return it.
+    """A persistent query, returned by CREATE ... AS SELECT, INSERT INTO ... SELECT, PAUSE and RESUME.
 
-    A table has its rows by key: `query[key]`, or `query[first, second]` for a key of two columns. A loop yields all
-    rows, and every tool that reads Arrow accepts them. Like a pull query, these read what is committed now.
+    For a table, look up rows by key: `query[key]`, or `query[first, second]` for a two-column key. Iterating yields all
+    rows, and any tool that reads Arrow accepts the query. Like a pull query, these read what has been committed so far.
 
     name    its name
     topic   the topic that it writes
@@ -124,10 +124,10 @@ class Query(Displayable):
         return current
 
     def wait(self, timeout: float | None = 60) -> None:
-        """Waits until all that was sent before is in the result, also through the queries that this one reads.
+        """Waits until everything that was sent earlier is reflected in the result, including through upstream queries.
 
-        A window that no later record has closed stays open. Raises a TimedOutError, and an Error if it is paused.
-        New late or bad records of these queries give a RuntimeWarning.
+        A window stays open until a later record closes it. Raises a TimedOutError on timeout, or an Error if the query
+        is paused. New late or bad records in these queries cause a RuntimeWarning.
         """
         context = self._context
         context.flush()
@@ -142,30 +142,30 @@ class Query(Displayable):
         return status_of(self._context, self._current())
 
     def pause(self) -> None:
-        """Stops it and keeps its state, as PAUSE does. It writes nothing after this has returned."""
+        """Pauses the query and keeps its state, like PAUSE. It writes nothing after this returns."""
         self._context.pause(self._current())
 
     def resume(self) -> None:
-        """Lets it continue, as RESUME does."""
+        """Resumes the query, like RESUME."""
         self._context.resume(self._current())
 
     def flink(self, *, topic: str | None = None) -> str:
-        """Returns the same query as a script for Apache Flink. Raises a SqlError for what cannot be translated.
+        """Returns the same query as a script for Apache Flink. Raises a SqlError if it cannot be translated.
 
-        topic   the new topic that the script writes; by default the query's own with "_flink" after it
+        topic   the new topic that the script writes; by default the query's topic plus "_flink"
         """
         from ottla.sql import flink
 
         return flink.script(self._context.link, self._current(), topic=topic)
 
     def submit_to_flink(self, gateway: str, *, topic: str | None = None) -> Job:
-        """Creates that topic, and starts the script through the SQL Gateway at this URL. The query runs on."""
+        """Creates that topic, and starts the script through the SQL Gateway at this URL. The query keeps running."""
         from ottla.sql import flink
 
         return flink.submit(self._context.link, self._current(), gateway, topic=topic)
 
     def rows(self) -> Rows:
-        """Returns all rows that are committed now."""
+        """Returns all rows committed so far."""
         self._context.flush()
         return self._select("")
 
@@ -178,7 +178,7 @@ class Query(Displayable):
             return self._context.puller.run(db, f"FROM {quote(relation.name)} {rest}", reads, parameters, last)
 
     def get(self, key: Any) -> Row | None:
-        """Returns the row of a table with this key, or None."""
+        """Returns the row with this key in a table, or None."""
         relation = self._definition.relation
         if relation.kind != "table" or not relation.key:
             raise SqlError(
@@ -210,10 +210,11 @@ class Query(Displayable):
         return self.rows().__arrow_c_stream__()
 
     def watch(self, seconds: float | None = None) -> None:
-        """Shows its status and its rows, of a stream the newest, and redraws them when they change.
+        """Shows its status and rows (for a stream, the newest rows), and redraws them when they change.
 
-        In a notebook this returns at once, so that other cells can run. The table redraws in its cell until `seconds`
-        have passed, the query is dropped, or `watch` is called again. Elsewhere it returns after `seconds` or Ctrl-C.
+        In a notebook this returns immediately, so that other cells can run. The table redraws in its cell until
+        `seconds` have passed, the query is dropped, or `watch` is called again. Elsewhere it returns after `seconds` or
+        Ctrl-C.
         """
         watch = self._watch(seconds)
         watch.show()
@@ -252,7 +253,7 @@ def _deadline(seconds: float | None) -> float:
 
 
 class Pump(Background):
-    """Runs a push query. Its queue gets `Rows`, texts of warnings, and at last an exception or None."""
+    """Runs a push query. Its queue receives `Rows` and warnings, and finally an exception or None."""
 
     def __init__(self, context: Context, plan: Plan, offsets: Offsets, ends: Offsets, limit: int | None) -> None:
         super().__init__()
@@ -281,7 +282,7 @@ class Pump(Background):
             self.notify()
 
     def _portable(self, rows: str) -> str:
-        """Arrow would change the values of some types, so they pass as texts."""
+        """Arrow would change the values of some types, so they are passed as strings."""
         lossy = r"\b(BIT|UHUGEINT|TIME WITH TIME ZONE)\b"
         texts = [
             f"{quote(name)}::VARCHAR AS {quote(name)}" for name, type in self._plan.columns if re.search(lossy, type)
@@ -346,14 +347,14 @@ class Pump(Background):
 
 
 class Changes(Displayable):
-    """A push query; SELECT ... EMIT CHANGES returns it. A loop yields the present rows, and then each change.
+    """A push query, returned by SELECT ... EMIT CHANGES. Iterating yields the current rows, and then each change.
 
-    If the result is a table, its last column is `deleted`. A row with `deleted` has left the table, and has the values
-    that it had last. Any other row replaces that of its key, so select `rowkey` from a table without key columns.
-    Changes of one key that come together are merged.
+    If the result is a table, its last column is `deleted`. A row with `deleted` set was removed from the table, and
+    holds its last values. Any other row replaces the row with the same key, so select `rowkey` from a table that has no
+    key columns. Changes to one key that arrive together are merged.
 
-    It runs on a thread until its LIMIT, `close`, or the end of its `with` block. After `break` or Ctrl-C the next loop
-    continues. Late and bad records are left out, with a RuntimeWarning.
+    It runs on a thread until it reaches its LIMIT, `close` is called, or its `with` block ends. After `break` or
+    Ctrl-C, the next loop continues where this one stopped. Late and bad records are skipped, with a RuntimeWarning.
 
     columns   the names of the columns
 
@@ -419,7 +420,7 @@ class Changes(Displayable):
         raise StopIteration
 
     def batches(self) -> Iterator[Rows]:
-        """Yields the rows that come together, without a Python object for each. The present rows of a table are one.
+        """Yields rows in batches, without a Python object per row. A table's current rows form one batch.
 
         >>> _ = kafka.sql("CREATE STREAM orders (id BIGINT); INSERT INTO orders VALUES (1), (2), (3)")
         >>> sum(len(rows) for rows in kafka.sql("SELECT * FROM orders EMIT CHANGES LIMIT 3").batches())
@@ -430,7 +431,7 @@ class Changes(Displayable):
                 yield rows
 
     def watch(self, seconds: float | None = None) -> None:
-        """Takes the rows and shows the newest, until the query ends, `seconds` have passed, or Ctrl-C."""
+        """Consumes the rows and shows the newest, until the query ends, `seconds` have passed, or Ctrl-C."""
         screen, deadline = Screen(), _deadline(seconds)
         screen.show(self._page())
         shown: list[Any] = []
@@ -443,7 +444,7 @@ class Changes(Displayable):
                     screen.show(Page(f"The last {len(shown)} of {total}", [dataclasses.replace(grid, rows=shown)]))
 
     def close(self) -> None:
-        """Ends the query, and a loop over it. Any thread may call this."""
+        """Ends the query, and any loop over it. Any thread may call this."""
         self._has_ended = True
         self._pump.close()
 

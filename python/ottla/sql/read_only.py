@@ -1,4 +1,4 @@
-"""What a connection with `sql_read_only` refuses: everything but reading topics.
+"""Enforces `sql_read_only`: rejects everything except reading topics.
 
 Its databases are also locked against files, URLs, extensions and changes of settings. That alone would leave open the
 tables with other statements' results, DuckDB's catalog and settings, and functions that take pointers.
@@ -32,7 +32,7 @@ _SYSTEM_FUNCTIONS = re.compile(
 
 
 def check_verbs(text: str) -> None:
-    """Comes before the script is parsed, because parsing a CREATE already lets DuckDB evaluate its types."""
+    """Runs before the script is parsed, because parsing a CREATE already lets DuckDB evaluate its types."""
     for statement in filter(None, tokens.separate(tuple(tokens.scan(text)), ";")):
         is_explained = statement[0].word == "EXPLAIN"
         if is_explained and len(statement) <= 2:  # the name of a query

@@ -26,7 +26,7 @@ _NUMBERS = ("INT", "INTEGER", "FLOAT", "DOUBLE")
 
 
 class Row(tuple[Any, ...]):
-    """A row: a tuple whose values also have the names of their columns.
+    """A row: a tuple whose values can also be accessed by column name.
 
     >>> [row] = kafka.sql("SELECT 'ann' AS customer, count(*)")
     >>> row, row.customer, row["count_star()"]
@@ -70,10 +70,10 @@ def _row(names: Sequence[str], values: tuple[Any, ...]) -> Row:
 
 
 class Rows(Displayable):
-    """The result of a pull query, or of SHOW, DESCRIBE or EXPLAIN. It does not change, and outlives its connection.
+    """The result of a pull query, or of SHOW, DESCRIBE or EXPLAIN. It is immutable and outlives its connection.
 
-    Every tool that reads Arrow accepts it: polars.DataFrame(rows). A loop yields each `Row`, `len` counts them, and
-    `rows["name"]` is a column as a list. Python's values have no nanoseconds, and count a month as 30 days.
+    Any tool that reads Arrow accepts it: polars.DataFrame(rows). Iterating yields each `Row`, `len` counts them, and
+    `rows["name"]` is a column as a list. In Python values, nanoseconds are dropped and a month counts as 30 days.
 
     columns   the names of the columns
     types     their types, as DuckDB writes them
@@ -134,10 +134,10 @@ class Rows(Displayable):
         return _library("pyarrow", "to_arrow").table(self)
 
     def to_pandas(self) -> Any:
-        """Returns the rows as a `pandas.DataFrame`. It needs pyarrow, too.
+        """Returns the rows as a `pandas.DataFrame`. This also requires pyarrow.
 
-        `pandas.DataFrame(rows)` works without pyarrow. But then pandas makes floats of integers beside a NULL, and an
-        empty result has no columns.
+        `pandas.DataFrame(rows)` works without pyarrow, but pandas then converts integer columns that contain a NULL to
+        floats, and an empty result has no columns.
         """
         return pandas_frame(self)
 
@@ -175,7 +175,7 @@ class Rows(Displayable):
 
 
 class Message(Displayable):
-    """What a statement without rows has done.
+    """The result of a statement that returns no rows: a description of what it did.
 
     text   the same as `str(message)`
 
@@ -194,16 +194,16 @@ class Message(Displayable):
 
 
 class Arrow:
-    """Shows DuckDB only the Arrow stream of an object. For a data frame that it knows, it would import pyarrow."""
+    """Exposes only an object's Arrow stream. For a data frame that it recognizes, DuckDB would import pyarrow."""
 
     def __init__(self, table: Any) -> None:
         self.__arrow_c_stream__ = table.__arrow_c_stream__
 
 
 class Store:
-    """A database in memory, which is opened at its first use. It is thread-safe.
+    """An in-memory database that is opened on first use. It is thread-safe.
 
-    is_locked   it reaches no file, URL or extension, and its settings cannot be changed
+    is_locked   if True, it cannot access files, URLs or extensions, and its settings cannot be changed
     """
 
     def __init__(self, *, is_locked: bool = False) -> None:
@@ -249,7 +249,7 @@ class Store:
         return Rows(self, table, title)
 
     def report(self, title: str, columns: str, rows: Iterable[Sequence[Any]]) -> Rows:
-        """`columns` is a text such as "name, lag BIGINT". A column without a type has texts."""
+        """`columns` is a string such as "name, lag BIGINT". A column without a type holds strings."""
         typed = [[*column.split(), "VARCHAR"][:2] for column in columns.split(", ")]
         values = [list(column) for column in zip(*rows)] or [[] for _ in typed]
         select = ", ".join(f"unnest(?::{type}[]) AS {quote(name)}" for name, type in typed)

@@ -1,4 +1,4 @@
-"""Executes the statements of SQL."""
+"""Executes SQL statements."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ class Session:
         return found
 
     def choose_dialect(self, name: str) -> None:
-        """As SET does, but also if the session is read-only."""
+        """Like SET, but also allowed in a read-only session."""
         self._settings["dialect"] = name
 
     @property
@@ -208,7 +208,7 @@ class Session:
         return Changes(pump)
 
     def _starts(self, plan: Plan) -> dict[str, dict[int, int]]:
-        """`start` is for the streams of a query. It is for its tables only if it has no stream."""
+        """`start` applies to a query's streams, or to its tables if it has no stream."""
         start = plan.options.start
         if start == "earliest":
             return {}
@@ -248,7 +248,7 @@ class Session:
         return self._define(statement.name, define, given, run, statement.partitions, statement.replicas)
 
     def _revision(self, old: Definition, new: Definition, *, has_start: bool) -> Definition:
-        """The query that goes on from where the old one is. It is that one if both mean the same."""
+        """Returns the revision that continues from the old query, or the old query itself if both mean the same."""
         start = new.options.start if has_start else old.options.start
         new = dataclasses.replace(
             new, id=old.id, starts=old.starts, options=dataclasses.replace(new.options, start=start)
@@ -268,7 +268,7 @@ class Session:
         return dataclasses.replace(new, revision=old.revision + 1)
 
     def _means(self, stored: Definition, given: Definition) -> bool:
-        """Whether a query of the catalog is what this program has said, except for where it has started."""
+        """Whether a stored query matches the one that this program defined, apart from its start position."""
         if stored.select is None or given.select is None:
             return False
         with self.store.cursor() as db:
@@ -331,9 +331,10 @@ class Session:
         partitions: int | None = None,
         replicas: int | None = None,
     ) -> Result:
-        """Stores what `define` returns for the present definition. It starts again if another process changes that.
+        """Stores what `define` returns for the current definition. It retries if another process changes that.
 
-        given   makes what the statement says. This program lends its credentials to no other query
+        given   builds the definition that the statement describes. This program runs no other query with its
+                credentials
         """
         for attempt in range(_ATTEMPTS_MAX):
             old = self.catalog.get(name)
@@ -404,7 +405,7 @@ class Session:
             worker.forget(self.link, new, keeps_group=True)
 
     def _check(self, new: Definition, old: Definition | None) -> None:
-        """Refuses a definition that does not fit the others."""
+        """Rejects a definition that conflicts with the others."""
         topic, others = (
             new.relation.topic,
             [other for other in self.catalog.definitions() if other.id != (old or new).id],
@@ -572,7 +573,7 @@ class Session:
         return Message(f"Dropped {statement.kind} {name}" + statement.delete_topic * f" and topic {relation.topic}")
 
     def _remove(self, name: str, old: Definition | None, decide: Callable[[], Definition | None]) -> None:
-        """Leaves a declaration or nothing. A query stops first, or it would create its deleted topics again."""
+        """Leaves a declaration or nothing in its place. A query stops first, or it would recreate its topics."""
         self._stop_and_change(name, old, decide)
         if old is not None and old.is_query:
             worker.forget(self.link, old)

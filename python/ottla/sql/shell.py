@@ -1,4 +1,4 @@
-"""What `ottla sql` does: it executes statements, prints their results, and has a prompt."""
+"""Implements `ottla sql`: executes statements, prints their results, and provides the prompt."""
 
 from __future__ import annotations
 
@@ -80,7 +80,7 @@ class Shell:
                 self._session.context.warn_of_dead_letters(queries)
 
     def read(self, lines: Iterable[str]) -> None:
-        """Executes each statement as soon as it has come. The last one needs no semicolon."""
+        """Executes each statement as soon as it has been read. The last one needs no semicolon."""
         pending: list[str] = []
         first = 1
         for line in lines:
@@ -277,7 +277,7 @@ class _History:
 
 
 def _moved(error: SqlError, text: str, start: int, line: int) -> SqlError:
-    """The same error, with its place in the whole script."""
+    """The same error, with its position in the whole script."""
     return SqlError(error.reason, "\n" * (line - 1) + text, line - 1 + start + (error.position or 0))
 
 

@@ -1,4 +1,4 @@
-"""DuckDB's own syntax tree, as JSON values. The parser that plans a query is thus the one that runs it."""
+"""DuckDB's own syntax tree, as JSON values. A query is therefore planned with the same parser that runs it."""
 
 from __future__ import annotations
 
@@ -132,7 +132,7 @@ def rewrite(value: T, replace: Callable[[Node], Node | None]) -> T:
 
 
 def signature(value: Any) -> Any:
-    """A hashable value that is equal for equal expressions, wherever they stand."""
+    """A hashable value that is equal for equal expressions, regardless of their position."""
     if isinstance(value, dict):
         return tuple(sorted((name, signature(item)) for name, item in value.items() if name not in _INCIDENTAL))
     return tuple(map(signature, value)) if isinstance(value, list) else value
@@ -167,7 +167,7 @@ def column_advice(wrong: str, columns: Iterable[str]) -> str:
 
 
 def sql_error(error: duckdb.Error, select: Select, sources: Iterable[Relation] = ()) -> SqlError:
-    """DuckDB's error with its place in the user's text. DuckDB may have run a text that was derived from that.
+    """DuckDB's error with its position in the user's text. DuckDB may have run a text that was derived from that.
 
     sources   what the SELECT reads. DuckDB cannot suggest their columns, because it gets only those that are named
     """

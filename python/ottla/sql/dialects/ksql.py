@@ -1,4 +1,4 @@
-"""Rewrites the forms of ksqlDB in a SELECT into DuckDB's. A SELECT without them stays as it is."""
+"""Rewrites ksqlDB's syntax in a SELECT into DuckDB's. A SELECT that uses none of it is left unchanged."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ _CHOICES = dict.fromkeys(("TO_BYTES", "FROM_BYTES", "ENCODE"), (1, ("hex", "base
 _CHOICES["GEO_DISTANCE"] = 4, ("km", "kilometer", "kilometers", "mi", "mile", "miles")  # from which argument on
 REWRITTEN = ("transform", "filter", "reduce", *{name.lower().split("/")[0] for name in (*_FORMATS_TIME, *_CALLS)})
 REWRITTEN += tuple(type + verb for type in ("timestamp", "date", "time") for verb in ("add", "sub"))
-"""The functions of ksqlDB that no macro can stand for."""
+"""The ksqlDB functions that cannot be implemented as macros."""
 
 TAKES_CONSTANTS = {*_FORMATS_TIME, *_CHOICES, "EARLIEST_BY_OFFSET", "LATEST_BY_OFFSET", "HEADER"}
 """The calls with an argument that is read from its token."""
@@ -79,7 +79,7 @@ _SURPRISES = {  # the calls that a statement of ksqlDB's most likely means other
 
 
 def in_capitals(text: str, tokens: Tokens) -> Tokens:
-    """Prepares a SELECT in ksqlDB's dialect. It refuses other functions, and quotes the names that DuckDB reserves."""
+    """Prepares a SELECT in ksqlDB's dialect. It rejects unknown functions, and quotes names that DuckDB reserves."""
     done: list[Token] = []
     for token, after in zip(tokens, (*tokens[1:], Token("", 0))):
         if token.kind == "word" and after.text == "(" and token.text.lower() not in _KNOWN:
@@ -101,7 +101,7 @@ def in_capitals(text: str, tokens: Tokens) -> Tokens:
 
 
 def surprise(tokens: Tokens) -> str | None:
-    """The first construct that has another meaning in ksqlDB, and the one that it has in DuckDB."""
+    """Finds the first construct that means something different in ksqlDB, and describes what it means in DuckDB."""
     for before, token, after in zip((Token("", 0), *tokens), tokens, (*tokens[1:], Token("", 0))):
         if token.text == "/" and not any(it.kind == "number" and not it.text.isdigit() for it in (before, after)):
             return "7 / 2 is 3.5"
@@ -130,7 +130,7 @@ def _make(place: Token, template: str, *parts: Tokens | str) -> Tokens:
 
 
 def _as_one(tokens: Tokens) -> Token:
-    """A token without a text of its own. The commas in it separate nothing outside."""
+    """Wraps tokens in a single token with no text of its own, so that the commas inside are not separators outside."""
     first, *rest = tokens
     inner = (dataclasses.replace(first, gap=""), *rest)
     return Token("", first.at, gap=first.gap, inner=inner, closer=Token("", first.at, gap=""))
@@ -206,7 +206,7 @@ def expressions(text: str, tokens: Tokens) -> Tokens:
 
 
 def _lambdas(text: str, arguments: Tokens) -> Tokens:
-    """Rewrites ksqlDB's `x => ...`, and `x -> ...`, which would else be taken for a field."""
+    """Rewrites ksqlDB's `x => ...`, and `x -> ...`, which would otherwise be read as a field access."""
     first, *others = separate(arguments)
     arrows = [other[1].text if len(other) > 2 else "" for other in others]
     if "=>" not in arrows and arrows[:1] != ["->"]:
@@ -218,7 +218,7 @@ def _lambdas(text: str, arguments: Tokens) -> Tokens:
 
 
 def _of_map(text: str, name: Token, inner: Tokens) -> Tokens:
-    """A call whose lambdas take a key and a value, as one on the entries of the map. It is empty for other calls."""
+    """Rewrites a call whose lambdas take a key and a value as a call on the map's entries. Empty for other calls."""
     arguments, size = separate(inner), 3 if name.word == "REDUCE" else 2
     lambdas = [it for it in arguments if len(it) > 2 and it[1].text == "=>" and len(separate(it[0].inner)) == size]
     if not lambdas:
@@ -252,7 +252,7 @@ def _of_map(text: str, name: Token, inner: Tokens) -> Tokens:
 
 
 def _call(reader: Reader, name: Token, group: Token) -> Tokens:
-    """What stands for a call of ksqlDB. It is empty for other calls."""
+    """Returns the replacement for a ksqlDB call, or nothing for other calls."""
     word, arguments = name.word, separate(group.inner)
     first, choices = _CHOICES.get(word, (0, ()))
     for choice in (it[0] for it in arguments[first:] if choices and len(it) == 1 and it[0].kind == "string"):
@@ -351,7 +351,7 @@ def grace_periods(text: str, tokens: Tokens) -> Iterator[tuple[Token, int]]:
 
 
 def clauses(text: str, tokens: Tokens, lookup: Lookup, dialect: Dialect) -> Tokens:
-    """Rewrites WINDOW, WITHIN, WINDOWSTART and WINDOWEND. It refuses a `->` that DuckDB would read otherwise."""
+    """Rewrites WINDOW, WITHIN, WINDOWSTART and WINDOWEND. It rejects a `->` that DuckDB would read differently."""
     flat = tuple(flatten(tokens)) if dialect != "ksqldb" else ()
     arrows = [at for at, token in enumerate(flat) if token.text == "." and text.startswith("->", token.at)]
     if arrows or any(token.name.lower() in _BOUNDS for token in flat):
@@ -432,7 +432,7 @@ class _Blocks:
         return _Source(name, reader.pop() if has_alias else name, relation)
 
     def _within(self, tokens: Tokens, start: int, at: int, earlier: list[tuple[str, int]]) -> Tokens:
-        """`earlier` has the time of each stream that is joined already, and how far it may follow the first's."""
+        """`earlier` has the time of each stream joined so far, and how far it may follow the first stream's time."""
         join = max((index for index in range(start, at) if tokens[index].word == "JOIN"), default=0)
         if not join:
             raise self._reader.error("WITHIN must follow the stream after JOIN", tokens[at])

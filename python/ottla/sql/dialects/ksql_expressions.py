@@ -30,7 +30,7 @@ def _is_constant(node: Node) -> bool:
 
 class Expressions:
     """
-    column   gives the translated node for a name, or raises
+    column   returns the translated node for a column name, or raises
     groups   the expressions of GROUP BY, by the signature that they had before `guarded`
     """
 
@@ -43,7 +43,7 @@ class Expressions:
         return self.typed(self._binder.parse(template, *arguments))
 
     def typed(self, node: Node) -> Node:
-        """Asks DuckDB for the type, with a column in the place of each part that has one already."""
+        """Asks DuckDB for a node's type. Parts that are already typed are replaced by placeholder columns."""
         types: dict[str, str] = {}
 
         def stand_in(part: Node) -> Node | None:
@@ -63,7 +63,7 @@ class Expressions:
             raise self._binder.refuse(syntax.reason_of(error), node) from None
 
     def guarded(self, node: Node) -> Node:
-        """In ksqlDB a column or an argument that fails is NULL. try() takes no aggregate, unnest or random value."""
+        """Adds try(), because in ksqlDB a failing expression is NULL. try() takes no aggregate, unnest or random."""
         names = {part.get("function_name") for part in syntax.walk(node)}
         is_plain = node["class"] in ("COLUMN_REF", "CONSTANT") or node["type"] == "OPERATOR_TRY"
         if is_plain or names & {"unnest", "random", "uuid"} or self._binder.has_aggregate(node):
@@ -71,7 +71,7 @@ class Expressions:
         return {**self._binder.parse("try($1)", node), "sqltype": node["sqltype"]}
 
     def translate(self, node: Node, variables: Mapping[str, str] | None = None) -> Node:
-        """`variables` has the types of the parameters of the lambdas around it."""
+        """`variables` holds the parameter types of the enclosing lambdas."""
         variables = variables or {}
         if node["class"] == "COLUMN_REF":
             first, *fields = node["column_names"]
@@ -95,7 +95,7 @@ class Expressions:
         return functools.reduce(lambda value, name: self.make(f"($1).{quote(name)}", value), names, node)
 
     def _compared(self, node: Node) -> Node:
-        """A comparison with NULL is false. A text stands for a time, also beside ROWTIME or a bound of a window."""
+        """A comparison with NULL is false. A string compared with a time, ROWTIME or a window bound is a time."""
         if node["type"] == "COMPARE_IN":
             first, *others = node["children"]
             is_text = first["sqltype"] == "VARCHAR"

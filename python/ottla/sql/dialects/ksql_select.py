@@ -1,6 +1,6 @@
-"""A SELECT with ksqlDB's meaning, as a SELECT of DuckDB: its names, its key, and the rows that ksqlDB leaves out.
+"""Translates a ksqlDB SELECT into a DuckDB SELECT with the same column names and key, which skips the same rows.
 
-ksql.py has rewritten its forms before. What that has added is in small letters, and the user's names are in capitals.
+ksql.py has already rewritten the syntax. Names that it added are lowercase, and the user's names are uppercase.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ def translate(select: Select, lookup: Lookup, *, is_persistent: bool) -> Select:
 
 
 def constants(sql: str) -> str:
-    """A row of VALUES, without its parentheses."""
+    """Translates a row of VALUES, without its parentheses."""
     with _binder(Select(f"SELECT {sql}")) as binder:
         expressions = _Translation(binder, lambda name: None).expressions
         cells = syntax.parse(binder.db, binder.select.sql)["select_list"]

@@ -34,7 +34,7 @@ def _amount(text: str, units: Mapping[str, int], wanted: str) -> int:
 
 
 def duration(text: str) -> int:
-    """The microseconds of a text such as `5s`. Raises ValueError."""
+    """Parses a duration such as `5s` into microseconds. Raises ValueError."""
     amount = _amount(text, _DURATIONS, "a duration such as '500ms', '5s', '10m', '1h' or '7d'")
     if amount > DURATION_MAX:
         raise ValueError(f"at most {DURATION_MAX // UNITS['day']} days")

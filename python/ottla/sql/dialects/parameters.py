@@ -1,7 +1,7 @@
 """The parameters of statements: `?`, `$1` and `$name`.
 
-Each becomes a constant in the text before that is parsed. DuckDB cannot bind them, because a persistent query is stored
-as a text, its plan depends on its constants, and DuckDB never sees the options of a statement.
+Each one is replaced by a constant before the text is parsed. DuckDB cannot bind them, because a persistent query is
+stored as text, its plan depends on its constants, and DuckDB never sees the options of a statement.
 """
 
 from __future__ import annotations
@@ -96,7 +96,7 @@ def _by_position(text: str, places: list[_Placeholder], given: Sequence[Any]) ->
 
 
 def _constant(value: Any, depth: int = 0) -> str:
-    """An expression for both dialects. That of ksqlDB accepts a function of DuckDB only with a quoted name."""
+    """An expression that works in both dialects. ksqlDB's accepts a DuckDB function only if its name is quoted."""
     if value is None:
         return "NULL"
     if isinstance(value, bool):

@@ -34,7 +34,7 @@ class Statement:
 
 @dataclasses.dataclass(frozen=True)
 class Query(Statement):
-    """A SELECT. As a statement of its own, it is a push query if it has `emit`, and else a pull query."""
+    """A SELECT. As a statement on its own, it is a push query if it has `emit`, and otherwise a pull query."""
 
     body: Tokens = dataclasses.field(repr=False)
     emit: Literal["changes", "final"] | None = None
@@ -82,12 +82,12 @@ class Create(Statement):
 
     @property
     def discovers(self) -> bool:
-        """Whether the topic has to tell the columns: none are declared, or only the key of a registry's format."""
+        """Whether its columns must be inferred: none are declared, or only the key in a registry format."""
         has_schema = self.given.get("value_format") in REGISTRY_FORMATS
         return self.query is None and len(self.columns) == len(self.key) and (has_schema or not self.columns)
 
     def relation(self, found: Relation | None = None) -> Relation:
-        """What the statement says, over what was `found`: in the topic if it `discovers`, or by the query's plan."""
+        """Applies the statement on top of `found`, which is from the topic (if it `discovers`) or from the plan."""
         relation = found or Relation(self.name, self.kind, self.topic, ())
         if self.columns:
             taken = {name.lower() for name in (*self.key, *relation.key)}
@@ -184,7 +184,7 @@ def is_complete(text: str) -> bool:
 
 
 def looks_like_ksqldb(statement: Statement) -> str | None:
-    """If it has syntax that only ksqlDB needs, a construct in it that means something else there."""
+    """If the statement uses ksqlDB-only syntax, returns a construct in it that has a different meaning in ksqlDB."""
     reader = Reader.of(statement.text)
     flat = tuple(tokens.flatten(reader.rest))
     query = statement if isinstance(statement, Query) else getattr(statement, "query", None)
@@ -425,7 +425,7 @@ def _expressions(reader: Reader, written: Tokens, dialect: Dialect) -> Tokens:
 
 
 def _query(reader: Reader, given: dict[str, Any], dialect: Dialect, *, alone: bool = False) -> Query:
-    """Reads the rest of the statement, and takes off what DuckDB does not know."""
+    """Reads the rest of the statement, and strips what DuckDB does not know."""
     while len(reader.rest) == 1 and reader.sees("("):
         reader = reader.group()
     if not reader.sees(*QUERY_STARTS):

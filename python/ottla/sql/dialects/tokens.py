@@ -69,7 +69,7 @@ def _kind(type: str, text: str) -> str:
 
 
 def is_quotable(text: str) -> bool:
-    """Whether a literal keeps it. After a comment with a quote, DuckDB replaces Unicode's spaces even in literals."""
+    """Whether a literal preserves it. After a comment with a quote, DuckDB replaces Unicode spaces even there."""
     return not (_INVALID.search(text) or _SPACES.search(text))
 
 
@@ -117,7 +117,7 @@ def origins(text: str, tokens: Tokens) -> tuple[int, ...]:
 
 
 class Reader:
-    """Reads tokens from left to right. A phrase is words in capitals, strings in small letters, or operators."""
+    """Reads tokens from left to right. A phrase is uppercase words, lowercase strings, or operators."""
 
     def __init__(self, text: str, tokens: Tokens, end: int) -> None:
         self.text = text
@@ -184,7 +184,7 @@ class Reader:
         raise self.unexpected(" or ".join(filter(None, [", ".join(phrases[:-1]), phrases[-1]])))
 
     def until(self, *phrases: str, start: int = 0) -> Tokens:
-        """Reads all that is before the first of the phrases."""
+        """Reads everything before the first of the phrases."""
         index = find(self.rest, *phrases, start=start)
         tokens, self.rest = self.rest[:index], self.rest[index:]
         return tokens

@@ -1,4 +1,4 @@
-"""A persistent query as a job of Apache Flink: its script, and a client of Flink's SQL Gateway."""
+"""Exports a persistent query to Apache Flink: generates its script, and submits it to Flink's SQL Gateway."""
 
 from __future__ import annotations
 
@@ -38,9 +38,9 @@ _SHADED = "org.apache.flink.kafka.shaded."  # the connector's copy of Kafka's cl
 
 
 def script(connection: Connection, definition: Definition, *, topic: str | None = None) -> str:
-    """Flink SQL that computes a query anew from the same topics. Placeholders stand for the connection's secrets.
+    """Flink SQL that recomputes a query from the same topics. Placeholders stand for the connection's secrets.
 
-    It writes `topic`, by default the query's own with "_flink" after it. Raises SqlError for what has no translation.
+    It writes `topic`, by default the query's own plus "_flink". Raises SqlError if the query cannot be translated.
     """
     settings = {key: f"<{key}>" if _is_secret(key) else value for key, value in _settings(connection).items()}
     topic = topic or _topic(definition)
@@ -76,14 +76,14 @@ def submit(connection: Connection, definition: Definition, gateway: str, *, topi
 
 @dataclasses.dataclass(frozen=True)
 class Job:
-    """A job of Flink, and the topic that it writes."""
+    """A Flink job, and the topic that it writes."""
 
     gateway: str
     id: str
     topic: str
 
     def status(self) -> str:
-        """What Flink says now, such as RUNNING, RESTARTING, FAILED or CANCELED."""
+        """Returns the job's current status in Flink, such as RUNNING, RESTARTING, FAILED or CANCELED."""
         with session(self.gateway) as execute:
             return str(execute(f"DESCRIBE JOB {literal(self.id)}")[0][2])
 
@@ -137,7 +137,7 @@ def session(gateway: str, secrets: Sequence[str] = ()) -> Iterator[Callable[[str
 
 
 def _root_cause(response: str, secrets: Sequence[str]) -> str:
-    """The last cause in a stack trace of Java's. It may quote the options of a table."""
+    """The last cause in a Java stack trace. It may quote the options of a table."""
     with contextlib.suppress(ValueError, LookupError, TypeError):
         response = json.loads(response)["errors"][-1]
     cause = re.split(r"\n\t(?:at |\.\.\.)", response.rpartition("Caused by: ")[2])[0].strip()

@@ -1,6 +1,6 @@
-"""DuckDB's expressions in Flink SQL. What is not listed here is refused.
+"""Translates DuckDB expressions into Flink SQL. Anything not listed here is rejected.
 
-DuckDB says the type of each expression and computes the constants. Flink's result is cast to that type.
+DuckDB determines the type of each expression and computes the constants. Flink's result is cast to that type.
 """
 
 from __future__ import annotations
@@ -124,7 +124,7 @@ _PATTERNS = {"%Y": "yyyy", "%m": "MM", "%d": "dd", "%H": "HH", "%M": "mm", "%S":
 
 
 class Refusal(Exception):
-    """Names what has no translation. `node` is where it stands."""
+    """Raised for a construct that has no translation. `node` gives its position."""
 
     def __init__(self, what: str, node: Node | None = None, instead: str = "") -> None:
         super().__init__(f"{what} cannot be translated for Flink" + (instead and f"; {instead}"))
@@ -196,7 +196,7 @@ def shown(term: Term) -> str:
 
 
 def only(node: Node, what: str, *known: str) -> None:
-    """Refuses a node that says more than the translation has looked at."""
+    """Rejects a node with attributes that the translation does not handle."""
     for key, value in node.items():
         if (
             value

@@ -1,4 +1,4 @@
-"""DuckDB's SELECT in Flink SQL: joins, windows, groups and ranks. Each name is resolved here, and not left to Flink."""
+"""Translates a DuckDB SELECT into Flink SQL: joins, windows, groups and ranks. It resolves all names itself."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from ottla.sql.planning.batch import source_name
 from ottla.sql.syntax import Node, arguments_of, conjuncts, integer_of, name_of
 
 PASSED = ("_key", "_time", "_partition", "_offset", "_event", "_joined")
-"""What a stream's row keeps of its record, for the record that it becomes and for the ties of a rank."""
+"""The record fields that a stream's row carries, for building the output record and for breaking ties in a rank."""
 
 _RANK = "ROW_NUMBER() OVER"
 _MILLISECOND = 1000
@@ -27,7 +27,7 @@ class Field(NamedTuple):
 
 @dataclasses.dataclass
 class Input:
-    """What FROM can name. Its terms are over its columns, and "{t}." stands before each of these."""
+    """A relation that FROM can name. Its terms refer to its columns, each prefixed with "{t}."."""
 
     sql: str
     fields: list[Field]

@@ -1,4 +1,4 @@
-"""A SELECT as DuckDB runs it on whole tables: a pull query, and the meaning of a continuous one."""
+"""The batch form of a SELECT, over whole tables. Pull queries run it, and it defines what a continuous query means."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def free_tables(value: Any, ctes: frozenset[str] = frozenset()) -> Iterator[Node
 
 
 def _starred(table: Node) -> list[Node]:
-    """The table references of a FROM whose columns `*` stands for."""
+    """The table references of a FROM whose columns `*` expands to."""
     if table["type"] != "JOIN":
         return [table]
     return _starred(table["left"]) + ([] if table["join_type"] in ("SEMI", "ANTI") else _starred(table["right"]))

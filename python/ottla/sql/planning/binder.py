@@ -60,9 +60,9 @@ def _functions(process: int) -> _Functions:
 
 class Binder:
     """
-    types      of each id
+    types      the type of each id
     labels     what the user calls an id; an internal one has none
-    unstable   the first expression that would give another value after a restart
+    unstable   the first expression that would give a different value after a restart
     """
 
     def __init__(self, select: Select) -> None:
@@ -83,7 +83,7 @@ class Binder:
     # --- Ids and types
 
     def new_id(self, hint: str, type: str = "", *, label: str | None = None) -> str:
-        """The rest of the query has little effect on an id, so that a changed query finds its columns in the state."""
+        """Ids depend little on the rest of the query, so a changed query still finds its columns in the state."""
         stem = "_".join(re.findall("[a-z0-9]+", hint.lower())).lstrip("0123456789_")[:40] or "c"
         self._counts[stem] += 1
         id = f"{stem}__{self._counts[stem]}"
@@ -107,7 +107,7 @@ class Binder:
         return syntax.expression(self.db, sql, *arguments)
 
     def text(self, node: Node) -> str:
-        """An expression for people, with the user's names."""
+        """Renders an expression for display, with the user's names."""
         return syntax.render(self.db, syntax.rewrite(node, self._labelled)).replace("count_star()", "count(*)")
 
     def _labelled(self, node: Node) -> Node | None:
@@ -143,7 +143,7 @@ class Binder:
         return node["type"] == "FUNCTION" and node["function_name"] in self._functions.aggregates
 
     def has_aggregate(self, node: object) -> bool:
-        """Also one of ksqlDB's, before its macro is inlined."""
+        """Whether it contains an aggregate, including a ksqlDB one whose macro is not inlined yet."""
         return any(self.is_aggregate(part) or part.get("function_name") in AGGREGATES for part in syntax.walk(node))
 
     def note_unstable(self, node: Node) -> None:

@@ -1,4 +1,4 @@
-"""Chooses the rule for each operation of a query, and refuses those that none fits. Expressions are bound already."""
+"""Chooses the rule for each operation of a query, or rejects it if no rule fits. Expressions are already bound."""
 
 from __future__ import annotations
 
@@ -93,7 +93,7 @@ class Builder:
         return stage, [ids[syntax.signature(node)] for node in nodes]
 
     def _compute_early(self, stage: Stage, id: str, expression: Expression) -> bool:
-        """Computes before a join or a top-N of streams, so that an error can be blamed on its record when it comes."""
+        """Computes before a join or a top-N of streams, so that an error is attributed to its record on arrival."""
         if isinstance(stage, Map) and stage.rest.uses and stage.rest.uses <= self._ranks.keys():
             ranking = stage.inputs[0]
             if isinstance(ranking, (Accumulate, Close)) and set() < expression.uses <= ranking.inputs[0].columns:
@@ -251,7 +251,7 @@ class Builder:
     # --- Aggregates and window functions
 
     def order(self, stage: Stage, visible: Sequence[str]) -> list[Node]:
-        """Columns that put the rows into one order, whatever the batches were: first the record's time."""
+        """Columns that order the rows independently of batching, starting with the record's time."""
         parts = [stage.record[part] for part in ("order", "partition", "offset") if part in stage.record]
         rest = stage.keys[0] if stage.keys else [id for id in visible if id in stage.columns]
         return [syntax.column(id) for id in dict.fromkeys([*parts[: 1 if stage.keys else 3], *rest])]
@@ -343,7 +343,7 @@ class Builder:
         return stage, ids[: len(groups)], list(outputs)
 
     def _foldable(self, call: Node, type: str) -> Aggregate | None:
-        """DuckDB can export the state of most aggregates. Only trying it tells."""
+        """DuckDB can export the state of most aggregates. The only way to find out is to try."""
         binder = self.binder
         bare = binder.expression({**call, "filter": None, "distinct": False})
         query = (

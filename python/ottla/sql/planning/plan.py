@@ -26,7 +26,7 @@ __all__ = ["Plan", "batch_query", "plan_query"]
 
 
 def plan_query(select: Select, lookup: Lookup, options: Options | None = None, kind: Kind | None = None) -> Plan:
-    """Raises a SqlError if the query is wrong or cannot run continuously. `kind` is what CREATE says it is."""
+    """Raises a SqlError if the query is invalid or cannot run continuously. `kind` is what CREATE says it is."""
     binder = Binder(select)
     try:
         tree = syntax.parse(binder.db, select.sql)
@@ -65,10 +65,10 @@ def _bind(binder: Binder, tree: syntax.Node, lookup: Lookup) -> list[Column]:
 
 
 class Plan:
-    """Never changes after planning, so that tasks and recoveries can share it.
+    """The plan of a query. It is immutable after planning, so that tasks and recoveries can share it.
 
     kind               whether the result is a stream or a table
-    columns            of the result; `ids` has their ids, and `key_ids` those of the key
+    columns            the result's columns; `ids` has their ids, and `key_ids` those of the key
     key                the columns that the key of a record holds; none if that is internal, or the input's own key
     unnamed_key        the only part of a stream's key, if that is not selected
     keyed              the key is made of values, rather than of the input's bytes

@@ -1,4 +1,4 @@
-"""Goes through the clauses of a query in the order in which SQL evaluates them, and has a stage built for each."""
+"""Visits the clauses of a query in the order in which SQL evaluates them, and has the builder add a stage for each."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ class Result(NamedTuple):
 
 @dataclasses.dataclass
 class _From:
-    """A part of FROM. Its stages are built only when WHERE has been handed out, since a join may need that."""
+    """A part of FROM. Its stages are built only after WHERE is distributed, since a join may need its conditions."""
 
     ids: set[str]
     build: Callable[[list[Node]], Stage]  # takes conditions on its columns
@@ -319,7 +319,7 @@ class Planner:
         return syntax.rewrite(value, replace) if known else value
 
     def _having(self, condition: Node, groups: list[Node], aliases: dict[str, Node]) -> Node:
-        """In HAVING and outside aggregates, an alias comes before a column that is not a group by itself."""
+        """In HAVING and outside aggregates, an alias takes precedence over a column that is not a group by itself."""
         grouped = set(map(self.binder.id_of, groups))
 
         def replace(node: Node) -> Node | None:
@@ -332,7 +332,7 @@ class Planner:
     def _modifiers(
         self, node: Node, items: list[tuple[str, Node]], scope: Scope, aliases: dict[str, Node] | None = None
     ) -> dict[str, Any]:
-        """DISTINCT, ORDER BY and LIMIT. In them, the name of an item comes before that of a column."""
+        """DISTINCT, ORDER BY and LIMIT. In these, a select item's name takes precedence over a column's."""
         binder, found = self.binder, {modifier["type"]: modifier for modifier in node["modifiers"]}
         named = {name.lower(): value for name, value in items}
 

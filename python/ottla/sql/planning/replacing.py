@@ -1,6 +1,6 @@
-"""Whether a query can go on from the offsets, the state and the result of the one that it replaces.
+"""Decides whether a query can continue from the offsets, state and result of the query that it replaces.
 
-The id of a column comes from its expression, so equal parts of two plans have equal ids. Equal ids prove nothing.
+The id of a column comes from its expression, so equal parts of two plans have equal ids. The converse does not hold.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ _FOR_PLANNING = ("inputs", "what", "number", "columns", "keys", "implies", "time
 
 
 def _meanings(plan: Plan, ids: Iterable[str]) -> dict[str, Any]:
-    """What these columns are made of, down to those of the sources. A stage with state speaks for its own."""
+    """The expressions behind these columns, down to the sources. A stateful stage is compared separately."""
     known: dict[str, list[Expression]] = {}
     for stage in plan.stages:
         if isinstance(stage, Scan):
@@ -49,7 +49,7 @@ def _state(plan: Plan, stage: Stage) -> Any:
 
 
 def _table_filters(plan: Plan) -> list[Any]:
-    """What decides which rows a table has. Its present rows would not follow a change."""
+    """The filters that decide which rows a table has. Existing rows would not reflect a change to them."""
     maps = [stage for stage in plan.stages if isinstance(stage, Map) and stage.is_table and stage.rest.sql]
     filters = [(stage.rest, [it.name for it in stage.ancestors() if it.bound()]) for stage in maps]
     constants = [stage.rows() for stage in plan.stages if isinstance(stage, Constant)]
@@ -59,7 +59,7 @@ def _table_filters(plan: Plan) -> list[Any]:
 
 
 def obstacle(old: Plan, new: Plan) -> str | None:
-    """Why the new plan cannot go on from the old one's offsets and state, or None."""
+    """Why the new plan cannot continue from the old one's offsets and state, or None."""
     sources = [{(it.relation.name, it.relation.topic, it.lookup) for it in plan.sources} for plan in (old, new)]
     states = [[stage for stage in plan.stages if stage.bound()] for plan in (old, new)]
     if sources[0] != sources[1]:
@@ -85,7 +85,7 @@ def changes_rows(old: Plan, new: Plan) -> bool:
 
 
 def extends(new: Relation, old: Relation) -> bool:
-    """Whether it only has more columns at its end."""
+    """Whether the new relation differs only by extra columns at the end."""
     return dataclasses.replace(new, columns=new.columns[: len(old.columns)]) == old
 
 

@@ -1,1 +1,1 @@
-"""How each part of a query follows its input: a module for each rule."""
+"""The rules by which each part of a query updates incrementally, with one module per rule."""

@@ -89,10 +89,10 @@ class Session(NamedTuple):
 
 
 class CloseSessions(Stage):
-    """Gives the rows of a session with its bounds, once the watermark has reached its end.
+    """Emits the rows of a session with its bounds, once the watermark has reached its end.
 
     remembers   each of its rows comes from one record. It then keeps the end of a session for one more gap, so that a
-                record behind the watermark is late only if it reaches into a session that was given
+                record behind the watermark is late only if it reaches into a session that was already emitted
     """
 
     rule = "close"

@@ -17,7 +17,7 @@ class Aggregate(NamedTuple):
 
 
 class Fold(Stage):
-    """With `is_final` the result is a stream: each window is given once, when the watermark has reached its end."""
+    """With `is_final` the result is a stream: each window is emitted once, when the watermark has reached its end."""
 
     rule = "fold"
 

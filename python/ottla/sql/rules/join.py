@@ -46,7 +46,7 @@ class Join(NamedTuple):
             stage.record = {}
 
     def matches_one(self, side: Stage) -> bool:
-        """Whether a row of the other side has at most one partner in this one."""
+        """Whether a row of the other side has at most one match in this one."""
         known = side.determined(id for pair in self.pairs for id in pair)
         return any(set(key) <= known for key in side.keys)
 
@@ -64,7 +64,7 @@ class Span(NamedTuple):
 
 
 def follow(stage: Stage, source: Stage, column: str, lag: int) -> None:
-    """Says that a stage gives the rows of a source up to `lag` behind the watermark, by one of its time columns."""
+    """Records that a stage emits the rows of a source up to `lag` behind the watermark, by one of its time columns."""
     known = source.times[column]
     for id, time in source.times.items():
         if id == column or time.window and (time.base == column or time.window == known.window):
@@ -178,7 +178,7 @@ class Delta(StreamJoin):
 
 
 class Hold(StreamJoin):
-    """A left row waits until the watermark is beyond its last possible partner, and is then joined once."""
+    """A left row waits until the watermark is beyond its last possible match, and is then joined once."""
 
     rule = "hold"
 
@@ -205,7 +205,7 @@ class Hold(StreamJoin):
 
 
 class AsOf(Hold):
-    """The right rows are versions. Of those with the same time, the last in `order` counts.
+    """The right rows are versions. Of those with the same time, the last in `order` wins.
 
     deleted   the column that marks a table's tombstones. They are versions, too, which match nothing
     """

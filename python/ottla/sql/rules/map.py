@@ -9,7 +9,7 @@ from ottla.sql.rules.store import Store
 
 
 class Map(Stage):
-    """Turns each row into any number of rows, by itself.
+    """Turns each row into any number of rows, independently of the other rows.
 
     computed   new columns
     rest       what follows the input in FROM: a lateral join or a WHERE
@@ -32,7 +32,7 @@ class Map(Stage):
         self.only_upserts = source.only_upserts and not rest
 
     def multiplies(self) -> Map:
-        """Says that a row may give several, so that the input's keys identify none."""
+        """Records that a row may produce several rows, so the input's keys are no longer unique."""
         self.keys = []
         self.only_upserts = False
         self.needed |= set(self.computed)  # an unnest that nobody reads still makes rows

@@ -1,6 +1,6 @@
 """The general rule: a step finds the keys that its rows touch, computes their result again, and compares.
 
-So no function needs code that takes a row back: after a deletion, `min` and `median` are just computed again.
+As a result, no function needs code to retract a row: after a deletion, `min` and `median` are simply recomputed.
 """
 
 from __future__ import annotations

@@ -17,7 +17,7 @@ ARRIVAL = "max(_timestamp) OVER (PARTITION BY _partition ORDER BY _offset ROWS U
 
 
 class Source(Stage):
-    """A stream or table that a query reads, however often it names it.
+    """A stream or table that a query reads, however many times the query names it.
 
     The pipeline puts the good records of a step into the view `records`. A table keeps the last one of each key.
 
@@ -82,7 +82,7 @@ class Source(Stage):
 
 
 class Scan(Stage):
-    """One mention of a source, with ids of its own."""
+    """One reference to a source, with its own column ids."""
 
     def __init__(self, source: Source, ids: dict[str, str], *, by_offset: bool) -> None:
         super().__init__(source)
@@ -109,7 +109,7 @@ class Scan(Stage):
             self.as_stream()
 
     def as_stream(self) -> None:
-        """Gives each record, also those of a table, where `_deleted` marks the tombstones."""
+        """Emits every record, even for a table, where `_deleted` marks the tombstones."""
         self.is_table = False
         self.keys = [[self.record["partition"], self.record["offset"]]]
         time = self.source.relation.event_time

@@ -49,7 +49,7 @@ class Time(NamedTuple):
 
 
 class Guard(NamedTuple):
-    """A record is late if its time is at or below `watermark - lag`. With windows, all of its first window must be."""
+    """A record is late if its time is at or below `watermark - lag`. With windows, its whole first window must be."""
 
     lag: int
     slide: int = 1
@@ -87,8 +87,8 @@ Reading = Union[Horizon, Literal["nothing", "all"]]
 
 class Stage:
     """
-    columns   the ids that it can give
-    keys      sets of columns of which each identifies a row
+    columns   the ids that it can produce
+    keys      sets of columns, each of which identifies a row
     implies   pairs of columns and another column that they determine
     times     the columns that follow the watermark
     record    the ids of the "time", "partition", "offset" and "key" of the record that a row came from, of whether
@@ -120,7 +120,7 @@ class Stage:
     # --- Planning
 
     def demand(self) -> None:
-        """Tells the inputs what it uses of them. All later stages have done so before."""
+        """Tells the inputs which of their columns it uses. All later stages have already done so."""
         for source in self.inputs:
             source.needed |= self.needed & source.columns
             source.reading = self.reading
@@ -141,7 +141,7 @@ class Stage:
         return min(windows, key=lambda horizon: horizon.lag, default=None)
 
     def bound(self) -> str:
-        """What bounds its state, for people. A stage without state has no text."""
+        """Describes what bounds its state, for display. Empty for a stateless stage."""
         return ""
 
     def delays(self) -> bool:
@@ -149,7 +149,7 @@ class Stage:
         return self.rule in ("hold", "close") or bool(getattr(self, "retention", None))
 
     def split_by(self) -> Collection[str] | None:
-        """Rows that differ in one of these columns never affect each other. None says so of all rows."""
+        """Rows that differ in one of these columns never affect each other. None means that no rows do."""
         return None
 
     # --- Running
@@ -173,22 +173,22 @@ class Stage:
         return None
 
     def run(self, step: Step) -> None:
-        """Brings its delta and its rows up to date. The inputs have run before."""
+        """Brings its delta and its rows up to date. The inputs have already run."""
 
     def expire(self, step: Step) -> None:
-        """Drops the state that no later step needs. All stages have run before."""
+        """Drops the state that no later step needs. All stages have already run."""
 
     def waits_for(self, store: Store) -> tuple[int, str] | None:
-        """The least watermark at which it would give more rows, and which ones."""
+        """The lowest watermark at which it would emit more rows, and a description of those rows."""
         return None
 
     def expiry(self, own: Horizon | None) -> Horizon | None:
-        """Which rows of a table may go, if the stage itself needs none that `own` has passed."""
+        """Which rows of a table may be dropped, if the stage itself needs none that `own` has passed."""
         return own if self.reading == "nothing" else None if self.reading == "all" else self.reading
 
 
 class Retention(NamedTuple):
-    """Drops what has had no record for a time."""
+    """Drops the state that has received no record for a given time."""
 
     column: str
     duration: int
@@ -211,7 +211,7 @@ class Retention(NamedTuple):
 
 
 def listed(columns: Iterable[str], table: str = "") -> str:
-    """A select list. SQL has no empty one."""
+    """Formats a select list. It returns a dummy column if there are none, because SQL has no empty list."""
     items = sorted(columns) if isinstance(columns, (set, frozenset)) else list(columns)
     return ", ".join(f"{table}.{item}" if table else item for item in items) or "true AS _none"
 
@@ -221,7 +221,7 @@ def same_key(key: Sequence[str], left: str, right: str) -> str:
 
 
 def key_part(id: str, type: str) -> str:
-    """Values that SQL takes for equal must give the same bytes, but zero and NaN have a sign."""
+    """Values that SQL considers equal must give the same bytes, but zero and NaN have a sign."""
     is_float = type in ("FLOAT", "DOUBLE")
     return f"if({id} = 0 OR isnan({id}), abs({id}), {id})" if is_float else id
 

@@ -71,7 +71,7 @@ class Store:
 
     @contextlib.contextmanager
     def transaction(self, *, keep: bool = True) -> Iterator[None]:
-        """Undoes all changes after an exception, and without `keep` in any case."""
+        """Undoes all changes after an exception, or always if `keep` is not set."""
         before = dict(self.counts), dict(self.marks), dict(self._garbage)
         self.fetch("BEGIN")
         is_kept = False

@@ -104,7 +104,7 @@ _hints = functools.cache(typing.get_type_hints)
 
 
 def typed(hint: Any, value: Any) -> Any:
-    """A value of JSON as this type. Numbers and the types of columns become parts of SQL, so none is trusted."""
+    """Converts a JSON value to this type. Numbers and the types of columns become parts of SQL, so none is trusted."""
     origin, arguments = typing.get_origin(hint), typing.get_args(hint)
     if isinstance(hint, type) and dataclasses.is_dataclass(hint):
         return hint(**{name: typed(_hints(hint)[name], member) for name, member in value.items()})
@@ -161,7 +161,7 @@ class Catalog:
         return [it for it in self.definitions() if it.is_query and it.relation.topic == relation.topic]
 
     def watermark(self, source: Relation, read: Mapping[int, int]) -> int | None:
-        """That of the queries that write a stream, for a reader at these offsets. None if they give it none."""
+        """Returns the watermark of the queries that write a stream, for a reader at these offsets, or None."""
         writers, marks = self.writers(source), []
         if source.kind == "table" or not all(
             writer.has_watermark and writer.relation.timestamp == source.timestamp for writer in writers
@@ -174,7 +174,7 @@ class Catalog:
         return min(marks, default=None)
 
     def refresh(self, *, age_max: float = 0) -> None:
-        """Reads what is new, unless it did so many seconds ago. It creates no topic, and does not flush."""
+        """Reads new records, unless the copy is recent enough. It neither creates the topic nor flushes."""
         if 0 <= time.time() - self._refreshed < age_max:
             return
         with self._lock:
@@ -270,7 +270,7 @@ class Catalog:
 
 
 def _promise(status: Any, read: Mapping[int, int], idle: int | None) -> tuple[int, bool]:
-    """A task's watermark for a reader at these offsets, and whether the task is silent and the reader has all of it."""
+    """A task's watermark for a reader at these offsets, and whether the task is silent and the reader has caught up."""
     mark, is_read = NEVER, True
     with contextlib.suppress(*MALFORMED):  # a task without a status promises nothing
         for promised, *ends in status["written"]:

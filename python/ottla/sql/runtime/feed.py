@@ -1,4 +1,4 @@
-"""Reads the sources of a continuous query, and runs its pipeline on what has come."""
+"""Reads the sources of a continuous query, and runs its pipeline on the records that arrive."""
 
 from __future__ import annotations
 
@@ -86,7 +86,7 @@ class Link(Connection):
         return self
 
     def close(self, timeout: float | None = None) -> None:
-        """Does not flush: all that counts was waited for."""
+        """Closes without flushing, because every record that matters has already been waited for."""
         self._release()
 
     def check(self) -> None:
@@ -126,7 +126,7 @@ class Link(Connection):
 
 
 def topic_settings(link: Connection, topic: str) -> dict[str, str]:
-    """Nothing if the user may not see them, or the broker does not know the topic."""
+    """Returns the topic's settings, or nothing if the user may not see them or the broker does not know the topic."""
     try:
         return {
             setting["name"]: setting["value"]
@@ -139,7 +139,7 @@ def topic_settings(link: Connection, topic: str) -> dict[str, str]:
 
 
 def identity_of(connection: Connection, topic: str, topic_id: str) -> str:
-    """What a topic has in common with its mirrors and its restored copies, whose offsets mean the same."""
+    """An identity that a topic shares with its mirrors and restored copies, whose offsets have the same meaning."""
     return topic_settings(connection, topic).get("ottla.origin.id") or topic_id
 
 
@@ -228,7 +228,7 @@ class Feed:
 
     @property
     def is_settled(self) -> bool:
-        """Whether all is read, and no step is to come without a new record."""
+        """Whether everything has been read, and no further step will run without a new record."""
         pipeline, watermarks = self.pipeline, self.pipeline.watermarks
         is_read = not self.is_new and len(self.at_end) == len(self.offsets)
         return (
@@ -285,7 +285,7 @@ class Feed:
         return batches, moved
 
     def seek(self, offsets: Offsets) -> None:
-        """Has `poll` read these partitions from these offsets, and no others."""
+        """Makes `poll` read these partitions from these offsets, and no others."""
         if offsets == self.positions:
             return
         for consumer, names in self._consumers:
@@ -327,7 +327,7 @@ class Feed:
     def _follow_writers(self, *, has_records: bool) -> None:
         """Takes the watermarks of the queries that write its sources, as far as their records were in earlier steps.
 
-        A new writer takes longer to begin than the catalog may be old. So its records move no watermark.
+        A new writer takes longer to start than the catalog can be stale, so its records do not move a watermark.
         """
         watermarks = self.pipeline.watermarks
         sources = [it for it in self.pipeline.plan.sources if it.timeline.counts]
@@ -344,7 +344,7 @@ class Feed:
     def _lift(self, moved: Offsets) -> int:
         """Lifts the silent partitions, and returns the watermark by `max_delay`.
 
-        A lift makes records late. So a partition that only seems silent, because its fetches fail, must get none.
+        A lift makes records late, so a partition that only seems silent because its fetches fail must not be lifted.
         """
         pipeline = self.pipeline
 
@@ -368,7 +368,7 @@ class Feed:
         self._ends_checked = monotonic()
 
     def check_topics(self) -> dict[str, int]:
-        """Raises Paused if a topic is not the same any more. Returns the numbers of partitions."""
+        """Raises Paused if a topic was replaced. Returns the partition counts."""
         counts = {}
         for topic in sorted({*self.topics.values(), *self._identities}):
             found, counts[topic] = self._link.describe(topic)

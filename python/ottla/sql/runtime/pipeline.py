@@ -37,7 +37,7 @@ _MACHINE_ERRORS = (duckdb.OutOfMemoryException, duckdb.IOException, duckdb.Inter
 
 
 class Paused(Exception):
-    """The query cannot go on. The message says why, and what would help."""
+    """Raised when the query cannot continue. The message says why, and what would help."""
 
 
 @dataclasses.dataclass
@@ -45,9 +45,9 @@ class Step:
     """What one transaction writes. The Arrow streams are valid until the next step.
 
     offsets     the next offsets of the partitions that had records
-    watermark   that of the query after it; a replay must set it
+    watermark   the query's watermark after this step; a replay must set it
     skipped     the records whose expressions raised; a replay must leave them out
-    is_last     the batches are used up
+    is_last     whether this step consumed the rest of the batches
     """
 
     output: Any = None
@@ -70,10 +70,10 @@ class _Part(NamedTuple):
 
 
 class Pipeline:
-    """A step is committed in DuckDB when it is yielded. If its Kafka transaction fails, the pipeline is useless.
+    """A step is committed in DuckDB when it is yielded. If its Kafka transaction fails, the pipeline must be discarded.
 
     partitions   of each source, by its name
-    directory    the only one that its SQL can reach; it spills there
+    directory    the only directory that its SQL can access; it spills there
     encode       makes the query for the output from a subquery of `Plan.output`
     """
 
@@ -272,7 +272,7 @@ class Pipeline:
                 rest = _joined(rest)
 
     def _culprits(self, part: _Part, lookups: list[_Part]) -> Iterator[tuple[int, str]]:
-        """The records that raise by themselves, with the reasons. It halves the part until it has found each."""
+        """Finds the records that raise on their own, and the reasons, by bisecting the part."""
         if part.end > part.start and (reason := self._error_alone([*lookups, part])):
             if part.end - part.start == 1:
                 yield part.start, reason
@@ -282,7 +282,7 @@ class Pipeline:
                 yield from self._culprits(part._replace(start=middle), lookups)
 
     def _error_alone(self, parts: list[_Part]) -> str | None:
-        """Runs records through the stages that take each by itself, and keeps nothing."""
+        """Runs records through the per-record stages, and discards the result."""
         store, ranges = self._store, {part.source: self._range(part) for part in parts}
         for source in self.plan.sources:
             self._show(source, ranges.get(source, "false"), int(source in ranges))
@@ -419,7 +419,7 @@ class Pipeline:
         return min(self.watermarks.of_sources().values(), default=NEVER)
 
     def next_watermark(self, marks: Mapping[Partition, int] | None = None) -> int:
-        """That of the query after a step that raises these marks."""
+        """Returns the query's watermark after a step that raises these marks."""
         sources = self.watermarks.of_sources(marks) if self.plan.is_timed else {}
         least = min((mark - self._slack[name] for name, mark in sources.items()), default=NEVER)
         return max(least, self.watermarks.current)
@@ -434,7 +434,7 @@ class Pipeline:
         return mark if is_useful else NEVER
 
     def promise(self) -> int:
-        """No later record of the result has an earlier event time, unless it comes from one that is out of order."""
+        """Returns a lower bound on the event time of future output records, except those from out-of-order input."""
         mark = self.watermarks.current if self.plan.delays else self.reached()
         return NEVER if self.plan.lag is None or mark == NEVER else (mark - self.plan.lag + 1) // 1000 * 1000
 

@@ -50,7 +50,7 @@ def group_of(definition: Definition) -> str:
 
 
 def topic_of(definition: Definition) -> str:
-    """It has the id, because DeleteRecords is not fenced: a zombie must not reach the state of a successor."""
+    """The name includes the id, because DeleteRecords is not fenced: a zombie must not reach its successor's state."""
     return f"{group_of(definition)}_{definition.id}_state"
 
 
@@ -192,7 +192,7 @@ class StateLog:
         self._cut(first.result().offset)
 
     def _cut(self, offset: int) -> None:
-        """A committed snapshot starts at `offset`. So a zombie may send this at any later time."""
+        """Deletes the records before `offset`, where a committed snapshot starts. This is safe even for a zombie."""
         if offset <= 0:  # the broker no longer knows it, and -1 would delete everything
             return
         topics = [{"name": self._topic, "partitions": [{"partitionIndex": self._index, "offset": offset}]}]

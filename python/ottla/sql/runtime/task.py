@@ -62,7 +62,7 @@ _log = logging.getLogger("ottla.sql")
 
 @dataclasses.dataclass(frozen=True)
 class Status:
-    """What a task says about itself, or the sum for a query. All of it is committed."""
+    """The status that a task reports, or the sum over a query's tasks. It reflects only committed work."""
 
     state: str = "starting"  # also "running", "recovering", "paused" and "stopped": no worker runs it
     worker: str = ""
@@ -81,7 +81,7 @@ class Status:
     topics: dict[str, str] = dataclasses.field(default_factory=dict)  # the ids of the topics that the offsets are for
     settled: bool = False  # no step is to come without a new record
     written: list[list[int]] = dataclasses.field(default_factory=list)
-    """Watermarks of the result, the newest last. After each come the offsets from which on it holds."""
+    """Watermarks of the result, newest last. Each is followed by the offsets from which it applies."""
     followed: dict[str, int] = dataclasses.field(default_factory=dict)  # by source: the watermark of its writers
     reported: float = 0  # when the task has found all this, in seconds since 1970
     updated: float = 0  # the worker's last heartbeat
@@ -89,7 +89,7 @@ class Status:
 
     @staticmethod
     def from_json(fields: Mapping[str, Any]) -> Status:
-        """One that cannot be read counts as none."""
+        """An unreadable status is treated as missing."""
         with contextlib.suppress(*MALFORMED):
             status: Status = typed(Status, {name: fields[name] for name in fields.keys() & vars(Status())})
             has_positions = all(list(map(type, position)) == [str, int, int] for position in status.offsets)
@@ -286,7 +286,7 @@ class Task:
 class _Attempt:
     """The state of a task, from its recovery until something fails. Costs are seconds of this thread's CPU time.
 
-    It recovers with the revision that has run the committed steps, because another one would not repeat them.
+    It recovers with the revision that ran the committed steps, because another one would not repeat them.
     """
 
     def __init__(
@@ -360,7 +360,7 @@ class _Attempt:
         self._changed_at = monotonic() if steps else None  # the first step after the last snapshot
 
     def hand_over(self) -> bool:
-        """If it has recovered with an earlier revision, it writes a snapshot for the present one, and ends."""
+        """If it has recovered with an earlier revision, it writes a snapshot for the current one, and ends."""
         if self._successor is None:
             return False
         definition, plan = self._successor
@@ -496,7 +496,7 @@ class _Attempt:
         return self.number > number
 
     def finish(self) -> None:
-        """With a last snapshot the next owner needs no replay, so retention cannot delete what it needs."""
+        """Writes a final snapshot. The next owner then needs no replay, so retention cannot delete records it needs."""
         if self._changed_at is not None and self._plan.has_state and self._snapshot_cost <= _LAST_SNAPSHOT_SECONDS_MAX:
             self._snapshot()
 

@@ -1,4 +1,4 @@
-"""How far a query's input has come in event time, and when silent partitions are lifted. The time is passed in."""
+"""Tracks the event-time progress of a query's input, and when silent partitions are lifted. The time is passed in."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _LEAD_MAX = 10 * SECOND  # how far a partition may get ahead of one that has rec
 class Watermarks:
     """Only `current` has an effect on results, so a replay need not repeat the others.
 
-    marks      for each partition that counts, its greatest event time minus the grace
+    marks      for each partition that counts for the watermark, its greatest event time minus the grace
     promised   for each source that queries write, their watermark. It replaces the marks of that source
     current    the watermark of the query, after its last step
     """
@@ -42,9 +42,10 @@ class Watermarks:
     def idle_lifts(
         self, now: float, at_end: Collection[Partition], clocks: Mapping[str, int] | None = None
     ) -> dict[Partition, int]:
-        """Lifts each partition that was silent for `idle` to the mark that the foremost of its source had `idle` ago.
+        """Lifts each partition that has been silent for `idle` to the mark that its source's leading partition had
+        `idle` ago.
 
-        The present one would make the records of a bulk load late that are still on their way to another partition.
+        Using the current mark would make records late that a bulk load is still sending to another partition.
 
         clocks   the sources whose times are those of the clock, with their grace. They follow the clock while silent
         """
@@ -86,9 +87,9 @@ class Watermarks:
 
 
 def thinned(history: list[list[int]], size_max: int) -> list[list[int]]:
-    """At most so many entries. An entry is a watermark and the offsets from which on it holds.
+    """Thins the history to `size_max` entries. An entry is a watermark and the offsets from which it applies.
 
-    The newest quarter stays. The others are further apart the older they are, because most readers are near the end.
+    The newest quarter is kept. Older entries are increasingly far apart, because most readers are near the end.
     """
     while len(history) > max(size_max, 2):
         totals = [0, *(sum(entry[1:]) for entry in history)]

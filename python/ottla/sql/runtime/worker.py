@@ -1,6 +1,6 @@
 """Decides which process runs which task, and what statements and `wait` ask of the tasks, wherever they run.
 
-Only fencing makes a query exactly once. The rules here keep two processes from fencing each other for ever.
+Exactly-once processing depends only on fencing. The rules here just keep two processes from fencing each other forever.
 """
 
 from __future__ import annotations
@@ -94,7 +94,7 @@ class _Supervisor:
         return True
 
     def close(self) -> None:
-        """Stops the tasks, and leaves them to others. If the cluster does not answer, it gives up after seconds."""
+        """Stops the tasks, and leaves them to others. If the cluster is silent, it gives up after a few seconds."""
         self._stopping.set()
         if self._pid != os.getpid() or self._thread is threading.current_thread():
             return
@@ -188,7 +188,7 @@ class _Supervisor:
         return None if fields is None else Status.from_json(fields)
 
     def _claimed(self, definition: Definition, index: int) -> float:
-        """The highest rank among the programs that run this task. Only this machine's clock says whether they live."""
+        """The highest rank among the programs that run this task. Their liveness is judged by the local clock alone."""
         key, now = (definition.id, index), monotonic()
         found = self._stored(definition, index) or Status()
         claim, seen = self._claims.get(key, (Status(), now))
@@ -203,7 +203,7 @@ class _Supervisor:
         self._catalog.put_status(task.definition, task.index, fields)
 
     def _retire(self, running: _Running) -> None:
-        """Says how a task has ended, unless another owner has spoken since."""
+        """Reports how a task ended, unless another owner has reported since."""
         task = running.task
         stored = self._stored(task.definition, task.index)
         is_own = stored is None or (stored.worker, stored.since) == (self.name, task.status.since)
@@ -253,8 +253,8 @@ class LocalWorker(_Supervisor):
     def start(self, definition: Definition, *, standby: bool = False) -> None:
         """Runs a query that is in the catalog, whenever it is not paused, until it is dropped or replaced.
 
-        It runs only this very definition, because whoever may write the catalog could put another under its id.
-        With `standby` it ranks below all programs that have chosen the query before, and so runs it after them.
+        It runs only this exact definition, because whoever may write the catalog could put another under its id. With
+        `standby` it ranks below all programs that have chosen the query before, and so runs it after them.
         """
         definition = Definition.from_json(definition.to_json())  # as the catalog will give it
         with self._lock:
@@ -275,11 +275,11 @@ class LocalWorker(_Supervisor):
         return definition.id in self._chosen and self._chosen[definition.id][0].is_exactly(definition)
 
     def wake(self) -> None:
-        """Has it look at the catalog now, because this process has changed it."""
+        """Makes it check the catalog now, because this process has changed it."""
         self._wake.set()
 
     def statuses(self, definition: Definition) -> dict[int, Status]:
-        """Those of the tasks that it runs. They are newer than the catalog's."""
+        """Returns the statuses of the tasks that it runs. They are newer than those in the catalog."""
         tasks = [running.task for key, running in list(self._running.items()) if key[0] == definition.id]
         return {
             task.index: dataclasses.replace(task.status, updated=time.time())
@@ -308,7 +308,7 @@ class Worker(_Supervisor):
         self._slot_count = _SLOT_COUNT
 
     def run(self) -> None:
-        """Works until `close`; in the main thread also until SIGTERM or Ctrl-C. Raises if the cluster refuses it."""
+        """Runs until `close` or, in the main thread, until SIGTERM or Ctrl-C. Raises if the cluster rejects it."""
         with contextlib.ExitStack() as stack:
             if threading.current_thread() is threading.main_thread():
                 before = signal.signal(signal.SIGTERM, signal.default_int_handler)
@@ -388,7 +388,7 @@ def prepare(connection: Connection, definition: Definition) -> None:
 
 
 def fence(connection: Connection, definition: Definition) -> None:
-    """No task that runs now commits another step."""
+    """Fences the running tasks, so that none of them can commit another step."""
     for index in range(definition.options.tasks):
         connection.transactional(snapshot.transactional_id(definition, index)).close()
 
@@ -438,7 +438,7 @@ def task_statuses(catalog: Catalog, definition: Definition, local: LocalWorker |
 def status(
     connection: Connection, catalog: Catalog, definition: Definition, local: LocalWorker | None = None
 ) -> Status:
-    """The status of a query, summed over its tasks, as the catalog was last read. The lag is that of now."""
+    """The status of a query, summed over its tasks, as of the last catalog read. The lag is current."""
     definition = catalog.current(definition) or definition
     tasks = task_statuses(catalog, definition, local)
     worst = min(tasks, key=lambda task: STATES.index(task.state))
@@ -481,7 +481,7 @@ def wait(
     timeout: float | None = 60,
     local: LocalWorker | None = None,
 ) -> list[Definition]:
-    """Waits until all that was sent before is in the query's topic, through all queries that lead to it. Returns all.
+    """Waits until all earlier records have reached the query's topic through its upstream queries. Returns them all.
 
     Raises an Error with the code INVALID_STATE if one of them is paused or gone, and a TimedOutError.
     """
@@ -496,7 +496,7 @@ def wait(
 
 
 def leading_to(catalog: Catalog, topics: set[str], seen: set[str]) -> Iterator[Definition]:
-    """The queries that lead to these topics, each after those that lead to it."""
+    """Returns the queries upstream of these topics, each after its own upstream queries."""
     for definition in catalog.definitions():
         if (
             definition.is_query
@@ -509,7 +509,7 @@ def leading_to(catalog: Catalog, topics: set[str], seen: set[str]) -> Iterator[D
 
 
 def _wait_for_lookups(link: Link, catalog: Catalog, definition: Definition, on_wait: Callable[[str], None]) -> None:
-    """A new query would join the history of its stream with tables that other queries have not filled yet."""
+    """Waits, because a new query would otherwise join its stream's backlog with tables that are not filled yet."""
     topics = {source.relation.topic for source in definition.plan().sources if source.lookup}
     done: set[str] = set()  # a writer may be replaced meanwhile
     while writer := next(
@@ -541,7 +541,7 @@ def _wait_for(
     *,
     settles: bool,
 ) -> None:
-    """With `on_wait`, which is called between two looks, a query that is paused or gone is no error.
+    """With `on_wait`, which is called between checks, a paused or dropped query is not an error.
 
     settles   it also waits until the watermark has come as far as those records allow
     """

@@ -1,4 +1,4 @@
-"""Turns records into rows. The native decoder reads keys and values, and SQL adds what the records say besides."""
+"""Turns records into rows. The native decoder reads keys and values, and SQL adds the other record fields."""
 
 from __future__ import annotations
 
@@ -77,7 +77,7 @@ def _expects(name: str, type: str) -> str:
 
 
 class Decoder:
-    """Gives a row for each record, and raises for none.
+    """Produces a row for each record, and never raises for a bad one.
 
     Its columns are `_partition`, `_offset`, `_timestamp`, `_deleted`, `_problem` (why the record is bad, or NULL), and
     then `columns`. Those may be pseudocolumns and KEY_BYTES. No other column is checked. `_deleted` marks a record

@@ -32,7 +32,7 @@ _TIME = re.compile(r"\d{4}-\d\d-\d\d([T ]\d\d:\d\d:\d\d(?:\.(\d{1,9}))?(?:Z|[-+]
 def discover(connection: Any, topic: str, value_format: Format | None = None) -> Relation:
     """The topic as a stream, or as a table if it is compacted. A declaration without columns may name the format.
 
-    Raises UnknownTopicError if there is no such topic, and SqlError if nothing tells its columns.
+    Raises UnknownTopicError if there is no such topic, and SqlError if its columns cannot be inferred.
     """
     sample = _sample(connection, topic)
     values = [value for value, _ in sample]
@@ -64,7 +64,7 @@ def discover(connection: Any, topic: str, value_format: Format | None = None) ->
 
 
 def latest_schema(connection: Any, subject: str) -> Schema | None:
-    """None if there is no such subject, or no registry."""
+    """Returns None if there is no such subject, or no registry."""
     try:
         return connection.subject(subject).schema()  # type: ignore[no-any-return]
     except Error as error:
@@ -105,7 +105,7 @@ def _sample(connection: Any, topic: str) -> list[tuple[bytes, bool]]:
 
 
 def schema_columns(connection: Any, topic: str, what: str) -> list[Column]:
-    """The fields in the latest schema of the "key" or the "value". A schema that is no record is one column."""
+    """The fields in the latest schema of the "key" or the "value". A schema that is not a record is one column."""
     empty = connection.topic(topic, **{what: "registry"}).read(end="earliest")
     with duckdb.connect() as db:
         type = db.from_arrow(empty).select(quote(what)).types[0]
@@ -127,7 +127,7 @@ def _from_registry(connection: Any, topic: str, kind: Kind) -> Relation | None:
 
 
 def _relation(topic: str, kind: Kind, fields: Sequence[Column], format: Format, **more: Any) -> Relation:
-    """A field gets a number after its name if DuckDB or a query could not tell it from another column."""
+    """A field gets a number after its name if DuckDB or a query could not distinguish it from another column."""
     columns, renamed, taken = [], [], {"", *INTERNAL_COLUMNS}
     for name, type in fields:
         if name.lower() in taken or (name.lower() == "rowtime" and type != "TIMESTAMP"):

@@ -287,7 +287,7 @@ class Codec:
     def send(self, out: Any, table: Any) -> int:
         """Sends what `encode` selected, in the transaction `out` if there is one, and returns the count.
 
-        A subject that somebody else has made keeps its schema. Otherwise Avro gets the schema of the columns.
+        A subject that someone else created keeps its schema. Otherwise Avro gets the schema of the columns.
         """
         if self._written is None:
             serdes: dict[str, Any] = dict(self._serdes)

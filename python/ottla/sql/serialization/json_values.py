@@ -141,7 +141,7 @@ def write(type: str, value: str, form: Form, depth: int = 0, *, is_ksqldb: bool 
 
 
 def normal(type: str, value: str) -> str:
-    """Zero and NaN have several bit patterns. This is always the same one."""
+    """Normalizes zero and NaN, which have several bit patterns, to a single one."""
     if type in ("FLOAT", "DOUBLE"):
         return f"(CASE WHEN {value} = 0 THEN 0::{type} WHEN isnan({value}) THEN 'nan'::{type} ELSE {value} END)"
     return value

@@ -43,7 +43,7 @@ def _text(text: str) -> str:
 
 
 def parsing(pattern: str, *, has_zone: bool = False, may_raise: bool = True) -> str:
-    """A TIMESTAMP in UTC. The zone counts only if the text names none.
+    """A TIMESTAMP in UTC. The zone applies only if the text has none.
 
     may_raise   a text may name any zone. For an unknown one DuckDB raises an error that try() does not catch
     """
