@@ -147,7 +147,7 @@ class Node:
 
         It hands its partitions over to other leaders, finishes the requests in progress, and syncs its files.
         """
-        self._cluster._await_unhindered_sends()
+        self._cluster._wait_for_earlier_sends()
         self._cluster._fault("stop", node=self.number)
 
     def restart(self) -> None:
@@ -211,7 +211,7 @@ class FaultApi:
             text = f"previously sent records were not acknowledged within {seconds:g} s, so nothing was done"
             raise TimedOutError(ErrorCode.TIMED_OUT, text, retriable=True)
 
-    def _await_unhindered_sends(self) -> None:
+    def _wait_for_earlier_sends(self) -> None:
         """Waits so that a new fault does not hit earlier records. An older fault may hold them back on purpose."""
         if not self._drains_within(_FAULTY_SEND_SECONDS) and not self._fault("list"):
             self._await_sends()

@@ -61,7 +61,7 @@ class ClusterFaults(FaultApi):
 
         Writes with acks=all wait for the node until it leaves the ISR after ottla.replica.stall.timeout.ms (3 s).
         """
-        self._await_unhindered_sends()
+        self._wait_for_earlier_sends()
         return Fault(self, self._fault("slow_follower", node=node, delay_ms=duration_ms("delay", delay)))
 
     def unclean_election(self, topic: TopicOrName, partition: int = 0, to: Node | int | None = None) -> int | None:

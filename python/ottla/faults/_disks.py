@@ -38,7 +38,7 @@ class DiskFaults(FaultApi):
 
         This delays producers and commits on this node, and `acks=all` writes wherever the node is an in-sync follower.
         """
-        self._await_unhindered_sends()
+        self._wait_for_earlier_sends()
         return Fault(self, self._fault("slow_disk", node=node, delay_ms=duration_ms("delay", delay)))
 
     def full_disk(self, node: Node | int) -> Fault:
@@ -47,7 +47,7 @@ class DiskFaults(FaultApi):
         Its partitions continue without it if `min.insync.replicas` other replicas have space. The remaining partitions
         reject writes with KAFKA_STORAGE_ERROR.
         """
-        self._await_unhindered_sends()
+        self._wait_for_earlier_sends()
         return Fault(self, self._fault("full_disk", node=node))
 
     def power_cut(self, *nodes: Node | int, restart: bool = True) -> list[LostRecords]:

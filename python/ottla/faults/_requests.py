@@ -180,7 +180,7 @@ class RequestFaults(FaultApi):
         0
         1
         """
-        self._await_unhindered_sends()
+        self._wait_for_earlier_sends()
         state = self._fault(
             "inject",
             api=api,
@@ -204,7 +204,7 @@ class RequestFaults(FaultApi):
 
     def record_requests(self, enabled: bool = True) -> None:
         """Clears the request log, and turns it on or off."""
-        self._await_unhindered_sends()
+        self._wait_for_earlier_sends()
         self._fault("record_requests", enabled=enabled)
 
     def requests(

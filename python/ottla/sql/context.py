@@ -39,7 +39,7 @@ class Context:
         self.local: worker.LocalWorker | None = None
         self.watches: dict[str, Watch] = {}
         self.pumps: weakref.WeakSet[Background] = weakref.WeakSet()
-        self._told: dict[str, int] = {}  # by the id of a query: its dead letters that a warning has named
+        self._warned_counts: dict[str, int] = {}  # by query id: how many dead letters were already reported
         self._lock = threading.Lock()
 
     def close(self) -> None:
@@ -88,8 +88,8 @@ class Context:
         for query in queries:
             tasks = worker.task_statuses(self.catalog, query, self.local)
             late, bad = sum(task.late for task in tasks), sum(task.bad for task in tasks)
-            if late + bad > self._told.get(query.id, 0):
-                self._told[query.id] = late + bad
+            if late + bad > self._warned_counts.get(query.id, 0):
+                self._warned_counts[query.id] = late + bad
                 warn(f"query {query.name}: {dead_letters_text(query, late, bad)}")
 
     def warn_of_gaps(self, relations: Iterable[Relation]) -> None:

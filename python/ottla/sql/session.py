@@ -253,7 +253,7 @@ class Session:
         new = dataclasses.replace(
             new, id=old.id, starts=old.starts, options=dataclasses.replace(new.options, start=start)
         )
-        if self._means(old, new) and start == old.options.start:
+        if self._same_query(old, new) and start == old.options.start:
             return old
         reason = replacing.obstacle(old.plan(), new.plan()) or replacing.unreadable(old.relation, new.relation)
         if reason := reason or ("it has a different start" if start != old.options.start else None):
@@ -261,13 +261,13 @@ class Session:
             lost = " and ".join(name for name, found in bounds.items() if any(found.starts.values()))
             raise SqlError(
                 f"{old.name} cannot continue from its current position, because {reason}. To delete its rows and "
-                f"recompute them, first run {_ending([old])} DELETE TOPIC"
+                f"recompute them, first run {_drop_statements([old])} DELETE TOPIC"
                 + f". The oldest records of {lost} are gone"
                 * bool(lost)
             )
         return dataclasses.replace(new, revision=old.revision + 1)
 
-    def _means(self, stored: Definition, given: Definition) -> bool:
+    def _same_query(self, stored: Definition, given: Definition) -> bool:
         """Whether a stored query matches the one that this program defined, apart from its start position."""
         if stored.select is None or given.select is None:
             return False
@@ -352,7 +352,7 @@ class Session:
             return Message(f"Created {kind} {name}" if new is not old else f"{kind.capitalize()} {name} already exists")
         is_own = new is not old
         with contextlib.suppress(SqlError, duckdb.Error):
-            is_own = is_own or (run and self._means(new, given(_Names(self, {}))))
+            is_own = is_own or (run and self._same_query(new, given(_Names(self, {}))))
         if run and is_own:
             self.context.run(new, is_new=new is not old)
         elif run:
@@ -417,7 +417,9 @@ class Session:
             and (users := self._users(old.relation))
             and not replacing.extends(new.relation, old.relation)
         ):
-            raise SqlError(f"{old.name} cannot be replaced like this while it is in use; first {_ending(users)}")
+            raise SqlError(
+                f"{old.name} cannot be replaced like this while it is in use; first {_drop_statements(users)}"
+            )
         if not new.is_query:
             return
         if new.options.tasks > TASKS_MAX:
@@ -468,7 +470,7 @@ class Session:
             return
         named = [definition for definition in self.catalog.definitions() if definition.relation.topic == topic]
         drop = (
-            _ending(sorted(named, key=lambda definition: not definition.is_insert))
+            _drop_statements(sorted(named, key=lambda definition: not definition.is_insert))
             or f"DROP {new.relation.kind.upper()} {quote_if_needed(topic)}"
         )
         instead = f"choose another name or kafka_topic, or delete it: {drop} DELETE TOPIC"
@@ -542,7 +544,7 @@ class Session:
         if old is not None:
             relation = old.relation
             if old.is_insert or relation.kind != statement.kind:
-                raise _error(f"{name} is not a {statement.kind}; use {_ending([old])}", statement, name)
+                raise _error(f"{name} is not a {statement.kind}; use {_drop_statements([old])}", statement, name)
         elif statement.delete_topic and name in names.topics and not name.startswith((TOPIC, "__")):
             relation = Relation(name, statement.kind, name, ())  # only the exact name of a topic deletes it
         elif statement.if_exists:
@@ -562,7 +564,7 @@ class Session:
                     and definition.name.lower() != name.lower()
                 ]
             if users:
-                raise _error(f"{name} is in use; first {_ending(users)}", statement, name)
+                raise _error(f"{name} is in use; first {_drop_statements(users)}", statement, name)
             if statement.delete_topic and old is not None and old.read_only:
                 raise _error(f"{name} is a SOURCE, so its topic is not deleted", statement, name)
 
@@ -784,7 +786,7 @@ def _version(definition: Definition | None) -> tuple[str, str, int] | None:
     return None if definition is None else (definition.id, definition.text, definition.revision)
 
 
-def _ending(definitions: Sequence[Definition]) -> str:
+def _drop_statements(definitions: Sequence[Definition]) -> str:
     """The statements that remove these definitions."""
     verbs = ["TERMINATE" if it.is_insert else f"DROP {it.relation.kind.upper()}" for it in definitions]
     return " and ".join(f"{verb} {quote_if_needed(it.name)}" for verb, it in zip(verbs, definitions))

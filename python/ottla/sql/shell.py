@@ -109,7 +109,7 @@ class Shell:
 
     def _print(self, result: object) -> None:
         if isinstance(result, Query):
-            self._say(self._who_runs(result))
+            self._say(self._runner_message(result))
         elif isinstance(result, Changes):
             with result:
                 if self._has_prompt:
@@ -124,7 +124,7 @@ class Shell:
             if not self._as_json:
                 self._say(f"({count(len(result), 'row')})")
 
-    def _who_runs(self, query: Query) -> str:
+    def _runner_message(self, query: Query) -> str:
         status, local = query.status(), self._session.context.local
         if status.state != "paused" and local is not None and local.has_chosen(query._current()):
             return (

@@ -67,7 +67,7 @@ _KNOWN = {*REWRITTEN, *MACROS.keys() - INTERNAL, *FUNCTIONS} | {
     "tumbling hopping session values distinct escape".split()
 }
 _RESERVED = ("OFFSET", "DESC", "ASC", "CHECK", "ORDER", "TO", "AT", "ANY", "BOTH", "DEFAULT", "COLUMN", "UNIQUE", "FOR")
-_SURPRISES = {  # the calls that a statement of ksqlDB's most likely means otherwise
+_DUCKDB_MEANINGS = {  # the calls that a statement of ksqlDB's most likely means otherwise
     "REGEXP_REPLACE/3": "replaces only the first match",
     "REGEXP_EXTRACT": "takes the text before the pattern",
     "REGEXP_EXTRACT_ALL": "takes the text before the pattern",
@@ -78,7 +78,7 @@ _SURPRISES = {  # the calls that a statement of ksqlDB's most likely means other
 }
 
 
-def in_capitals(text: str, tokens: Tokens) -> Tokens:
+def uppercase_names(text: str, tokens: Tokens) -> Tokens:
     """Prepares a SELECT in ksqlDB's dialect. It rejects unknown functions, and quotes names that DuckDB reserves."""
     done: list[Token] = []
     for token, after in zip(tokens, (*tokens[1:], Token("", 0))):
@@ -96,20 +96,20 @@ def in_capitals(text: str, tokens: Tokens) -> Tokens:
         if token.name and after.text == "->" and not (done and done[-1].text in (".", "->")):  # it is no source
             bare = dataclasses.replace(token, gap="")
             token = Token("(", token.at, gap=token.gap, inner=(bare,), closer=Token(")", token.at, gap=""))
-        done.append(dataclasses.replace(token, inner=in_capitals(text, token.inner)))
+        done.append(dataclasses.replace(token, inner=uppercase_names(text, token.inner)))
     return tuple(done)
 
 
-def surprise(tokens: Tokens) -> str | None:
+def dialect_difference(tokens: Tokens) -> str | None:
     """Finds the first construct that means something different in ksqlDB, and describes what it means in DuckDB."""
     for before, token, after in zip((Token("", 0), *tokens), tokens, (*tokens[1:], Token("", 0))):
         if token.text == "/" and not any(it.kind == "number" and not it.text.isdigit() for it in (before, after)):
             return "7 / 2 is 3.5"
         if token.word == "CAST" and after.inner and after.inner[-1].word in ("INT", "INTEGER", "BIGINT"):
             return "CAST(2.7 AS INT) is 3"
-        if after.text == "(" and (found := _by_call(_SURPRISES, token.word, separate(after.inner))):
+        if after.text == "(" and (found := _by_call(_DUCKDB_MEANINGS, token.word, separate(after.inner))):
             return f"{token.word} {found}"
-        if found := surprise(token.inner):
+        if found := dialect_difference(token.inner):
             return found
     return None
 
@@ -129,7 +129,7 @@ def _make(place: Token, template: str, *parts: Tokens | str) -> Tokens:
     return tuple(made)
 
 
-def _as_one(tokens: Tokens) -> Token:
+def _grouped(tokens: Tokens) -> Token:
     """Wraps tokens in a single token with no text of its own, so that the commas inside are not separators outside."""
     first, *rest = tokens
     inner = (dataclasses.replace(first, gap=""), *rest)
@@ -194,12 +194,12 @@ def expressions(text: str, tokens: Tokens) -> Tokens:
             is_call = token.text == "(" and bool(done) and [other.text for other in done[-2:-1]] != ["."]
             name = done[-1].word if is_call else ""
             if name in ("TRANSFORM", "FILTER", "REDUCE") and (call := _of_map(text, done[-1], token.inner)):
-                done[-1] = _as_one(call)
+                done[-1] = _grouped(call)
                 continue
             inner = _lambdas(text, token.inner) if _TAKES_LAMBDA.fullmatch(name) else token.inner
             token = dataclasses.replace(token, inner=expressions(text, inner))
             if is_call and (call := _call(reader, done[-1], token)):
-                done[-1] = _as_one(call)
+                done[-1] = _grouped(call)
                 continue
         done.append(token)
     return tuple(done)

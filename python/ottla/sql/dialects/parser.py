@@ -194,7 +194,7 @@ def looks_like_ksqldb(statement: Statement) -> str | None:
     is_theirs = query and (
         query.rewritten or query.partition_by or has_function or has_within or find(flat, *own) < len(flat)
     )
-    return ksql.surprise(reader.rest) if is_theirs else None
+    return ksql.dialect_difference(reader.rest) if is_theirs else None
 
 
 def parse(text: str, dialect: Dialect = "duckdb") -> list[Statement]:
@@ -421,7 +421,7 @@ def _insert(reader: Reader, dialect: Dialect) -> Statement:
 
 
 def _expressions(reader: Reader, written: Tokens, dialect: Dialect) -> Tokens:
-    return ksql.expressions(reader.text, ksql.in_capitals(reader.text, written) if dialect == "ksqldb" else written)
+    return ksql.expressions(reader.text, ksql.uppercase_names(reader.text, written) if dialect == "ksqldb" else written)
 
 
 def _query(reader: Reader, given: dict[str, Any], dialect: Dialect, *, alone: bool = False) -> Query:

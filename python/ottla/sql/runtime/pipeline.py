@@ -253,7 +253,7 @@ class Pipeline:
             except duckdb.Error as error:
                 found: list[tuple[str, int, int]] = []
                 for at, part in enumerate(parts if not is_muted and not self._error_alone([]) else ()):
-                    for row, reason in self._culprits(
+                    for row, reason in self._failing_records(
                         part, [earlier for earlier in parts[:at] if earlier.source.lookup]
                     ):
                         found += self._reject(part.source, f"rowid = {row}", reason)
@@ -271,15 +271,15 @@ class Pipeline:
                 skipped += found
                 rest = _joined(rest)
 
-    def _culprits(self, part: _Part, lookups: list[_Part]) -> Iterator[tuple[int, str]]:
+    def _failing_records(self, part: _Part, lookups: list[_Part]) -> Iterator[tuple[int, str]]:
         """Finds the records that raise on their own, and the reasons, by bisecting the part."""
         if part.end > part.start and (reason := self._error_alone([*lookups, part])):
             if part.end - part.start == 1:
                 yield part.start, reason
             else:
                 middle = (part.start + part.end) // 2
-                yield from self._culprits(part._replace(end=middle), lookups)
-                yield from self._culprits(part._replace(start=middle), lookups)
+                yield from self._failing_records(part._replace(end=middle), lookups)
+                yield from self._failing_records(part._replace(start=middle), lookups)
 
     def _error_alone(self, parts: list[_Part]) -> str | None:
         """Runs records through the per-record stages, and discards the result."""

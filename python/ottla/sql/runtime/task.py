@@ -245,7 +245,7 @@ class Task:
                 recover = functools.partial(
                     _Attempt, opened, link, self._catalog, log, definition, self.index, self._trusts
                 )
-                while (attempt := recover()).hand_over():
+                while (attempt := recover()).switch_revision():
                     opened.close()
                 seconds = monotonic() - started
                 _log.info("%s runs from step %d, after %.2f s of recovery", self._name, attempt.number, seconds)
@@ -359,7 +359,7 @@ class _Attempt:
         self._replay_cost = time.thread_time() - loaded
         self._changed_at = monotonic() if steps else None  # the first step after the last snapshot
 
-    def hand_over(self) -> bool:
+    def switch_revision(self) -> bool:
         """If it has recovered with an earlier revision, it writes a snapshot for the current one, and ends."""
         if self._successor is None:
             return False

@@ -93,7 +93,7 @@ class Decoder:
         self._problems = ["""if("key" IS NULL, 'the record has no key', NULL)"""] * (relation.kind == "table")
         self._problems += ["problem"] * (is_typed(relation, "key") or is_typed(relation, "value")) + ["_reason"]
         time = 'make_timestamp(nullif(epoch_us("timestamp"), -1000))'  # a record without a timestamp has -1 ms
-        self._values = {"_timestamp": time, **_of_the_record(relation, time)}
+        self._values = {"_timestamp": time, **_record_columns(relation, time)}
         sets_time = "rowtime" in columns and relation.event_time == "rowtime"
         timed = [column for column in relation.columns if sets_time and column.name == relation.timestamp]
         for what in ("key", "value"):
@@ -180,7 +180,7 @@ class _Decoded:
         return _native.decode_rows(records.__arrow_c_stream__(), self._payloads)
 
 
-def _of_the_record(relation: Relation, time: str) -> dict[str, str]:
+def _record_columns(relation: Relation, time: str) -> dict[str, str]:
     """The pseudocolumns, and the columns that come from headers or from the window at the end of a key."""
     key = f'CASE WHEN "key" = {NULL} THEN NULL WHEN "key"[1:10] = {NULL} || {NULL} THEN "key"[6:] ELSE "key" END'
     found = {
