@@ -225,7 +225,7 @@ class Replay {
 }  // namespace
 
 std::string simulate(const JsonValue& arguments, const std::function<bool()>& must_stop) {
-  const admin::Arguments given(arguments, "seed, nodes, settings, steps, at, end");
+  const admin::Arguments given(arguments, {"seed", "nodes", "settings", "steps", "at", "end"});
   const Duration at = read_ms("at", given.text("at"));
   Replay replay(given, must_stop);
   replay.go_to(at);

@@ -169,12 +169,7 @@ void add_all_option(CLI::App& command, ConnectionOptions& connection_options) {
 }
 
 void print_message(const ConnectionOptions& connection_options, const std::string& text) {
-  std::string object;
-  JsonWriter json(object);
-  json.begin_object();
-  json.key("message"), json.string(text);
-  json.end_object();
-  std::puts((connection_options.json ? object : text).c_str());
+  connection_options.json ? print_json(admin::Fields{{"message", text}}) : void(std::puts(text.c_str()));
 }
 
 void report_missing(const admin::MissingNodes& missing) {

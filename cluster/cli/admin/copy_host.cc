@@ -138,23 +138,8 @@ std::string aborted_text(const std::map<std::string, int64_t>& counts) {
   return sum == 0 ? "" : admin::count_text(sum, "open transaction") + " in " + mirror::names_text(topics);
 }
 
-void write_texts(JsonWriter& json, std::string_view name, const std::vector<std::string>& texts) {
-  json.key(name), json.begin_array();
-  for (const std::string& text : texts) json.string(text);
-  json.end_array();
-}
-
-void write_counts(JsonWriter& json, std::string_view name, const std::map<std::string, int64_t>& counts) {
-  json.key(name), json.begin_object();
-  for (const auto& [key, count] : counts) json.key(key), json.number(count);
-  json.end_object();
-}
-
-void print_json_object(const std::function<void(JsonWriter&)>& write) {
-  std::string text;
-  JsonWriter json(text);
-  json.begin_object(), write(json), json.end_object();
-  std::puts(text.c_str());
+void print_json_object(const admin::Fields& fields) {
+  print_json(fields);
   (void)std::fflush(stdout);
 }
 
@@ -166,9 +151,7 @@ void run_copy_command(const CopyCommandOptions& options, const std::function<voi
     (void)retry_interrupted([&] { return ::read(STDIN_FILENO, &byte, 1); });
     (void)::kill(::getpid(), SIGTERM);
   }).detach();
-  const auto print_code = [](ErrorCode code) {
-    print_json_object([code](JsonWriter& json) { json.key("errorCode"), json.number(static_cast<int>(code)); });
-  };
+  const auto print_code = [](ErrorCode code) { print_json_object({{"errorCode", static_cast<int>(code)}}); };
   try {
     command();
   } catch (const admin::Error& error) {
@@ -181,7 +164,7 @@ void run_copy_command(const CopyCommandOptions& options, const std::function<voi
 }
 
 void report_start(const CopyCommandOptions& options) {
-  if (options.is_child) print_json_object([](JsonWriter& json) { json.key("started"), json.boolean(true); });
+  if (options.is_child) print_json_object({{"started", true}});
 }
 
 CopyHost::CopyHost(bool runs_until_stopped)

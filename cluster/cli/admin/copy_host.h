@@ -24,14 +24,14 @@ struct CopyCommandOptions : ConnectionOptions {
   bool with_acls = false;
   bool with_quotas = false;
   bool without_schemas = false;
-  bool is_child = false;  // of the Python package; see run_copy_command()
+  bool is_child = false;  // started by the Python package; see run_copy_command()
 
   // Throws an Error if a pattern is malformed.
   [[nodiscard]] mirror::CopyOptions copy_options() const;
 };
 void add_copy_options(CLI::App& command, CopyCommandOptions& options, bool creates_topics);
-// Calls `command`. A child ends when its standard input has a byte or is closed. It prints {"started":true} when a
-// mirror or backups have begun, and {"errorCode":N} before the text of an error.
+// Calls `command`. A child exits when its standard input receives a byte or is closed. It prints
+// {"started":true} once a mirror or backup is running, and {"errorCode":N} before the text of an error.
 void run_copy_command(const CopyCommandOptions& options, const std::function<void()>& command);
 void report_start(const CopyCommandOptions& options);
 
@@ -45,10 +45,8 @@ std::string size_text(int64_t size);
 std::string duration_text(Duration duration);
 // "2 transactions in orders and payments"; empty if there are none.
 std::string aborted_text(const std::map<std::string, int64_t>& counts);
-void write_texts(JsonWriter& json, std::string_view name, const std::vector<std::string>& texts);
-void write_counts(JsonWriter& json, std::string_view name, const std::map<std::string, int64_t>& counts);
-// Prints one object of JSON, whose members `write` adds.
-void print_json_object(const std::function<void(JsonWriter&)>& write);
+// Prints a JSON object on one line, and flushes it so that a parent process sees it at once.
+void print_json_object(const admin::Fields& fields);
 
 // Writes messages and progress to standard error. SIGINT and SIGTERM interrupt it.
 class CopyHost final : public mirror::ProcessHost {

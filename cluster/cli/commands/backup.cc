@@ -44,20 +44,15 @@ mirror::RestoreOptions restore_options(const ArchiveOptions& options) {
   return restore;
 }
 
-void write_backup(JsonWriter& json, const mirror::Manifest& manifest) {
-  json.key("time"), json.number(manifest.time().ms());
-  json.key("complete"), json.boolean(manifest.is_complete);
-  json.key("topics"), json.number(manifest.topic_count);
-  json.key("offsets"), json.number(manifest.offset_count);
-  json.key("groups"), json.number(manifest.group_count);
-  json.key("addedBytes"), json.number(manifest.added_size);
-  write_texts(json, "problems", manifest.problems);
-  write_texts(json, "warnings", manifest.warnings);
+admin::Fields backup_fields(const mirror::Manifest& manifest) {
+  return {{"time", manifest.time().ms()},     {"complete", manifest.is_complete}, {"topics", manifest.topic_count},
+          {"offsets", manifest.offset_count}, {"groups", manifest.group_count},   {"addedBytes", manifest.added_size},
+          {"problems", manifest.problems},    {"warnings", manifest.warnings}};
 }
 
 void print_backup(CopyHost& host, const ArchiveOptions& options, const mirror::Manifest& manifest) {
   for (const std::string& problem : manifest.problems) host.warn(problem);
-  if (options.json) return print_json_object([&](JsonWriter& json) { write_backup(json, manifest); });
+  if (options.json) return print_json_object(backup_fields(manifest));
   std::printf("Backup of %s: %s, %s, %s; %s new.\n", mirror::time_text(manifest.time()).c_str(),
               count_text(manifest.topic_count, "topic").c_str(), count_text(manifest.offset_count, "offset").c_str(),
               count_text(manifest.group_count, "group").c_str(), size_text(manifest.added_size).c_str());
@@ -111,7 +106,7 @@ void list_backups(const ArchiveOptions& options) {
       }));
     }
     for (const mirror::Manifest& manifest : host.run("", [&] { return host.await(admin::when_all(reads)); })) {
-      if (options.json) print_json_object([&](JsonWriter& json) { write_backup(json, manifest); });
+      if (options.json) print_json_object(backup_fields(manifest));
       const std::string state = manifest.state.key.empty()  ? "damaged"
                                 : !manifest.is_complete     ? "unfinished"
                                 : manifest.problems.empty() ? "complete"
@@ -125,24 +120,13 @@ void list_backups(const ArchiveOptions& options) {
                 : rows.print(table, "backups: the oldest and the newest");
 }
 
-void write_restoration(JsonWriter& json, const mirror::Restoration& done, const CopyHost& host) {
-  json.key("time"), json.number(done.time.ms());
-  write_texts(json, "topics", done.topics);
-  json.key("records"), json.number(done.record_count);
-  json.key("bytes"), json.number(done.size);
-  json.key("groups"), json.number(done.group_count);
-  write_texts(json, "errors", done.errors);
-  json.key("lost"), json.begin_array();
-  for (const mirror::LostOffsets& lost : done.lost) {
-    json.begin_object();
-    json.key("topic"), json.string(lost.partition.topic);
-    json.key("partition"), json.number(lost.partition.partition.value());
-    json.key("first"), json.number(lost.first.value());
-    json.key("end"), json.number(lost.end.value());
-    json.end_object();
-  }
-  json.end_array();
-  write_texts(json, "warnings", host.warnings());
+admin::Fields restoration_fields(const mirror::Restoration& done, const CopyHost& host) {
+  const admin::JsonArray lost(done.lost, [](const mirror::LostOffsets& offsets) {
+    return admin::partition_fields(offsets.partition) + admin::Fields{{"first", offsets.first}, {"end", offsets.end}};
+  });
+  return {{"time", done.time.ms()}, {"topics", done.topics},      {"records", done.record_count},
+          {"bytes", done.size},     {"groups", done.group_count}, {"errors", done.errors},
+          {"lost", lost},           {"warnings", host.warnings()}};
 }
 
 void print_damage(const mirror::Restoration& found) {
@@ -162,7 +146,7 @@ int verify_backup(const ArchiveOptions& options) {
       host.connect({(*opened)->bootstrap_servers(), "", {}}, "the temporary cluster", "", "", !options.without_schemas);
   const mirror::Restoration found = host.run("", [&] { return mirror::check_archive(host, archive, wanted, &target); });
   if (options.json) {
-    print_json_object([&](JsonWriter& json) { write_restoration(json, found, host); });
+    print_json_object(restoration_fields(found, host));
   } else {
     print_damage(found);
     print_wrapped("Read " + count_text(found.record_count, "record") + " of " +
@@ -181,11 +165,9 @@ void restore_cluster(const ArchiveOptions& options) {
   const mirror::Restoration done = host.run("; the same command continues the restore",
                                             [&] { return mirror::restore(host, archive, target, wanted); });
   if (options.json) {
-    return print_json_object([&](JsonWriter& json) {
-      write_restoration(json, done, host);
-      write_counts(json, "abortedTransactions", done.aborted_counts);
-      write_counts(json, "retentionMs", done.retentions);
-    });
+    return print_json_object(
+        restoration_fields(done, host) +
+        admin::Fields{{"abortedTransactions", done.aborted_counts}, {"retentionMs", done.retentions}});
   }
   print_wrapped("Restored " + count_text(done.topics.size(), "topic") + " with " +
                 count_text(done.record_count, done.was_continued ? "more record" : "record") + " and the offsets of " +

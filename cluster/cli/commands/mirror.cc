@@ -94,15 +94,13 @@ int verify_mirrors(const MirrorOptions& options) {
     return mirror::compare(host, connect_to_source(host, options, mirrors), target, copy);
   });
   if (options.json) {
-    print_json_object([&](JsonWriter& json) {
-      json.key("topics"), json.number(found.topic_count);
-      json.key("records"), json.number(found.record_count);
-      json.key("uncompared"), json.number(found.uncompared_count);
-      json.key("lag"), json.number(found.lag);
-      json.key("schemas"), json.number(found.schema_count);
-      write_texts(json, "differences", found.differences);
-      write_texts(json, "warnings", host.warnings());
-    });
+    print_json_object({{"topics", found.topic_count},
+                       {"records", found.record_count},
+                       {"uncompared", found.uncompared_count},
+                       {"lag", found.lag},
+                       {"schemas", found.schema_count},
+                       {"differences", found.differences},
+                       {"warnings", host.warnings()}});
   } else {
     for (const std::string& difference : found.differences) std::puts(printable(difference).c_str());
     print_wrapped("Compared " + count_text(found.record_count, "record") + " in " +
@@ -118,9 +116,8 @@ int verify_mirrors(const MirrorOptions& options) {
   return found.differences.empty() ? 0 : kVerifyFailed;
 }
 
-void write_promotion(JsonWriter& json, const mirror::Promotion& done) {
-  write_texts(json, "topics", done.topics);
-  write_counts(json, "abortedTransactions", done.aborted_counts);
+admin::Fields promotion_fields(const mirror::Promotion& done) {
+  return {{"topics", done.topics}, {"abortedTransactions", done.aborted_counts}};
 }
 
 void promote_mirrors(const MirrorOptions& options) {
@@ -135,10 +132,8 @@ void promote_mirrors(const MirrorOptions& options) {
                            options.timeout.value_or(Duration::from_s(300)));
   });
   if (options.json)
-    return print_json_object([&](JsonWriter& json) {
-      write_promotion(json, done), json.key("groups"), json.number(done.group_count),
-          write_texts(json, "warnings", host.warnings());
-    });
+    return print_json_object(promotion_fields(done) +
+                             admin::Fields{{"groups", done.group_count}, {"warnings", host.warnings()}});
   if (!done.aborted_counts.empty())
     print_wrapped("Aborted " + aborted_text(done.aborted_counts) + ", whose markers the source has deleted.");
   print_wrapped("Promoted " + mirror::names_text(done.topics) + ", with the offsets of " +
@@ -158,9 +153,7 @@ void fail_over_mirrors(const MirrorOptions& options) {
     }
     return mirror::fail_over(host, target, mirrors);
   });
-  if (options.json)
-    return print_json_object(
-        [&](JsonWriter& json) { write_promotion(json, done), json.key("mirrors"), admin::write(mirrors, json); });
+  if (options.json) return print_json_object(promotion_fields(done) + admin::Fields{{"mirrors", mirrors}});
   const ShownRows rows(mirrors.size(), options.all, [&](size_t row) { return mirrors[row].lag.value_or(INT64_MAX); });
   TextTable table({"TOPIC", "NOT-COPIED", "ABORTED", "REPORTED"});
   for (const size_t row : rows) {

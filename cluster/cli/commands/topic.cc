@@ -180,16 +180,9 @@ Offset new_log_start(const PartitionInfo& partition, const admin::OffsetSpec& be
 }
 
 void print_log_start(const PartitionInfo& partition, Offset start) {
-  std::string text;
-  JsonWriter json(text);
-  json.begin_object();
-  json.key("topic"), json.string(partition.topic);
-  json.key("partition"), json.number(partition.index);
-  json.key("previousLogStartOffset"), admin::write_offset(partition.offsets[0], json);
-  json.key("logStartOffset"), json.number(start.value());
-  json.key("logEndOffset"), admin::write_offset(partition.offsets[1], json);
-  json.end_object();
-  std::puts(text.c_str());
+  print_json(admin::partition_fields(partition.id()) + admin::Fields{{"previousLogStartOffset", partition.offsets[0]},
+                                                                     {"logStartOffset", start},
+                                                                     {"logEndOffset", partition.offsets[1]}});
 }
 
 void delete_topic_records(const TopicOptions& options) {

@@ -363,47 +363,25 @@ Future<bool> change_credential(Admin admin, std::string user, ScramMechanism mec
       });
 }
 
-void write(const AclInfo& acl, JsonWriter& json) {
-  json.begin_object();
-  json.key("principal"), json.string(acl.principal.text());
-  json.key("permission"), json.string(acl_permission_name(acl.permission));
-  json.key("operation"), json.string(acl_operation_name(acl.operation));
-  json.key("resourceType"), json.string(resource_type_name(acl.resource.type));
-  json.key("patternType"), json.string(pattern_type_name(acl.resource.pattern));
-  json.key("resourceName"), json.string(acl.resource.name);
-  json.key("host"), json.string(acl.host);
-  json.end_object();
+Fields AclInfo::fields() const {
+  return {{"principal", principal.text()},
+          {"permission", acl_permission_name(permission)},
+          {"operation", acl_operation_name(operation)},
+          {"resourceType", resource_type_name(resource.type)},
+          {"patternType", pattern_type_name(resource.pattern)},
+          {"resourceName", resource.name},
+          {"host", host}};
 }
 
-void write(const AclDecision& decision, JsonWriter& json) {
-  json.begin_object();
-  json.key("allowed"), json.boolean(decision.is_allowed);
-  json.key("acl"), decision.acl.empty() ? json.null() : json.string(decision.acl);
-  json.key("explanation"), json.string(decision.explanation);
-  json.end_object();
-}
-
-void write(const Permissions& permissions, JsonWriter& json) {
-  const auto write_names = [&json](const Operations& bits) {
-    if (!bits) return json.null();
-    json.begin_array();
-    for (int number = kFirstWord; number <= kLastOperation; ++number) {
-      if ((*bits >> number & 1) != 0) json.string(acl_operation_name(static_cast<AclOperation>(number)));
+Fields Permissions::fields() const {
+  const auto names_of = [](const Operations& bits) {
+    JsonArray names;
+    for (int number = kFirstWord; bits && number <= kLastOperation; ++number) {
+      if ((*bits >> number & 1) != 0) names.add(acl_operation_name(static_cast<AclOperation>(number)));
     }
-    json.end_array();
+    return null_if(!bits, names);
   };
-  json.begin_object();
-  json.key("cluster"), write_names(permissions.cluster);
-  json.key("topic"), write_names(permissions.topic);
-  json.key("group"), write_names(permissions.group);
-  json.end_object();
-}
-
-void write(const UserInfo& user, JsonWriter& json) {
-  json.begin_object();
-  json.key("user"), json.string(user.name);
-  json.key("mechanisms"), json.string(user.mechanisms);
-  json.end_object();
+  return {{"cluster", names_of(cluster)}, {"topic", names_of(topic)}, {"group", names_of(group)}};
 }
 
 }  // namespace ottla::admin

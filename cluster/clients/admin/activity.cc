@@ -73,12 +73,6 @@ ClusterActivity merge_activity(std::vector<NodeActivity> nodes) {
   return all;
 }
 
-void write_rates(const Throughput& rates, JsonWriter& json) {
-  json.key("bytesIn"), json.number(static_cast<int64_t>(rates.bytes_in));
-  json.key("bytesOut"), json.number(static_cast<int64_t>(rates.bytes_out));
-  json.key("recordsIn"), json.number(rates.records_in);
-}
-
 }  // namespace
 
 Future<ClusterActivity> fetch_activity(Admin admin) {
@@ -101,29 +95,26 @@ Future<ClusterActivity> fetch_activity(Admin admin) {
       .then(merge_activity);
 }
 
-void write(const ClusterEvent& event, JsonWriter& json) {
-  json.begin_object();
-  json.key("timestamp"), json.number(event.at_ms);
-  json.key("kind"), json.string(event.kind);
-  json.key("node"), json.number(event.node);
-  json.key("partitions"), json.number(event.partition_count);
-  json.key("topic"), event.topic.empty() ? json.null() : json.string(event.topic);
-  json.key("partition"), event.topic.empty() ? json.null() : json.number(event.partition);
-  json.end_object();
+Fields Throughput::fields() const {
+  return {{"bytesIn", static_cast<int64_t>(bytes_in)},
+          {"bytesOut", static_cast<int64_t>(bytes_out)},
+          {"recordsIn", records_in}};
 }
 
-void write(const ClusterActivity& activity, JsonWriter& json) {
-  json.begin_object();
-  json.key("nodes"), json.begin_array();
-  for (const auto& [id, rates] : activity.nodes)
-    json.begin_object(), json.key("id"), json.number(id), write_rates(rates, json), json.end_object();
-  json.end_array();
-  json.key("history"), json.begin_array();
-  for (const auto& [at_ms, rates] : activity.history)
-    json.begin_object(), json.key("timestamp"), json.number(at_ms), write_rates(rates, json), json.end_object();
-  json.end_array();
-  json.key("events"), write(activity.events, json);
-  json.end_object();
+Fields ClusterEvent::fields() const {
+  return {{"timestamp", at_ms},
+          {"kind", kind},
+          {"node", node},
+          {"partitions", partition_count},
+          {"topic", null_if_empty(topic)},
+          {"partition", null_if(topic.empty(), partition)}};
+}
+
+Fields ClusterActivity::fields() const {
+  const auto rows = [](const char* key, const auto& rates) {
+    return JsonArray(rates, [key](const auto& entry) { return Fields{{key, entry.first}} + entry.second.fields(); });
+  };
+  return {{"nodes", rows("id", nodes)}, {"history", rows("timestamp", history)}, {"events", events}};
 }
 
 }  // namespace ottla::admin

@@ -1,4 +1,4 @@
-// The recent past of a cluster, as its brokers remember it (core/broker/monitoring/activity.h). Apache Kafka's do not.
+// The recent past of a cluster, as its brokers remember it (core/broker/monitoring/activity.h). Only Ottla has this.
 #pragma once
 
 #include <map>
@@ -10,11 +10,13 @@
 
 namespace ottla::admin {
 
-// All are for a second.
+// All rates are per second.
 struct Throughput {
   double bytes_in = 0;
   double bytes_out = 0;
   double records_in = 0;
+
+  [[nodiscard]] Fields fields() const;
 };
 
 struct ClusterEvent {
@@ -22,17 +24,19 @@ struct ClusterEvent {
   std::string kind;
   int32_t node = -1;
   int32_t partition_count = 0;
-  std::string topic;  // of one of these partitions; empty if the user may not describe it
+  std::string topic;  // the topic of one of these partitions; empty if the user may not describe it
   int32_t partition = -1;
+
+  [[nodiscard]] Fields fields() const;
 };
-void write(const ClusterEvent& event, JsonWriter& json);
 
 struct ClusterActivity {
-  std::map<int32_t, Throughput> nodes;    // in the last seconds, of those that have reported it
-  std::map<int64_t, Throughput> history;  // their sum, by the beginning of an interval in ms since 1970
-  std::vector<ClusterEvent> events;       // the oldest come first
+  std::map<int32_t, Throughput> nodes;    // the current rates of the nodes that reported them
+  std::map<int64_t, Throughput> history;  // the sum over all nodes, by interval start in ms since 1970
+  std::vector<ClusterEvent> events;       // oldest first
+
+  [[nodiscard]] Fields fields() const;
 };
-void write(const ClusterActivity& activity, JsonWriter& json);
 
 // It needs DESCRIBE on the cluster. A node that does not respond within a second is left out.
 Future<ClusterActivity> fetch_activity(Admin admin);

@@ -6,7 +6,7 @@
 //   create_topic(Admin{.scheduler = &scheduler}, {.name = "orders"}, false).finally([](auto outcome) { ... });
 //   turn:  client.tick(now)   scheduler.tick()   client.tick(now)   client.take_effects()
 //
-// This file has what all operations share: waiting, sending, and the one retry policy.
+// This file contains what all operations share: waiting, sending, and the one retry policy.
 #pragma once
 
 #include <functional>
@@ -14,17 +14,18 @@
 #include <map>
 #include <set>
 
+#include "cluster/clients/admin/fields.h"
 #include "cluster/clients/admin/future.h"
 #include "core/client/client.h"
 
 namespace ottla::admin {
 
-// Continues the operations of one client, which must outlive it. The host calls tick() after each turn of the client,
+// Runs the operations of one client. The client must outlive it. The host calls tick() after each turn of the client,
 // and at next_deadline() at the latest. The client must not take a turn after this object is destroyed.
 class Scheduler {
  public:
   explicit Scheduler(Client& client) : client_(client) {}
-  // Operations that still run fail with `closed`.
+  // Operations that are still running fail with `closed`.
   ~Scheduler();
   Scheduler(const Scheduler&) = delete;
   Scheduler& operator=(const Scheduler&) = delete;
@@ -51,8 +52,8 @@ class Scheduler {
   bool is_woken_ = false;
 };
 
-// Whether an operation is tried again after this error. That holds for Kafka's retriable errors, lost connections and
-// timeouts. It does not hold for a topic or partition that does not exist.
+// Whether an operation is retried after this error. It is true for Kafka's retriable errors, lost connections and
+// timeouts, and false for a topic or partition that does not exist.
 bool should_retry(const Error& error);
 
 // Where a request goes, and how long its response may take.
@@ -69,24 +70,24 @@ struct Admin {
   static constexpr Duration kRetryTimeout = Duration::from_s(5);
 
   Scheduler* scheduler;
-  // Gets the requests that every broker serves; kNoBroker: any one does. With the id of a bootstrap address
-  // (ClientNetwork), operations that need no particular node work where the advertised addresses cannot be reached.
+  // Receives the requests that any broker can serve; kNoBroker means any broker. With the id of a bootstrap address
+  // (ClientNetwork), such requests succeed even if the advertised addresses are unreachable.
   BrokerId node = kNoBroker;
   Duration request_timeout = Duration::from_s(5);
-  // Of the whole operation, which is retried until then. Without one, each step is retried for kRetryTimeout.
+  // The whole operation is retried until this deadline. Without one, each step is retried for kRetryTimeout.
   Instant deadline = Instant::never();
   // Other brokers are asked before a topic counts as unknown, because a broker learns of a new topic a moment later.
   bool confirms_unknown_topics = false;
   bool retries = true;
-  // For the rows of one group. They repeat names, so they can be far larger than the response that they come from.
+  // Limits the size of one group's rows. Rows repeat names, so they can be far larger than the response they come from.
   size_t rows_size_max = SIZE_MAX;
 
-  // Copies that end after `limit` at the latest, and that do not retry.
+  // within() returns a copy whose deadline is at most `limit` away. once() returns a copy that does not retry.
   [[nodiscard]] Admin within(Duration limit) const;
   [[nodiscard]] Admin once() const;
 
   // Calls attempt(once()) again, with backoff, while it fails with an error that should_retry() accepts, or while
-  // `is_final` rejects its value. When the time is over, the result is that of the last attempt that had its full time.
+  // `is_final` rejects its value. At the deadline, it returns the result of the last attempt that was not cut short.
   template <class T>
   Future<T> retry(std::function<Future<T>(Admin)> attempt, std::function<bool(const T&)> is_final = nullptr) const {
     return Future<T>(retry_untyped([attempt = std::move(attempt)](Admin admin) { return attempt(admin).state(); },
@@ -133,7 +134,7 @@ struct Admin {
   [[nodiscard]] FutureState::Ptr send_untyped(const wire::Message& message, Route route, SendSteps steps) const;
 };
 
-// For requests: an array with one element in the arena, and views of texts.
+// Helpers for building requests in an arena: a one-element array, and an array of string views.
 template <class T>
 T& add_only(wire::Array<T>& array, wire::Arena& arena) {
   const auto elements = arena.array<T>(1);

@@ -1,7 +1,8 @@
-// The arguments of an operation: the members of a JSON object, which must outlive this. One that is null counts as
-// missing. All functions throw an Error for a wrong value.
+// The arguments of an operation, which are the members of a JSON object. The object must outlive the Arguments. A null
+// member counts as missing. Every function throws an Error if a value has the wrong type or is out of range.
 #pragma once
 
+#include <algorithm>
 #include <limits>
 #include <map>
 #include <optional>
@@ -17,14 +18,14 @@ namespace ottla::admin {
 
 class Arguments {
  public:
-  // `names` are those that it may have, with a comma and a space between them.
-  Arguments(const JsonValue& object, std::string_view names) : object_(object) {
+  // Throws an Error if the object has a member that is not in `names`.
+  Arguments(const JsonValue& object, const std::vector<std::string_view>& names) : object_(object) {
     if (!object.is_object()) refuse("the arguments", "an object");
-    const std::string known = ", " + std::string(names) + ", ";
     for (const auto& member : object.members()) {
-      if (!member.name.empty() && known.find(", " + member.name + ", ") != known.npos) continue;
-      throw Error(ErrorCode::invalid_argument,
-                  "has no argument " + member.name + (names.empty() ? "" : ", only " + std::string(names)));
+      if (std::find(names.begin(), names.end(), member.name) != names.end()) continue;
+      std::string known;
+      for (const std::string_view name : names) known.append(known.empty() ? ", only " : ", ").append(name);
+      throw Error(ErrorCode::invalid_argument, "has no argument " + member.name + known);
     }
   }
 
@@ -49,8 +50,8 @@ class Arguments {
       refuse(name, "a number from " + std::to_string(first) + " to " + std::to_string(last));
     return value;
   }
-  // These three are empty if the member is missing.
-  [[nodiscard]] std::vector<Arguments> objects(const char* name, std::string_view names) const {
+  // These three return an empty list if the member is missing.
+  [[nodiscard]] std::vector<Arguments> objects(const char* name, const std::vector<std::string_view>& names) const {
     std::vector<Arguments> all;
     if (find(name) == nullptr) return all;
     for (const JsonValue& element : list(name)) all.emplace_back(element, names);
@@ -113,7 +114,7 @@ class Arguments {
       all[index_of(name, member.name)] = Offset(number_of<int64_t>(name, member.value));
     return all;
   }
-  // Null if the member is missing.
+  // Returns null if the member is missing.
   [[nodiscard]] const JsonValue* find(const char* name) const {
     const JsonValue* value = object_.find(name);
     return value == nullptr || value->is_null() ? nullptr : value;

@@ -433,26 +433,27 @@ Future<std::vector<LogDirectory>> describe_log_directories(Admin admin, int32_t 
       });
 }
 
-void write(const ReplicaDamage& damage, JsonWriter& json) {
-  json.begin_object();
-  json.key("node"), json.number(damage.node);
-  json.key("partition"), json.string(damage.partition);
-  json.key("state"), json.string(damage.state);
-  json.key("reason"), json.string(damage.reason);
-  json.end_object();
+Fields NodeInfo::fields() const {
+  const BrokerInfo info = broker.value_or(BrokerInfo());
+  return {{"id", id},
+          {"roles", roles},
+          {"address", address},
+          {"machine", omit_if_empty(info.machine)},
+          {"rack", omit_if_empty(info.rack)},
+          {"state", state},
+          {"leaderCount", info.leader_count},
+          {"replicaCount", info.replica_count}};
 }
 
-void write(const LogDirectory& directory, JsonWriter& json) {
-  json.begin_object();
-  json.key("node"), json.number(directory.node);
-  json.key("path"), json.string(directory.path);
-  json.key("error"), directory.error == ErrorCode::none ? json.null() : json.string(error_name(directory.error));
-  json.key("totalBytes"), json.number(directory.total_size);
-  json.key("usableBytes"), json.number(directory.usable_size);
-  json.key("replicaBytes"), json.begin_object();
-  for (const auto& [partition, size] : directory.replica_sizes) json.key(partition.text()), json.number(size);
-  json.end_object();
-  json.end_object();
+Fields LogDirectory::fields() const {
+  Fields sizes;
+  for (const auto& [partition, size] : replica_sizes) sizes.add(partition.text(), size);
+  return {{"node", node},
+          {"path", path},
+          {"error", null_if(error == ErrorCode::none, error_name(error))},
+          {"totalBytes", total_size},
+          {"usableBytes", usable_size},
+          {"replicaBytes", sizes}};
 }
 
 }  // namespace ottla::admin

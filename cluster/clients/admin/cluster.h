@@ -41,6 +41,7 @@ struct QuorumInfo {
   [[nodiscard]] bool is_responsive(const QuorumMember& member) const;
   // Whether it has had the whole log recently, or is the leader.
   [[nodiscard]] bool is_caught_up(const QuorumMember& member) const;
+  [[nodiscard]] Fields fields() const;  // includes the "problems" that diagnose() finds
 };
 
 struct BrokerInfo {
@@ -48,7 +49,7 @@ struct BrokerInfo {
   bool is_up = false;       // it is not fenced
   size_t leader_count = 0;  // partitions that it leads
   size_t replica_count = 0;
-  std::string machine{};  // which it shares with others (ottla.machine); empty: it has one to itself
+  std::string machine{};  // the machine it shares with other nodes (ottla.machine); empty if it shares none
   std::string rack{};
 };
 
@@ -60,16 +61,21 @@ struct NodeInfo {
   std::string state;  // "up", "down" or "unreachable"
   bool votes = false;
   std::optional<BrokerInfo> broker;
+
+  [[nodiscard]] Fields fields() const;
 };
 
-// What a node has found in a replica since its start.
+// Damage that a node has found in a replica since the node started.
 struct ReplicaDamage {
   int32_t node = -1;
   std::string partition;
   std::string state;  // "damaged", "copying", "repaired", "lost" or "ahead"
   std::string reason;
+
+  [[nodiscard]] Fields fields() const {
+    return {{"node", node}, {"partition", partition}, {"state", state}, {"reason", reason}};
+  }
 };
-void write(const ReplicaDamage& damage, JsonWriter& json);
 
 // As in DescribeLogDirsResponse.
 struct MemoryShortage {
@@ -83,7 +89,7 @@ struct LogDirectory {
   int32_t node = -1;
   std::string path;
   ErrorCode error = ErrorCode::none;
-  int64_t total_size = -1;  // of its volume; -1: unknown
+  int64_t total_size = -1;  // the size of its volume; -1 if unknown
   int64_t usable_size = -1;
   std::map<TopicPartition, int64_t> replica_sizes{};
   bool is_cordoned = false;
@@ -96,15 +102,16 @@ struct LogDirectory {
   bool is_restored = false;
   int64_t sync_age_ms = 0;
   int64_t slow_sync_ms = 0;
-  std::vector<std::string> strays{};  // some of the folders that were set aside, and have records
-  // These are about its node, like broker_epoch.
+  std::vector<std::string> strays{};  // some of the stray folders that still contain records
+  // Like broker_epoch, these describe the node and not the directory.
   bool is_isolated = false;
   bool has_clock_jumped = false;
   int64_t clock_skew_ms = 0;
   std::vector<MemoryShortage> shortages{};
   std::vector<std::string> foreign_nodes{};
+
+  [[nodiscard]] Fields fields() const;
 };
-void write(const LogDirectory& directory, JsonWriter& json);
 
 struct ClusterDescription {
   std::string id;
@@ -124,9 +131,12 @@ struct ClusterDescription {
 
   [[nodiscard]] std::vector<NodeInfo> nodes() const;  // in the order of their ids
   [[nodiscard]] std::map<int32_t, ClientEndpoint> endpoints_of_live_brokers() const;
+  // Both include the "problems" that diagnose() finds. The summary leaves out the partitions.
+  [[nodiscard]] Fields fields() const;
+  [[nodiscard]] Fields summary_fields() const;
 };
 
-// With all topics, or only those that are named. It needs only the Admin's node.
+// Describes the named topics, or all topics if none is named. It contacts only the Admin's node.
 Future<ClusterDescription> fetch_cluster(Admin admin, std::vector<std::string> topics);
 // The same without topics.
 Future<ClusterDescription> fetch_nodes(Admin admin);
@@ -136,11 +146,12 @@ Future<ClusterDescription> describe_brokers(Admin admin);
 Future<ClusterDescription> fetch_min_isr(Admin admin, ClusterDescription cluster,
                                          const std::function<bool(const PartitionInfo&)>& is_needed);
 
-// Of up to five brokers that respond, the one with the newest metadata; kNoBroker if none does. A broker that is cut off
-// from the controller still serves its old metadata. Apache Kafka's brokers do not tell, and count as equal.
+// Asks up to five brokers and returns the one with the newest metadata, or kNoBroker if none responds. A broker that is
+// cut off from the controller still serves stale metadata. Apache Kafka's brokers do not report the age of their
+// metadata, so they all count as equal.
 Future<BrokerId> find_freshest_broker(Admin admin);
 
-// Fails if the quorum has no leader. The members have their machines only if there are fewer than three voters.
+// Fails if the quorum has no leader. The `machine` of each member is set only if there are fewer than three voters.
 Future<QuorumInfo> fetch_quorum(Admin admin);
 // Both take a member of fetch_quorum(), and return the leader's message, which may be empty. They are not retried.
 Future<std::string> add_voter(Admin admin, QuorumMember observer);
@@ -149,12 +160,12 @@ Future<std::string> remove_voter(Admin admin, QuorumMember voter);
 Future<Done> unregister_broker(Admin admin, int32_t node);
 
 Future<std::vector<LogDirectory>> fetch_log_directories(Admin admin, int32_t node);
-// The same with only these partitions, by topic; null: all. `scrubs`: the node also begins to scrub them.
+// The same for these partitions only, or for all if null. With `scrubs`, the node also starts to scrub them.
 using PartitionsByTopic = std::shared_ptr<const std::map<std::string, std::vector<int32_t>>>;
 Future<std::vector<LogDirectory>> describe_log_directories(Admin admin, int32_t node, PartitionsByTopic partitions,
                                                            bool scrubs);
-// Adds what only each node itself can tell. A node that does not answer within a second is left out, and a fenced one
-// sooner.
+// Adds the details that only each node itself can report. A node that does not respond within a second is left out.
+// A fenced node gets less time.
 Future<ClusterDescription> inspect_nodes(Admin admin, ClusterDescription described);
 
 }  // namespace ottla::admin

@@ -711,80 +711,37 @@ Future<StopVerdict> can_stop(Admin admin, std::set<int32_t> nodes) {
       .then([nodes](const ClusterDescription& cluster) { return judge_stop(cluster, nodes); });
 }
 
-void write(const Diagnosis& diagnosis, JsonWriter& json) {
-  json.begin_object();
-  json.key("problem"), json.string(diagnosis.what);
-  json.key("remedy"), json.string(diagnosis.remedy);
-  json.key("advice"), json.boolean(diagnosis.is_advice);
-  json.end_object();
+Fields QuorumInfo::fields() const {
+  const JsonArray nodes(members, [this](const QuorumMember& member) {
+    return Fields{{"id", member.id},
+                  {"directoryId", member.directory.text()},
+                  {"role", role_of(member)},
+                  {"logEndOffset", member.log_end},
+                  {"lag", lag_of(member)},
+                  {"lastFetchTimestamp", member.last_fetch_ms},
+                  {"lastCaughtUpTimestamp", member.caught_up_ms}};
+  });
+  return {{"leaderId", leader},
+          {"leaderEpoch", epoch},
+          {"highWatermark", high_watermark},
+          {"nodes", nodes},
+          {"problems", diagnose(*this)}};
 }
 
-void write(const QuorumInfo& quorum, JsonWriter& json) {
-  json.begin_object();
-  json.key("leaderId"), json.number(quorum.leader);
-  json.key("leaderEpoch"), json.number(quorum.epoch);
-  json.key("highWatermark"), json.number(quorum.high_watermark);
-  json.key("nodes"), json.begin_array();
-  for (const QuorumMember& member : quorum.members) {
-    json.begin_object();
-    json.key("id"), json.number(member.id);
-    json.key("directoryId"), json.string(member.directory.text());
-    json.key("role"), json.string(quorum.role_of(member));
-    json.key("logEndOffset"), json.number(member.log_end);
-    json.key("lag"), json.number(quorum.lag_of(member));
-    json.key("lastFetchTimestamp"), json.number(member.last_fetch_ms);
-    json.key("lastCaughtUpTimestamp"), json.number(member.caught_up_ms);
-    json.end_object();
-  }
-  json.end_array();
-  json.key("problems"), write(diagnose(quorum), json);
-  json.end_object();
+Fields ClusterDescription::fields() const {
+  return summary_fields() + Fields{{"partitions", JsonArray(partitions, std::mem_fn(&PartitionInfo::brief_fields))}};
 }
 
-void write(const ClusterDescription& cluster, JsonWriter& json) {
-  json.begin_object();
-  write_members(cluster, json);
-  json.key("partitions"), json.begin_array();
-  for (const PartitionInfo& partition : cluster.partitions) write_briefly(partition, json);
-  json.end_array();
-  json.end_object();
-}
-
-void write_members(const ClusterDescription& cluster, JsonWriter& json) {
+Fields ClusterDescription::summary_fields() const {
   constexpr const char* kHealthNames[] = {"healthy", "degraded", "unavailable", "unknown"};
-  const std::vector<Diagnosis> diagnoses = diagnose(cluster);
-  json.key("clusterId"), json.string(cluster.id);
-  json.key("health"), json.string(kHealthNames[static_cast<size_t>(health_of(cluster, diagnoses))]);
-  json.key("controllerId"), json.number(cluster.quorum.has_value() ? cluster.quorum->leader : -1);
-  json.key("controllerEpoch"), json.number(cluster.quorum.has_value() ? cluster.quorum->epoch : -1);
-  json.key("nodes"), json.begin_array();
-  for (const NodeInfo& node : cluster.nodes()) {
-    const BrokerInfo broker = node.broker.value_or(BrokerInfo());
-    json.begin_object();
-    json.key("id"), json.number(node.id);
-    json.key("roles"), json.begin_array();
-    for (const std::string& role : node.roles) json.string(role);
-    json.end_array();
-    json.key("address"), json.string(node.address);
-    if (!broker.machine.empty()) json.key("machine"), json.string(broker.machine);
-    if (!broker.rack.empty()) json.key("rack"), json.string(broker.rack);
-    json.key("state"), json.string(node.state);
-    json.key("leaderCount"), json.number(broker.leader_count);
-    json.key("replicaCount"), json.number(broker.replica_count);
-    json.end_object();
-  }
-  json.end_array();
-  if (cluster.quorum && !cluster.quorum->balancer_status.empty())
-    json.key("balancer"), json.string(cluster.quorum->balancer_status);
-  json.key("problems"), write(diagnoses, json);
-}
-
-void write(const StopVerdict& verdict, JsonWriter& json) {
-  json.begin_object();
-  json.key("nodes"), write_ids(std::vector(verdict.nodes.begin(), verdict.nodes.end()), json);
-  json.key("canStop"), json.boolean(verdict.obstacles.empty());
-  json.key("problems"), write(verdict.obstacles, json);
-  json.end_object();
+  const std::vector<Diagnosis> diagnoses = diagnose(*this);
+  return {{"clusterId", id},
+          {"health", kHealthNames[static_cast<size_t>(health_of(*this, diagnoses))]},
+          {"controllerId", quorum ? quorum->leader : -1},
+          {"controllerEpoch", quorum ? quorum->epoch : -1},
+          {"nodes", nodes()},
+          {"balancer", quorum ? omit_if_empty(quorum->balancer_status) : Json::omitted()},
+          {"problems", diagnoses}};
 }
 
 }  // namespace ottla::admin

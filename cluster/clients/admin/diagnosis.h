@@ -13,11 +13,13 @@ namespace ottla::admin {
 struct Diagnosis {
   std::string what;
   std::string remedy;
-  // All runs as it was set up, and may stay so: too few voters, replicas or voters that share a machine, nodes that only
-  // this machine cannot resolve or reach, an upgrade that is not finalized, moves, cordons, stray folders and slow syncs. Advice does not count for a cluster's health.
+  // The cluster works as configured, and may be left that way. Advice does not affect the cluster's health. It covers
+  // too few voters, replicas or voters that share a machine, nodes that only this machine cannot resolve or reach, an
+  // upgrade that is not finalized, moves, cordons, stray folders and slow syncs.
   bool is_advice = false;
+
+  [[nodiscard]] Fields fields() const { return {{"problem", what}, {"remedy", remedy}, {"advice", is_advice}}; }
 };
-void write(const Diagnosis& diagnosis, JsonWriter& json);
 
 // The most urgent comes first.
 std::vector<Diagnosis> diagnose(const QuorumInfo& quorum);
@@ -35,22 +37,19 @@ enum class Health : uint8_t {
 };
 Health health_of(const ClusterDescription& cluster, const std::vector<Diagnosis>& diagnoses);
 
-// All that diagnose() needs: fetch_cluster(), the nodes' disks, and whether an upgrade could be finalized.
+// Fetches what diagnose() needs: fetch_cluster(), the nodes' disks, and whether an upgrade could be finalized.
 Future<ClusterDescription> inspect_cluster(Admin admin);
-
-// Both have their diagnoses, as the member "problems".
-void write(const QuorumInfo& quorum, JsonWriter& json);
-void write(const ClusterDescription& cluster, JsonWriter& json);
-// All but its partitions, as members of an object.
-void write_members(const ClusterDescription& cluster, JsonWriter& json);
 
 struct StopVerdict {
   std::set<int32_t> nodes;
-  std::vector<Diagnosis> obstacles;  // none: they may stop together
+  std::vector<Diagnosis> obstacles;  // empty if the nodes can stop together
+
+  [[nodiscard]] Fields fields() const {
+    return {{"nodes", nodes}, {"canStop", obstacles.empty()}, {"problems", obstacles}};
+  }
 };
-void write(const StopVerdict& verdict, JsonWriter& json);
 // Whether a partition would go offline or fall below min.insync.replicas without these nodes, or the quorum would lose
-// its majority. The verdict is about this moment, and reserves nothing. It fails if there is no such node, and if the
+// its majority. The verdict holds only for now, and reserves nothing. It fails if there is no such node, and if the
 // answer is not known: the quorum has no leader, or the user may not describe it or a topic's settings. Topics that the
 // user may not describe at all are not seen.
 Future<StopVerdict> can_stop(Admin admin, std::set<int32_t> nodes);

@@ -352,18 +352,6 @@ Future<std::vector<PartitionReset>> plan_reset(Admin admin, const ResetGoal& goa
   });
 }
 
-void write_partition_members(const TopicPartition& name, JsonWriter& json) {
-  json.key("topic"), json.string(name.topic);
-  json.key("partition"), json.number(name.partition.value());
-}
-
-void write_tasks(std::string_view key, const std::vector<std::string>& tasks, JsonWriter& json) {
-  if (tasks.empty()) return;
-  json.key(key), json.begin_array();
-  for (const std::string& task : tasks) json.string(task);
-  json.end_array();
-}
-
 }  // namespace
 
 int64_t GroupPartitionInfo::lag() const {
@@ -544,91 +532,50 @@ std::vector<GroupRow> rows_of(const GroupDescription& group) {
   return rows;
 }
 
-void write(const GroupListing& group, JsonWriter& json) {
-  json.begin_object(), write_members(group, json), json.end_object();
+Fields MemberDescription::fields() const {
+  return {{"memberId", id},
+          {"clientId", client},
+          {"clientHost", host},
+          {"partitions", JsonArray(partitions, partition_fields)},
+          {"activeTasks", omit_if_empty(active_tasks)},
+          {"standbyTasks", omit_if_empty(standby_tasks)}};
 }
 
-void write_members(const GroupListing& group, JsonWriter& json) {
-  json.key("group"), json.string(group.name);
-  json.key("type"), json.string(group.type);
-  json.key("state"), json.string(group.state);
-  json.key("coordinator"), json.number(group.coordinator);
+Fields GroupRow::fields() const {
+  const bool is_share = group->is_share();
+  return {{"group", group->name},
+          {"type", group->type},
+          {"state", group->state},
+          {"topic", name == nullptr ? Json() : name->topic},
+          {"partition", name == nullptr ? Json() : name->partition},
+          {"offset", partition.committed},
+          {"logEndOffset", partition.end},
+          {"lag", null_if(partition.lag() < 0, partition.lag())},
+          {"waiting", omit_if(!is_share, partition.waiting())},
+          {"unfinished", omit_if(!is_share, partition.share.unfinished)},
+          {"dead", omit_if(!is_share, partition.share.dead)},
+          {"deadLetterProblem", omit_if(!is_share, null_if_empty(partition.share.dead_letter_problem))},
+          {"memberId", member == nullptr ? Json() : member->id},
+          {"clientId", member == nullptr ? Json() : member->client},
+          {"clientHost", member == nullptr ? Json() : member->host}};
 }
 
-void write(const GroupList& list, JsonWriter& json) {
-  json.begin_object();
-  json.key("groups"), write(list.groups, json);
-  write_members(list.missing, json);
-  json.end_object();
+Json GroupDescription::json() const { return rows_of(*this); }
+
+Json CommittedOffsets::json() const {
+  return JsonArray(offsets, [this](const auto& entry) {
+    const auto& [name, offset] = entry;
+    return partition_fields(name) +
+           Fields{{"offset", offset}, {"lag", lags.contains(name) ? lags.at(name) : Json::omitted()}};
+  });
 }
 
-void write(const MemberDescription& member, JsonWriter& json) {
-  json.begin_object();
-  json.key("memberId"), json.string(member.id);
-  json.key("clientId"), json.string(member.client);
-  json.key("clientHost"), json.string(member.host);
-  json.key("partitions"), json.begin_array();
-  for (const auto& name : member.partitions)
-    json.begin_object(), write_partition_members(name, json), json.end_object();
-  json.end_array();
-  write_tasks("activeTasks", member.active_tasks, json);
-  write_tasks("standbyTasks", member.standby_tasks, json);
-  json.end_object();
-}
-
-void write(const GroupRow& row, JsonWriter& json) { json.begin_object(), write_members(row, json), json.end_object(); }
-
-void write_members(const GroupRow& row, JsonWriter& json) {
-  json.key("group"), json.string(row.group->name);
-  json.key("type"), json.string(row.group->type);
-  json.key("state"), json.string(row.group->state);
-  json.key("topic"), row.name == nullptr ? json.null() : json.string(row.name->topic);
-  json.key("partition"), row.name == nullptr ? json.null() : json.number(row.name->partition.value());
-  json.key("offset"), write_offset(row.partition.committed, json);
-  json.key("logEndOffset"), write_offset(row.partition.end, json);
-  json.key("lag"), row.partition.lag() < 0 ? json.null() : json.number(row.partition.lag());
-  if (row.group->is_share()) {
-    const ShareProgress& share = row.partition.share;
-    json.key("waiting"), write_optional(row.partition.waiting(), json);
-    json.key("unfinished"), write_optional(share.unfinished, json);
-    json.key("dead"), write_optional(share.dead, json);
-    json.key("deadLetterProblem"),
-        share.dead_letter_problem.empty() ? json.null() : json.string(share.dead_letter_problem);
-  }
-  json.key("memberId"), row.member == nullptr ? json.null() : json.string(row.member->id);
-  json.key("clientId"), row.member == nullptr ? json.null() : json.string(row.member->client);
-  json.key("clientHost"), row.member == nullptr ? json.null() : json.string(row.member->host);
-}
-
-void write(const GroupDescription& group, JsonWriter& json) { write(rows_of(group), json); }
-
-void write(const CommittedOffsets& committed, JsonWriter& json) {
-  json.begin_array();
-  for (const auto& [name, offset] : committed.offsets) {
-    json.begin_object();
-    write_partition_members(name, json);
-    json.key("offset"), json.number(offset.value());
-    if (committed.lags.contains(name)) json.key("lag"), json.number(committed.lags.at(name));
-    json.end_object();
-  }
-  json.end_array();
-}
-
-void write(const PartitionReset& reset, JsonWriter& json) {
-  json.begin_object();
-  json.key("group"), json.string(reset.group);
-  write_partition_members(reset.partition, json);
-  json.key("previousOffset"), write_offset(reset.previous, json);
-  json.key("offset"), json.number(reset.offset.value());
-  json.key("logEndOffset"), json.number(reset.end.value());
-  if (reset.previous_lag) json.key("previousLag"), json.number(*reset.previous_lag);
-  json.end_object();
-}
-
-void write(const DeletedGroup& group, JsonWriter& json) {
-  json.begin_object();
-  json.key("group"), json.string(group.name);
-  json.end_object();
+Fields PartitionReset::fields() const {
+  return Fields{{"group", group}} + partition_fields(partition) +
+         Fields{{"previousOffset", previous},
+                {"offset", offset},
+                {"logEndOffset", end},
+                {"previousLag", omit_if(!previous_lag, previous_lag)}};
 }
 
 }  // namespace ottla::admin

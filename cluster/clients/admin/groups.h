@@ -18,15 +18,18 @@ struct GroupListing {
   std::string type;   // "consumer", "classic", "share" or "streams"
   std::string state;  // in lower case, as "stable" or "empty"
   int32_t coordinator = -1;
+
+  [[nodiscard]] Fields fields() const {
+    return {{"group", name}, {"type", type}, {"state", state}, {"coordinator", coordinator}};
+  }
 };
-void write(const GroupListing& group, JsonWriter& json);
-void write_members(const GroupListing& group, JsonWriter& json);
 
 struct GroupList {
-  std::vector<GroupListing> groups;  // in the order of their names
+  std::vector<GroupListing> groups;  // sorted by name
   MissingNodes missing;
+
+  [[nodiscard]] Fields fields() const { return Fields{{"groups", groups}} + missing.fields(); }
 };
-void write(const GroupList& list, JsonWriter& json);
 // It is retried while the list is incomplete, because other nodes may take over the groups of one that is missing.
 Future<GroupList> fetch_groups(Admin admin);
 
@@ -34,16 +37,17 @@ struct MemberDescription {
   std::string id;
   std::string client;
   std::string host;
-  std::string instance{};                   // of a static member
+  std::string instance{};                   // the instance id of a static member
   std::set<TopicPartition> partitions{};    // its assignment; in a streams group, the inputs of its active tasks
   std::vector<std::string> active_tasks{};  // only in a streams group, as "0_1"
   std::vector<std::string> standby_tasks{};
+
+  [[nodiscard]] Fields fields() const;
 };
-void write(const MemberDescription& member, JsonWriter& json);
 
 struct GroupPartitionInfo {
   std::optional<Offset> committed;  // for a share group, its start offset
-  std::optional<Offset> first;      // of the log; nothing if its leader has not responded
+  std::optional<Offset> first;      // the log start offset; empty if the leader did not respond
   std::optional<Offset> end;        // the last stable offset; for a share group, the high watermark
   size_t member = 0;                // its number, counted from 1; 0: the partition is not assigned, or it is shared
   ShareProgress share{};            // only for a share group
@@ -63,6 +67,7 @@ struct GroupDescription {
 
   [[nodiscard]] bool is_share() const { return type == "share"; }
   [[nodiscard]] bool is_streams() const { return type == "streams"; }
+  [[nodiscard]] Json json() const;  // the array of rows_of()
 };
 
 // The sums over the partitions of a share group.
@@ -72,10 +77,10 @@ struct ShareTotals {
   int64_t dead = 0;
   std::set<std::string> dead_letter_problems{};
 };
-// Nothing for a group of another type, and where the cluster does not report these numbers.
+// Returns nothing if this is not a share group, or if the cluster does not report these numbers.
 std::optional<ShareTotals> share_totals(const GroupDescription& group);
 
-// The state and the members, without `partitions`. Nothing if there is no such group.
+// Fetches the state and the members, without `partitions`. Returns nothing if there is no such group.
 Future<std::optional<GroupDescription>> fetch_members(Admin admin, std::string group);
 // The same, but it fails if there is no such group.
 Future<GroupDescription> fetch_existing_members(Admin admin, std::string group);
@@ -88,29 +93,29 @@ struct GroupRow {
   const TopicPartition* name;       // may be null
   const MemberDescription* member;  // may be null
   GroupPartitionInfo partition;
+
+  [[nodiscard]] Fields fields() const;
 };
 std::vector<GroupRow> rows_of(const GroupDescription& group);
-void write(const GroupRow& row, JsonWriter& json);
-void write_members(const GroupRow& row, JsonWriter& json);
-// An array of its rows.
-void write(const GroupDescription& group, JsonWriter& json);
 
 struct CommittedOffsets {
   std::map<TopicPartition, Offset> offsets;
   std::map<TopicPartition, int64_t> lags{};  // only of a share group, whose lag does not follow from its offsets
-  std::map<TopicPartition, std::string> metadata{};  // that was committed with them, where it is not empty
-  std::set<TopicPartition> copies{};                 // whose offsets a mirror or a restore has committed
+  std::map<TopicPartition, std::string> metadata{};  // the non-empty metadata committed with the offsets
+  std::set<TopicPartition> copies{};                 // partitions whose offsets a mirror or a restore committed
+
+  [[nodiscard]] Json json() const;  // an array with an object per partition
 };
-void write(const CommittedOffsets& committed, JsonWriter& json);
-// A share group's are its start offsets. With `requires_stable` it waits for offsets that a transaction may still change.
+// For a share group, this returns the start offsets. With `requires_stable` it
+// waits for offsets that a transaction may still change.
 Future<CommittedOffsets> fetch_committed_offsets(Admin admin, std::string group, bool requires_stable);
-// For a group without members, which need not exist yet.
+// The group must have no members. It need not exist yet.
 Future<Done> commit_offsets(Admin admin, std::string group, std::map<TopicPartition, Offset> offsets,
                             OffsetDetails details);
 
 struct ResetGoal {
   std::string group;  // it need not exist yet
-  std::string topic;  // empty: all that the group has read
+  std::string topic;  // empty for all topics that the group has read
   std::optional<int32_t> partition;
   OffsetSpec to;
   bool is_dry_run = false;
@@ -122,20 +127,22 @@ struct PartitionReset {
   std::optional<Offset> previous;
   Offset offset{0};
   Offset end{0};  // the last stable offset
-  // Only of a share group. Its offsets hide the effect, because it may have finished records above its start offset.
+  // Set only for a share group. It may have finished records above its start offset, so offsets alone hide the effect.
   std::optional<int64_t> previous_lag{};
+
+  [[nodiscard]] Fields fields() const;
 };
-void write(const PartitionReset& reset, JsonWriter& json);
-// Fails if the group has members, and if a partition has no such offset. Nothing has changed then.
+// Fails without changing anything if the group has members, or if a partition has no such offset.
 Future<std::vector<PartitionReset>> reset_offsets(Admin admin, ResetGoal goal);
 
-// Leaves the group in a member's name. It is no error if that member has left already.
+// Leaves the group on behalf of a member. It is not an error if that member has already left.
 Future<Done> remove_member(Admin admin, const GroupDescription& group, const std::string& member);
 
 struct DeletedGroup {
   std::string name;
+
+  [[nodiscard]] Fields fields() const { return {{"group", name}}; }
 };
-void write(const DeletedGroup& group, JsonWriter& json);
 // Fails if the group has members.
 Future<DeletedGroup> delete_group(Admin admin, std::string group, bool may_be_missing);
 

@@ -150,17 +150,15 @@ Future<MirrorTopics> fetch_mirror_status(Admin admin) {
   });
 }
 
-void write(const MirrorTopic& topic, JsonWriter& json) {
-  json.begin_object();
-  json.key("topic"), json.string(topic.name);
-  json.key("state"), json.string(topic.state());
-  json.key("source"), json.string(topic.bootstrap);
-  json.key("partitions"), json.number(topic.partition_count);
-  json.key("lag"), write_optional(topic.lag, json);
-  json.key("reportAgeMs"), topic.report_age ? json.number(topic.report_age->ms()) : json.null();
-  json.key("partitionsWithOpenTransactions"), json.number(topic.open_transaction_count);
-  json.key("problem"), topic.problem.empty() ? json.null() : json.string(topic.problem);
-  json.end_object();
+Fields MirrorTopic::fields() const {
+  return {{"topic", name},
+          {"state", state()},
+          {"source", bootstrap},
+          {"partitions", partition_count},
+          {"lag", lag},
+          {"reportAgeMs", report_age ? report_age->ms() : Json()},
+          {"partitionsWithOpenTransactions", open_transaction_count},
+          {"problem", null_if_empty(problem)}};
 }
 
 }  // namespace ottla::admin

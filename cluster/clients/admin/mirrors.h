@@ -1,4 +1,4 @@
-// The mirror topics of a cluster, and how far their copier has come. Only Ottla has them.
+// The mirror topics of a cluster, and the progress of their copier. Only Ottla has them.
 #pragma once
 
 #include <optional>
@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "cluster/clients/admin/admin.h"
-#include "core/foundation/base/json_writer.h"
 
 namespace ottla::admin {
 
@@ -26,22 +25,22 @@ struct MirrorToken {
 struct MirrorTopic {
   std::string name;
   std::string token{};
-  std::string bootstrap{};  // of the source; empty for a restore
+  std::string bootstrap{};  // the source's bootstrap servers; empty for a restore
   int32_t partition_count = 0;
-  // The rest is only in the result of fetch_mirror_status().
-  std::optional<int64_t> lag{};          // in offsets, as of the reports; nothing if a partition has none
-  std::optional<Duration> report_age{};  // of the oldest report
-  int64_t open_transaction_count = 0;    // partitions that have one
-  std::string problem{};                 // of the first partition that has one
+  // Only fetch_mirror_status() sets the members below.
+  std::optional<int64_t> lag{};          // in offsets, as last reported; empty if a partition has no report
+  std::optional<Duration> report_age{};  // the age of the oldest report
+  int64_t open_transaction_count = 0;    // the number of partitions with an open transaction
+  std::string problem{};                 // the problem of the first partition that has one
 
   // "mirroring", "restoring" or "promoting"; "stalled" if it has a problem, or its copier has stopped.
   [[nodiscard]] std::string state() const;
+  [[nodiscard]] Fields fields() const;
 };
-void write(const MirrorTopic& topic, JsonWriter& json);
 
-// In the order of their names.
+// Sorted by name.
 Future<std::vector<MirrorTopic>> fetch_mirror_topics(Admin admin);
-// The same with what their leaders know. A leader that does not respond is its topic's problem.
+// The same, plus the status from the leaders. If a leader does not respond, its topic's `problem` says so.
 Future<std::vector<MirrorTopic>> fetch_mirror_status(Admin admin);
 
 }  // namespace ottla::admin

@@ -578,42 +578,17 @@ Future<Done> add_partitions(Admin admin, std::string topic, int32_t count, bool 
   });
 }
 
-void write(const ReplicaMove& move, JsonWriter& json) {
-  json.begin_object();
-  json.key("topic"), json.string(move.partition.topic);
-  json.key("partition"), json.number(move.partition.partition.value());
-  json.key("from"), write_ids(move.from, json);
-  json.key("to"), write_ids(move.to, json);
-  json.end_object();
-}
-
-void write(const Election& election, JsonWriter& json) {
-  json.begin_object();
-  json.key("topic"), json.string(election.partition.topic);
-  json.key("partition"), json.number(election.partition.partition.value());
-  json.key("leader"), json.number(election.leader);
-  json.key("changed"), json.boolean(election.was_needed);
-  json.end_object();
-}
-
-void write(const MovePlan& plan, JsonWriter& json) {
-  json.begin_object();
-  json.key("moves"), write(plan.moves, json);
-  json.key("running"), write(plan.running, json);
-  json.key("bytes"), json.number(plan.size());
-  json.key("nodes"), json.begin_array();
-  for (const auto& [id, node] : plan.nodes) {
-    json.begin_object();
-    json.key("id"), json.number(id);
-    json.key("state"), json.string(node.state);
-    json.key("replicasBefore"), json.number(static_cast<int64_t>(node.replicas_before));
-    json.key("replicasAfter"), json.number(static_cast<int64_t>(node.replicas_after));
-    json.key("leadersBefore"), json.number(static_cast<int64_t>(node.leaders_before));
-    json.key("leadersAfter"), json.number(static_cast<int64_t>(node.leaders_after));
-    json.end_object();
-  }
-  json.end_array();
-  json.end_object();
+Fields MovePlan::fields() const {
+  const JsonArray rows(nodes, [](const auto& entry) {
+    const auto& [id, node] = entry;
+    return Fields{{"id", id},
+                  {"state", node.state},
+                  {"replicasBefore", node.replicas_before},
+                  {"replicasAfter", node.replicas_after},
+                  {"leadersBefore", node.leaders_before},
+                  {"leadersAfter", node.leaders_after}};
+  });
+  return {{"moves", moves}, {"running", running}, {"bytes", size()}, {"nodes", rows}};
 }
 
 }  // namespace ottla::admin

@@ -8,6 +8,7 @@
 #include "cluster/clients/admin/groups.h"
 #include "cluster/clients/admin/mirrors.h"
 #include "cluster/clients/admin/moves.h"
+#include "cluster/clients/admin/parameters.h"
 #include "cluster/clients/admin/queues.h"
 #include "cluster/clients/admin/quotas.h"
 #include "cluster/clients/admin/scrub.h"
@@ -23,218 +24,219 @@ Future<std::string> as_json(const Future<T>& future) {
   return future.then([](const T& result) { return to_json(result); });
 }
 
-Future<std::string> start_list_topics(Admin admin, const Arguments&) {
-  return fetch_metadata(admin, {}).then([](const Metadata& all) { return to_json(summarize_topics(all.partitions)); });
+// A row for an operation that only reads.
+template <Literal name, auto function, class... Parameters>
+constexpr Operation query() {
+  return {name.text, kParameterNames<Parameters...>, [](Admin admin, const Arguments& given) {
+            return as_json(call_with<function, Parameters...>(admin, given));
+          }};
 }
 
-Future<std::string> start_describe_topics(Admin admin, const Arguments& given) {
-  return as_json(fetch_metadata(admin, given.texts("topics")).then([admin](Metadata metadata) {
+// A row for an operation that changes the cluster.
+template <Literal name, auto function, class... Parameters>
+constexpr Operation change() {
+  Operation operation = query<name, function, Parameters...>();
+  operation.changes = true;
+  return operation;
+}
+
+// --- Adapters for the operations whose parameters or results differ from those of their C++ functions
+
+using Names = std::vector<std::string>;
+using Changes = std::vector<SettingChange>;
+
+auto run_list_topics(Admin admin) {
+  return fetch_metadata(admin, {}).then([](const Metadata& all) { return summarize_topics(all.partitions); });
+}
+
+auto run_describe_topics(Admin admin, const Names& topics) {
+  return fetch_metadata(admin, topics).then([admin](Metadata metadata) {
     return fetch_log_ends(admin, std::move(metadata.brokers), std::move(metadata.partitions));
-  }));
+  });
 }
 
-Future<std::string> start_create_topic(Admin admin, const Arguments& given) {
-  NewTopic topic{given.text("topic"), given.number<int32_t>("partitions").value_or(-1),
-                 given.number<int16_t>("replicationFactor").value_or(-1)};
-  for (const auto& [name, value] : given.settings("settings")) {
-    if (value) topic.settings[name] = *value;
+auto run_create_topic(Admin admin, const std::string& name, std::optional<int32_t> partitions,
+                      std::optional<int16_t> factor, const Changes& settings, bool may_exist) {
+  NewTopic topic{name, partitions.value_or(-1), factor.value_or(-1)};
+  for (const auto& [setting, value] : settings) {
+    if (value) topic.settings[setting] = *value;
   }
-  return as_json(create_topic(admin, std::move(topic), given.flag("existOk")));
+  return create_topic(admin, std::move(topic), may_exist);
 }
 
-Future<std::string> start_list_offsets(Admin admin, const Arguments& given) {
-  using Required = OffsetQuery::Required;
-  const std::string required = given.text("required", "all");
-  if (required != "all" && required != "online" && required != "none")
-    Arguments::refuse("required", "all, online or none");
-  OffsetQuery query{given.texts("topics"), given.timestamps("timestamps"), given.number<int32_t>("partition"),
-                    given.flag("readCommitted", true),
-                    required == "all"      ? Required::all
-                    : required == "online" ? Required::online
-                                           : Required::none};
-  if (given.find("leaders") != nullptr) query.leaders = given.ids("leaders");
-  return as_json(fetch_offsets(admin, std::move(query)));
+OffsetQuery::Required read_required(const Arguments& given, const char* name) {
+  const std::string word = given.text(name, "all");
+  if (word == "all") return OffsetQuery::Required::all;
+  if (word == "online") return OffsetQuery::Required::online;
+  if (word == "none") return OffsetQuery::Required::none;
+  Arguments::refuse(name, "all, online or none");
 }
 
-Future<std::string> start_group_members(Admin admin, const Arguments& given) {
-  return fetch_members(admin, given.text("group")).then([](const std::optional<GroupDescription>& group) {
-    return group ? to_json(group->members) : "[]";
-  });
+auto run_list_offsets(Admin admin, const Names& topics, const std::vector<Timestamp>& timestamps,
+                      std::optional<int32_t> partition, bool reads_committed, OffsetQuery::Required required,
+                      const std::optional<std::set<int32_t>>& leaders) {
+  return fetch_offsets(admin, {topics, timestamps, partition, reads_committed, required, leaders});
 }
 
-Future<std::string> start_moving(Admin admin, const Arguments& given, MoveGoal goal) {
-  if (given.flag("dryRun")) return as_json(plan_moves(admin, std::move(goal)));
-  if (given.flag("wait", true)) return as_json(move_replicas(admin, std::move(goal)));
-  return plan_moves(admin, std::move(goal)).then([admin](const MovePlan& plan) {
-    return start_moves(admin, plan).then([json = to_json(plan)](Done) { return json; });
-  });
-}
-
-Future<std::string> start_reset_offsets(Admin admin, const Arguments& given) {
-  return as_json(
-      reset_offsets(admin, {given.text("group"), given.text("topic", ""), given.number<int32_t>("partition"),
-                            parse_offset_spec("to", given.text("to")), given.flag("dryRun"), given.flag("share")}));
-}
-
-Future<std::string> start_configure_queue(Admin admin, const Arguments& given) {
-  QueueSettings settings{given.number<int32_t>("attempts"), given.number<int32_t>("backoffMs")};
-  if (given.find("deadLetters") != nullptr) settings.dead_letters = given.text("deadLetters");
-  return as_json(configure_queue(admin, given.text("group"), std::move(settings)));
-}
-
-AclWords acl_words_of(const Arguments& given) {
-  return {given.text("user"), given.text("operation"), given.text("type"), given.text("name", ""),
-          given.text("host", "*")};
-}
-
-StandardAcl acl_of(const Arguments& given) {
-  return read_acl(acl_words_of(given), given.flag("deny") ? AclPermission::deny : AclPermission::allow);
-}
-
-Future<std::string> start_create_acl(Admin admin, const Arguments& given) {
-  const AclInfo acl{acl_of(given)};
-  return create_acls(admin, {acl}).then([acl](Done) { return to_json(acl); });
-}
-
-Future<std::string> start_delete_acl(Admin admin, const Arguments& given) {
-  AclInfo acl{acl_of(given)};
-  // Other tools can make an ACL for a resource whose name ends in an asterisk.
-  if (given.flag("literal")) acl.resource = {acl.resource.type, PatternType::literal, pattern_text(acl.resource)};
-  return remove_acl(admin, {acl}).then([acl](Done) { return to_json(acl); });
-}
-
-Future<std::string> start_abort_transaction(Admin admin, const Arguments& given) {
-  if ((given.find("id") == nullptr) == (given.find("partition") == nullptr))
-    throw Error(ErrorCode::invalid_argument, "needs either id or partition");
-  return as_json(given.find("id") != nullptr ? abort_transaction(admin, given.text("id"))
-                                             : abort_hanging_in(admin, given.text("partition")));
-}
-
-Future<std::string> start_alter_topic(Admin admin, const Arguments& given) {
-  const std::string topic = given.text("topic");
-  const auto count = given.number<int32_t>("partitions");
-  const auto factor = given.number<int16_t>("replicationFactor");
+auto run_alter_topic(Admin admin, const std::string& topic, std::optional<int32_t> count,
+                     std::optional<int16_t> factor) {
   if (!count && !factor) throw Error(ErrorCode::invalid_argument, "needs partitions or replicationFactor");
   if (factor == 0) Arguments::refuse("replicationFactor", "a number from 1 on");
   const auto add = [=](bool only_checks) { return count ? add_partitions(admin, topic, *count, only_checks) : Done(); };
   return add(true)
       .then([=](Done) { return factor ? move_replicas(admin, {.topic = topic, .factor = *factor}) : MovePlan(); })
-      .then([=](const MovePlan& plan) { return add(false).then([json = to_json(plan)](Done) { return json; }); });
+      .then([=](const MovePlan& plan) { return add(false).then([plan](Done) { return plan; }); });
 }
 
-QuotaOwner quota_owner_of(const Arguments& given) {
-  const auto parts = given.settings("entity");
+Future<MovePlan> run_moves(Admin admin, MoveGoal goal, bool is_dry_run, bool waits) {
+  if (is_dry_run) return plan_moves(admin, std::move(goal));
+  if (waits) return move_replicas(admin, std::move(goal));
+  return plan_moves(admin, std::move(goal)).then([admin](const MovePlan& plan) {
+    return start_moves(admin, plan).then([plan](Done) { return plan; });
+  });
+}
+
+auto run_reassign(Admin admin, const std::string& topic, const std::map<int32_t, std::vector<int32_t>>& replicas,
+                  bool is_dry_run, bool waits) {
+  return run_moves(admin, {.topic = topic, .assignment = replicas}, is_dry_run, waits);
+}
+
+auto run_balance(Admin admin, bool is_dry_run, bool waits) {
+  return run_moves(admin, {.balances = true}, is_dry_run, waits);
+}
+
+auto run_drain(Admin admin, const std::set<int32_t>& nodes, bool is_dry_run, bool waits) {
+  return run_moves(admin, {.drained = nodes}, is_dry_run, waits);
+}
+
+auto run_group_members(Admin admin, const std::string& name) {
+  return fetch_members(admin, name).then([](std::optional<GroupDescription> group) {
+    return std::move(group).value_or(GroupDescription()).members;
+  });
+}
+
+auto run_group_offsets(Admin admin, const std::string& group) { return fetch_committed_offsets(admin, group, true); }
+
+auto run_reset_offsets(Admin admin, const std::string& group, const std::string& topic,
+                       std::optional<int32_t> partition, const std::string& to, bool is_dry_run, bool is_share) {
+  return reset_offsets(admin, {group, topic, partition, parse_offset_spec("to", to), is_dry_run, is_share});
+}
+
+auto run_configure_queue(Admin admin, const std::string& group, std::optional<int32_t> attempts,
+                         std::optional<int32_t> backoff_ms, const std::optional<std::string>& dead_letters) {
+  return configure_queue(admin, group, {attempts, backoff_ms, dead_letters});
+}
+
+auto run_describe_settings(Admin admin, const std::string& kind, const std::string& name, const Names& settings) {
+  return fetch_settings(admin, {kind, name}, settings);
+}
+
+auto run_change_settings(Admin admin, const std::string& kind, const std::string& name, const Changes& settings) {
+  return change_settings(admin, {kind, name}, settings);
+}
+
+QuotaOwner read_quota_owner(const Arguments& given, const char* name) {
+  const Changes parts = given.settings(name);
   return {parts.begin(), parts.end()};
 }
 
-constexpr std::string_view kCommonArguments = "node, requestTimeoutMs, confirmUnknownTopics";
+auto run_change_quotas(Admin admin, const QuotaOwner& owner,
+                       const std::map<std::string, std::optional<double>>& quotas) {
+  return change_quotas(admin, {owner, quotas});
+}
 
-using Given = const Arguments&;
-constexpr bool kChanges = true;
+auto run_abort_transaction(Admin admin, std::optional<std::string> id, std::optional<std::string> partition) {
+  if (id.has_value() == partition.has_value()) throw Error(ErrorCode::invalid_argument, "needs either id or partition");
+  return id ? abort_transaction(admin, std::move(*id)) : abort_hanging_in(admin, std::move(*partition));
+}
+
+auto run_create_acl(Admin admin, const std::string& user, const std::string& operation, const std::string& type,
+                    const std::string& name, const std::string& host, bool denies) {
+  const AclInfo acl{read_acl({user, operation, type, name, host}, denies ? AclPermission::deny : AclPermission::allow)};
+  return create_acls(admin, {acl}).then([acl](Done) { return acl; });
+}
+
+auto run_delete_acl(Admin admin, const std::string& user, const std::string& operation, const std::string& type,
+                    const std::string& name, const std::string& host, bool denies, bool is_literal) {
+  AclInfo acl{read_acl({user, operation, type, name, host}, denies ? AclPermission::deny : AclPermission::allow)};
+  // Other tools can create an ACL for a resource whose name ends in an asterisk.
+  if (is_literal) acl.resource = {acl.resource.type, PatternType::literal, pattern_text(acl.resource)};
+  return remove_acl(admin, {acl}).then([acl](Done) { return acl; });
+}
+
+auto run_explain_acl(Admin admin, const std::string& user, const std::string& operation, const std::string& type,
+                     const std::string& name, const std::string& host) {
+  return explain_acl(admin, {user, operation, type, name, host});
+}
+
+// --- The table
+
+using DryRun = Flag<"dryRun">;
+using Waits = Flag<"wait", true>;
+using Factor = Number<"replicationFactor", int16_t>;
+using Entity = Parameter<"entity", read_quota_owner>;
+
 constexpr Operation kOperations[] = {
-    {"describe_cluster", "", [](Admin admin, Given) { return as_json(inspect_cluster(admin)); }},
-    {"describe_quorum", "", [](Admin admin, Given) { return as_json(fetch_quorum(admin)); }},
-    {"describe_activity", "", [](Admin admin, Given) { return as_json(fetch_activity(admin)); }},
-    {"can_stop", "nodes", [](Admin admin, Given given) { return as_json(can_stop(admin, given.ids("nodes"))); }},
-    {"describe_upgrade", "", [](Admin admin, Given) { return as_json(fetch_upgrade_status(admin)); }},
-    {"finalize_upgrade", "level, dryRun",
-     [](Admin admin, Given given) {
-       return as_json(finalize_upgrade(admin, given.number<int16_t>("level"), given.flag("dryRun")));
-     },
-     kChanges},
-    {"list_topics", "", start_list_topics},
-    {"list_mirrors", "", [](Admin admin, Given) { return as_json(fetch_mirror_status(admin)); }},
-    {"describe_topics", "topics", start_describe_topics},
-    {"metadata", "topics",
-     [](Admin admin, Given given) { return as_json(fetch_metadata(admin, given.texts("topics"))); }},
-    {"find_or_create_topic", "topic",
-     [](Admin admin, Given given) { return as_json(find_or_create_topic(admin, given.text("topic"))); }, kChanges},
-    {"create_topic", "topic, partitions, replicationFactor, settings, existOk", start_create_topic, kChanges},
-    {"delete_topic", "topic, missingOk",
-     [](Admin admin, Given given) {
-       return as_json(delete_topic(admin, given.text("topic"), given.flag("missingOk")));
-     },
-     kChanges},
-    {"list_offsets", "topics, timestamps, partition, readCommitted, required, leaders", start_list_offsets},
-    {"delete_records", "topic, offsets",
-     [](Admin admin, Given given) {
-       return as_json(delete_records(admin, given.text("topic"), given.offsets("offsets")));
-     },
-     kChanges},
-    {"alter_topic", "topic, partitions, replicationFactor", start_alter_topic, kChanges},
-    {"reassign", "topic, replicas, dryRun, wait",
-     [](Admin admin, Given given) {
-       return start_moving(admin, given, {.topic = given.text("topic"), .assignment = given.assignment("replicas")});
-     },
-     kChanges},
-    {"balance", "dryRun, wait", [](Admin admin, Given given) { return start_moving(admin, given, {.balances = true}); },
-     kChanges},
-    {"drain", "nodes, dryRun, wait",
-     [](Admin admin, Given given) { return start_moving(admin, given, {.drained = given.ids("nodes")}); }, kChanges},
-    {"cancel_drain", "nodes", [](Admin admin, Given given) { return as_json(cancel_drain(admin, given.ids("nodes"))); },
-     kChanges},
-    {"list_moves", "", [](Admin admin, Given) { return as_json(fetch_moves(admin)); }},
-    {"cancel_moves", "topic",
-     [](Admin admin, Given given) { return as_json(cancel_moves(admin, given.text("topic", ""))); }, kChanges},
-    {"elect_leaders", "topic, partition",
-     [](Admin admin, Given given) {
-       return as_json(elect_leaders(admin, given.text("topic"), given.number<int32_t>("partition")));
-     },
-     kChanges},
-    {"scrub", "topics", [](Admin admin, Given given) { return as_json(scrub(admin, given.texts("topics"))); },
-     kChanges},
-    {"list_groups", "", [](Admin admin, Given) { return as_json(fetch_groups(admin)); }},
-    {"describe_group", "group",
-     [](Admin admin, Given given) { return as_json(fetch_group(admin, given.text("group"))); }},
-    {"group_members", "group", start_group_members},
-    {"group_offsets", "group",
-     [](Admin admin, Given given) { return as_json(fetch_committed_offsets(admin, given.text("group"), true)); }},
-    {"reset_offsets", "group, topic, partition, to, dryRun, share", start_reset_offsets, kChanges},
-    {"delete_group", "group, missingOk",
-     [](Admin admin, Given given) {
-       return as_json(delete_group(admin, given.text("group"), given.flag("missingOk")));
-     },
-     kChanges},
-    {"configure_queue", "group, attempts, backoffMs, deadLetters", start_configure_queue, kChanges},
-    {"describe_settings", "kind, name, settings",
-     [](Admin admin, Given given) {
-       return as_json(fetch_settings(admin, {given.text("kind"), given.text("name")}, given.texts("settings")));
-     }},
-    {"change_settings", "kind, name, settings",
-     [](Admin admin, Given given) {
-       return as_json(change_settings(admin, {given.text("kind"), given.text("name")}, given.settings("settings")));
-     },
-     kChanges},
-    {"list_quotas", "entity",
-     [](Admin admin, Given given) { return as_json(fetch_quotas(admin, quota_owner_of(given))); }},
-    {"change_quotas", "entity, quotas",
-     [](Admin admin, Given given) {
-       return as_json(change_quotas(admin, {quota_owner_of(given), given.reals("quotas")}));
-     },
-     kChanges},
-    {"list_transactions", "", [](Admin admin, Given) { return as_json(fetch_transactions(admin)); }},
-    {"list_hanging_transactions", "", [](Admin admin, Given) { return as_json(find_hanging(admin)); }},
-    {"abort_transaction", "id, partition", start_abort_transaction, kChanges},
-    {"describe_permissions", "topic, group",
-     [](Admin admin, Given given) {
-       return as_json(fetch_permissions(admin, given.text("topic", ""), given.text("group", "")));
-     }},
-    {"list_acls", "", [](Admin admin, Given) { return as_json(fetch_acls(admin)); }},
-    {"create_acl", "user, operation, type, name, host, deny", start_create_acl, kChanges},
-    {"delete_acl", "user, operation, type, name, host, deny, literal", start_delete_acl, kChanges},
-    {"explain_acl", "user, operation, type, name, host",
-     [](Admin admin, Given given) { return as_json(explain_acl(admin, acl_words_of(given))); }},
-    {"list_users", "", [](Admin admin, Given) { return as_json(fetch_users(admin)); }},
-    {"set_password", "user, password",
-     [](Admin admin, Given given) { return as_json(set_password(admin, given.text("user"), given.text("password"))); },
-     kChanges},
-    {"delete_user", "user", [](Admin admin, Given given) { return as_json(delete_user(admin, given.text("user"))); },
-     kChanges},
+    query<"describe_cluster", inspect_cluster>(),
+    query<"describe_quorum", fetch_quorum>(),
+    query<"describe_activity", fetch_activity>(),
+    query<"can_stop", can_stop, NodeIds<"nodes">>(),
+    query<"describe_upgrade", fetch_upgrade_status>(),
+    change<"finalize_upgrade", finalize_upgrade, Number<"level", int16_t>, DryRun>(),
+    query<"list_topics", run_list_topics>(),
+    query<"list_mirrors", fetch_mirror_status>(),
+    query<"describe_topics", run_describe_topics, Texts<"topics">>(),
+    query<"metadata", fetch_metadata, Texts<"topics">>(),
+    change<"find_or_create_topic", find_or_create_topic, Text<"topic">>(),
+    change<"create_topic", run_create_topic, Text<"topic">, Number<"partitions">, Factor, TextsByName<"settings">,
+           Flag<"existOk">>(),
+    change<"delete_topic", delete_topic, Text<"topic">, Flag<"missingOk">>(),
+    query<"list_offsets", run_list_offsets, Texts<"topics">, Parameter<"timestamps", &Arguments::timestamps>,
+          Number<"partition">, Flag<"readCommitted", true>, Parameter<"required", read_required>,
+          Optional<NodeIds<"leaders">>>(),
+    change<"delete_records", delete_records, Text<"topic">, Parameter<"offsets", &Arguments::offsets>>(),
+    change<"alter_topic", run_alter_topic, Text<"topic">, Number<"partitions">, Factor>(),
+    change<"reassign", run_reassign, Text<"topic">, Parameter<"replicas", &Arguments::assignment>, DryRun, Waits>(),
+    change<"balance", run_balance, DryRun, Waits>(),
+    change<"drain", run_drain, NodeIds<"nodes">, DryRun, Waits>(),
+    change<"cancel_drain", cancel_drain, NodeIds<"nodes">>(),
+    query<"list_moves", fetch_moves>(),
+    change<"cancel_moves", cancel_moves, Text<"topic", "">>(),
+    change<"elect_leaders", elect_leaders, Text<"topic">, Number<"partition">>(),
+    change<"scrub", scrub, Texts<"topics">>(),
+    query<"list_groups", fetch_groups>(),
+    query<"describe_group", fetch_group, Text<"group">>(),
+    query<"group_members", run_group_members, Text<"group">>(),
+    query<"group_offsets", run_group_offsets, Text<"group">>(),
+    change<"reset_offsets", run_reset_offsets, Text<"group">, Text<"topic", "">, Number<"partition">, Text<"to">,
+           DryRun, Flag<"share">>(),
+    change<"delete_group", delete_group, Text<"group">, Flag<"missingOk">>(),
+    change<"configure_queue", run_configure_queue, Text<"group">, Number<"attempts">, Number<"backoffMs">,
+           Optional<Text<"deadLetters">>>(),
+    query<"describe_settings", run_describe_settings, Text<"kind">, Text<"name">, Texts<"settings">>(),
+    change<"change_settings", run_change_settings, Text<"kind">, Text<"name">, TextsByName<"settings">>(),
+    query<"list_quotas", fetch_quotas, Entity>(),
+    change<"change_quotas", run_change_quotas, Entity, Parameter<"quotas", &Arguments::reals>>(),
+    query<"list_transactions", fetch_transactions>(),
+    query<"list_hanging_transactions", find_hanging>(),
+    change<"abort_transaction", run_abort_transaction, Optional<Text<"id">>, Optional<Text<"partition">>>(),
+    query<"describe_permissions", fetch_permissions, Text<"topic", "">, Text<"group", "">>(),
+    query<"list_acls", fetch_acls>(),
+    change<"create_acl", run_create_acl, Text<"user">, Text<"operation">, Text<"type">, Text<"name", "">,
+           Text<"host", "*">, Flag<"deny">>(),
+    change<"delete_acl", run_delete_acl, Text<"user">, Text<"operation">, Text<"type">, Text<"name", "">,
+           Text<"host", "*">, Flag<"deny">, Flag<"literal">>(),
+    query<"explain_acl", run_explain_acl, Text<"user">, Text<"operation">, Text<"type">, Text<"name", "">,
+          Text<"host", "*">>(),
+    query<"list_users", fetch_users>(),
+    change<"set_password", set_password, Text<"user">, Text<"password">>(),
+    change<"delete_user", delete_user, Text<"user">>(),
 };
 
 Future<std::string> start_with(Admin admin, const Operation& operation, const JsonValue& object) {
-  const Arguments given(object, std::string(operation.arguments) + (operation.arguments.empty() ? "" : ", ") +
-                                    std::string(kCommonArguments));
+  std::vector<std::string_view> names(operation.parameters.begin(), operation.parameters.end());
+  names.insert(names.end(), {"node", "requestTimeoutMs", "confirmUnknownTopics"});
+  const Arguments given(object, names);
   if (const auto node = given.number<int32_t>("node")) admin.node = BrokerId(*node);
   if (const auto ms = given.number<int32_t>("requestTimeoutMs")) admin.request_timeout = Duration::from_ms(*ms);
   admin.confirms_unknown_topics = given.flag("confirmUnknownTopics");

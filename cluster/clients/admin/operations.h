@@ -1,5 +1,5 @@
-// The operations by name, with JSON for their arguments and results. So other languages have them all through one
-// function. docs/reference/admin.md documents each.
+// The table of admin operations, which take their arguments and return their results as JSON. It lets C, Python and the
+// console offer every operation through one function. docs/reference/admin.md documents them.
 #pragma once
 
 #include <span>
@@ -12,14 +12,14 @@ namespace ottla::admin {
 
 struct Operation {
   std::string_view name;
-  std::string_view arguments;  // beyond those of every operation, with a comma and a space between them
+  std::span<const std::string_view> parameters;  // their names, without those that every operation accepts
   Future<std::string> (*start)(Admin, const Arguments&);
-  bool changes = false;  // the cluster, unless it has the argument dryRun and that is true
+  bool changes = false;  // whether it changes the cluster; a call with "dryRun": true does not
 };
 std::span<const Operation> all_operations();
 
-// Starts an operation. `arguments` is a JSON object. The error says what is wrong with the name or the arguments, and
-// then nothing was sent.
+// Starts an operation. `arguments` is a JSON object. If the name or an argument is wrong, the error says why, and
+// no request was sent.
 Result<Future<std::string>, std::string> start_operation(Admin admin, std::string_view name,
                                                          std::string_view arguments);
 

@@ -14,9 +14,9 @@ wire::Nullable<wire::String> name_or_null(const std::optional<std::string>& name
 }
 
 // Quotas are doubles on the wire, but most are whole numbers, and people expect to see those.
-void write_quota(double value, JsonWriter& json) {
+Json quota_json(double value) {
   const auto whole = value > 0 && value < 1e18 ? static_cast<int64_t>(value) : 0;
-  static_cast<double>(whole) == value ? json.number(whole) : json.number(value);
+  return static_cast<double>(whole) == value ? Json(whole) : Json(value);
 }
 
 std::vector<QuotaInfo> read_quotas(const wire::DescribeClientQuotasResponse& response) {
@@ -43,22 +43,12 @@ std::string owner_text(const QuotaOwner& owner) {
   return text;
 }
 
-std::string quota_text(double value) {
-  std::string text;
-  JsonWriter json(text);
-  write_quota(value, json);
-  return text;
-}
+std::string quota_text(double value) { return to_json(quota_json(value)); }
 
-void write(const QuotaInfo& quotas, JsonWriter& json) {
-  json.begin_object();
-  json.key("entity"), json.begin_object();
-  for (const auto& [type, name] : quotas.owner) json.key(type), name ? json.string(*name) : json.null();
-  json.end_object();
-  json.key("quotas"), json.begin_object();
-  for (const auto& [key, value] : quotas.values) json.key(key), value ? write_quota(*value, json) : json.null();
-  json.end_object();
-  json.end_object();
+Fields QuotaInfo::fields() const {
+  Fields quotas;
+  for (const auto& [key, value] : values) quotas.add(key, value ? quota_json(*value) : Json());
+  return {{"entity", owner}, {"quotas", quotas}};
 }
 
 Future<std::vector<QuotaInfo>> fetch_quotas(Admin admin, QuotaOwner filter) {

@@ -82,14 +82,4 @@ Future<ScrubReport> scrub(Admin admin, std::vector<std::string> topics) {
       });
 }
 
-void write(const ScrubReport& report, JsonWriter& json) {
-  json.begin_object();
-  json.key("replicas"), json.number(static_cast<int64_t>(report.replica_count));
-  json.key("bytes"), json.number(report.size);
-  json.key("left"), json.number(static_cast<int64_t>(report.left_count));
-  json.key("down"), write_ids(std::vector(report.down.begin(), report.down.end()), json);
-  json.key("damage"), write(report.damage, json);
-  json.end_object();
-}
-
 }  // namespace ottla::admin

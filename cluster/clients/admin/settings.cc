@@ -154,13 +154,4 @@ Future<SettingInfos> change_settings(Admin admin, SettingsOwner owner, std::vect
       });
 }
 
-void write(const SettingInfo& setting, JsonWriter& json) {
-  json.begin_object();
-  json.key(setting.owner.kind), json.string(setting.owner.name);
-  json.key("name"), json.string(setting.name);
-  json.key("value"), setting.value ? json.string(*setting.value) : json.null();
-  if (!setting.source.empty()) json.key("source"), json.string(setting.source);
-  json.end_object();
-}
-
 }  // namespace ottla::admin

@@ -22,18 +22,6 @@ std::string nodes_text(const std::set<int32_t>& ids) {
   return text;
 }
 
-void write_ids(std::span<const int32_t> ids, JsonWriter& json) {
-  json.begin_array();
-  for (const int32_t id : ids) json.number(id);
-  json.end_array();
-}
-
-void write_offset(const std::optional<Offset>& offset, JsonWriter& json) {
-  offset.has_value() ? json.number(offset->value()) : json.null();
-}
-
-void write_optional(std::optional<int64_t> number, JsonWriter& json) { number ? json.number(*number) : json.null(); }
-
 std::string time_of_day_text(int64_t ms) {
   const time_t seconds = ms / 1000;
   tm local{};

@@ -311,99 +311,52 @@ Future<MissingNodes> ask_coordinators(Admin admin, std::string topic, std::funct
 
 // --- JSON
 
-void write(const PartitionInfo& partition, JsonWriter& json) {
-  json.begin_object(), write_members(partition, json), json.end_object();
+Fields PartitionInfo::fields() const {
+  const JsonArray rows(replicas, [this](int32_t node) {
+    return Fields{{"node", node},
+                  {"inSync", is_in_isr(node)},
+                  {"logEndOffset", log_ends.contains(node) ? log_ends.at(node) : -1},
+                  {"lag", lag_of(node)}};
+  });
+  return partition_fields(id()) + Fields{{"leader", leader}, {"leaderEpoch", leader_epoch}, {"replicas", rows}};
 }
 
-void write_members(const PartitionInfo& partition, JsonWriter& json) {
-  json.key("topic"), json.string(partition.topic);
-  json.key("partition"), json.number(partition.index);
-  json.key("leader"), json.number(partition.leader);
-  json.key("leaderEpoch"), json.number(partition.leader_epoch);
-  json.key("replicas"), json.begin_array();
-  for (const int32_t id : partition.replicas) {
-    const auto end = partition.log_ends.find(id);
-    json.begin_object();
-    json.key("node"), json.number(id);
-    json.key("inSync"), json.boolean(partition.is_in_isr(id));
-    json.key("logEndOffset"), json.number(end == partition.log_ends.end() ? -1 : end->second);
-    json.key("lag"), json.number(partition.lag_of(id));
-    json.end_object();
-  }
-  json.end_array();
+Fields PartitionInfo::brief_fields() const {
+  return partition_fields(id()) + Fields{{"leader", leader},
+                                         {"leaderEpoch", leader_epoch},
+                                         {"replicas", replicas},
+                                         {"isr", isr},
+                                         {"offsets", omit_if_empty(offsets)}};
 }
 
-void write_briefly(const PartitionInfo& partition, JsonWriter& json) {
-  json.begin_object();
-  json.key("topic"), json.string(partition.topic);
-  json.key("partition"), json.number(partition.index);
-  json.key("leader"), json.number(partition.leader);
-  json.key("leaderEpoch"), json.number(partition.leader_epoch);
-  json.key("replicas"), write_ids(partition.replicas, json);
-  json.key("isr"), write_ids(partition.isr, json);
-  if (!partition.offsets.empty()) {
-    json.key("offsets"), json.begin_array();
-    for (const std::optional<Offset>& offset : partition.offsets) write_offset(offset, json);
-    json.end_array();
-  }
-  json.end_object();
+Fields Metadata::fields() const {
+  const auto node_fields = [](const auto& broker) {
+    return Fields{{"id", broker.first}, {"address", address_text(broker.second.host, broker.second.port)}};
+  };
+  const auto topic_fields = [this](const TopicInfo& topic) -> Json {
+    if (topic.error != ErrorCode::none) return Json::omitted();
+    JsonArray rows;
+    auto at = std::ranges::lower_bound(partitions, topic.name, {}, &PartitionInfo::topic);
+    for (; at != partitions.end() && at->topic == topic.name; ++at) rows.add(at->brief_fields());
+    return Fields{{"topic", topic.name},
+                  {"topicId", topic.id.text()},
+                  {"internal", topic.is_internal},
+                  {"partitions", std::move(rows)}};
+  };
+  return {{"nodes", JsonArray(brokers, node_fields)}, {"topics", JsonArray(topics, topic_fields)}};
 }
 
-void write(const Metadata& metadata, JsonWriter& json) {
-  json.begin_object();
-  json.key("nodes"), json.begin_array();
-  for (const auto& [id, endpoint] : metadata.brokers) {
-    json.begin_object();
-    json.key("id"), json.number(id);
-    json.key("address"), json.string(address_text(endpoint.host, endpoint.port));
-    json.end_object();
-  }
-  json.end_array();
-  json.key("topics"), json.begin_array();
-  for (const TopicInfo& topic : metadata.topics) {
-    if (topic.error != ErrorCode::none) continue;
-    json.begin_object();
-    json.key("topic"), json.string(topic.name);
-    json.key("topicId"), json.string(topic.id.text());
-    json.key("internal"), json.boolean(topic.is_internal);
-    json.key("partitions"), json.begin_array();
-    auto at = std::ranges::lower_bound(metadata.partitions, topic.name, {}, &PartitionInfo::topic);
-    for (; at != metadata.partitions.end() && at->topic == topic.name; ++at) write_briefly(*at, json);
-    json.end_array();
-    json.end_object();
-  }
-  json.end_array();
-  json.end_object();
+Fields TopicSummary::fields() const {
+  return {{"topic", name},
+          {"partitions", partitions},
+          {"replicationFactor", replication_factor},
+          {"offlinePartitions", offline},
+          {"underReplicatedPartitions", under_replicated}};
 }
 
-void write(const TopicSummary& topic, JsonWriter& json) {
-  json.begin_object(), write_members(topic, json), json.end_object();
-}
-
-void write_members(const TopicSummary& topic, JsonWriter& json) {
-  json.key("topic"), json.string(topic.name);
-  json.key("partitions"), json.number(topic.partitions);
-  json.key("replicationFactor"), json.number(topic.replication_factor);
-  json.key("offlinePartitions"), json.number(topic.offline);
-  json.key("underReplicatedPartitions"), json.number(topic.under_replicated);
-}
-
-void write(const ChangedTopic& topic, JsonWriter& json) {
-  json.begin_object();
-  json.key("topic"), json.string(topic.name);
-  json.end_object();
-}
-
-void write_members(const MissingNodes& missing, JsonWriter& json) {
-  json.key("complete"), json.boolean(missing.is_complete);
-  json.key("missing"), json.begin_array();
-  for (const auto& [node, reason] : missing.reasons) {
-    json.begin_object();
-    json.key("node"), json.number(node);
-    json.key("reason"), json.string(reason);
-    json.end_object();
-  }
-  json.end_array();
+Fields MissingNodes::fields() const {
+  const auto node_fields = [](const auto& entry) { return Fields{{"node", entry.first}, {"reason", entry.second}}; };
+  return {{"complete", is_complete}, {"missing", JsonArray(reasons, node_fields)}};
 }
 
 }  // namespace ottla::admin

@@ -250,37 +250,24 @@ Future<Done> abort_hanging_in(Admin admin, std::string partition) {
   });
 }
 
-void write(const TransactionDescription& transaction, JsonWriter& json) {
-  json.begin_object();
-  json.key("transactionalId"), json.string(transaction.id);
-  json.key("state"), json.string(transaction.state);
-  json.key("producerId"), json.number(transaction.producer);
-  json.key("producerEpoch"), json.number(transaction.epoch);
-  json.key("startTime"), transaction.began_ms < 0 ? json.null() : json.number(transaction.began_ms);
-  json.key("timeoutMs"), json.number(transaction.timeout_ms);
-  json.key("partitions"), json.begin_array();
-  for (const TopicPartition& partition : transaction.partitions) json.string(partition.text());
-  json.end_array();
-  json.end_object();
+Fields TransactionDescription::fields() const {
+  return {{"transactionalId", id},
+          {"state", state},
+          {"producerId", producer},
+          {"producerEpoch", epoch},
+          {"startTime", null_if(began_ms < 0, began_ms)},
+          {"timeoutMs", timeout_ms},
+          {"partitions", JsonArray(partitions, std::mem_fn(&TopicPartition::text))}};
 }
 
-void write(const OpenProducer& hanging, JsonWriter& json) {
-  json.begin_object();
-  json.key("transactionalId"), json.null();
-  json.key("state"), json.string("hanging");
-  json.key("producerId"), json.number(hanging.producer);
-  json.key("producerEpoch"), json.number(hanging.epoch);
-  json.key("startTime"), json.null();
-  json.key("timeoutMs"), json.null();
-  json.key("partitions"), json.begin_array(), json.string(hanging.partition.text()), json.end_array();
-  json.end_object();
-}
-
-void write(const TransactionList& list, JsonWriter& json) {
-  json.begin_object();
-  json.key("transactions"), write(list.transactions, json);
-  write_members(list.missing, json);
-  json.end_object();
+Fields OpenProducer::fields() const {
+  return {{"transactionalId", Json()},
+          {"state", "hanging"},
+          {"producerId", producer},
+          {"producerEpoch", epoch},
+          {"startTime", Json()},
+          {"timeoutMs", Json()},
+          {"partitions", JsonArray({partition.text()})}};
 }
 
 }  // namespace ottla::admin

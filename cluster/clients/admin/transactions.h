@@ -18,8 +18,8 @@ struct TransactionDescription {
   std::vector<TopicPartition> partitions;  // of the open transaction
 
   [[nodiscard]] bool is_open() const { return !partitions.empty(); }
+  [[nodiscard]] Fields fields() const;
 };
-void write(const TransactionDescription& transaction, JsonWriter& json);
 
 // A producer that has a transaction open in a partition, as the partition's leader reports it.
 struct OpenProducer {
@@ -27,19 +27,20 @@ struct OpenProducer {
   int64_t producer = -1;
   int16_t epoch = -1;
   int32_t coordinator_epoch = -1;
-  Offset first;  // of the transaction's records
+  Offset first;  // the offset of the transaction's first record
+
+  [[nodiscard]] Fields fields() const;  // those of a transaction that has no id and the state "hanging"
 };
-// As a transaction that has no id, and the state "hanging".
-void write(const OpenProducer& hanging, JsonWriter& json);
 
 struct TransactionList {
-  std::vector<TransactionDescription> transactions;  // in the order of their ids
+  std::vector<TransactionDescription> transactions;  // sorted by id
   MissingNodes missing;
+
+  [[nodiscard]] Fields fields() const { return Fields{{"transactions", transactions}} + missing.fields(); }
 };
-void write(const TransactionList& list, JsonWriter& json);
 // It is retried while the list is incomplete, as fetch_groups() is.
 Future<TransactionList> fetch_transactions(Admin admin);
-// The same for those that are committed, and still lack some of their markers.
+// The same for committed transactions that still lack some of their markers.
 Future<TransactionList> fetch_committing_transactions(Admin admin);
 // Fails if there is no such id.
 Future<TransactionDescription> fetch_transaction(Admin admin, std::string id);
@@ -50,10 +51,10 @@ Future<Done> abort_transaction(Admin admin, std::string id);
 
 // The producers with open transactions in these partitions, or in all. Partitions without a leader are left out.
 Future<std::vector<OpenProducer>> fetch_open_producers(Admin admin, std::vector<TopicPartition> partitions);
-// Open transactions that no coordinator knows, so that nobody will end them. Consumers with read_committed wait there
-// for ever. Fails if a coordinator cannot be reached.
+// Finds open transactions that no coordinator knows about. They never end, so read_committed consumers block on them
+// forever. Fails if a coordinator cannot be reached.
 Future<std::vector<OpenProducer>> find_hanging(Admin admin);
-// Aborts those of a partition, which is named as "orders-0". Fails if it has none.
+// Aborts the hanging transactions of a partition such as "orders-0". Fails if it has none.
 Future<Done> abort_hanging_in(Admin admin, std::string partition);
 
 }  // namespace ottla::admin

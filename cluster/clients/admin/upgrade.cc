@@ -172,40 +172,16 @@ Future<Finalization> finalize_upgrade(Admin admin, std::optional<int16_t> level,
   });
 }
 
-void write(const UpgradeStatus& status, JsonWriter& json) {
-  json.begin_object();
-  json.key("level"), status.has_feature ? json.number(status.level()) : json.null();
-  json.key("finalizedFeatures"), json.begin_object();
-  for (const auto& [name, level] : status.finalized) json.key(name), json.number(level);
-  json.end_object();
-  json.key("nodes"), json.begin_array();
-  for (const NodeFeatures& node : status.nodes) {
-    const std::optional<FeatureLevels> levels = status.has_feature ? node.levels() : std::nullopt;
-    json.begin_object();
-    json.key("id"), json.number(node.id);
-    json.key("state"), json.string(node.state);
-    json.key("minLevel"), levels ? json.number(levels->first) : json.null();
-    json.key("maxLevel"), levels ? json.number(levels->last) : json.null();
-    json.key("supportedFeatures"), json.begin_object();
-    for (const auto& [name, range] : node.supported.value_or(std::map<std::string, FeatureLevels>())) {
-      json.key(name), json.begin_array(), json.number(range.first), json.number(range.last), json.end_array();
-    }
-    json.end_object();
-    json.end_object();
-  }
-  json.end_array();
-  json.end_object();
-}
-
-void write(const Finalization& finalization, JsonWriter& json) {
-  json.begin_object();
-  json.key("previousLevel"), json.number(finalization.previous_level);
-  json.key("level"), json.number(finalization.level);
-  json.key("dryRun"), json.boolean(finalization.is_dry_run);
-  json.key("features"), json.begin_object();
-  for (const auto& [name, level] : finalization.features) json.key(name), json.number(level);
-  json.end_object();
-  json.end_object();
+Fields UpgradeStatus::fields() const {
+  const JsonArray rows(nodes, [this](const NodeFeatures& node) {
+    const std::optional<FeatureLevels> levels = has_feature ? node.levels() : std::nullopt;
+    return Fields{{"id", node.id},
+                  {"state", node.state},
+                  {"minLevel", levels ? levels->first : Json()},
+                  {"maxLevel", levels ? levels->last : Json()},
+                  {"supportedFeatures", node.supported ? Json(*node.supported) : Fields()}};
+  });
+  return {{"level", null_if(!has_feature, level())}, {"finalizedFeatures", finalized}, {"nodes", rows}};
 }
 
 }  // namespace ottla::admin

@@ -16,16 +16,19 @@ inline constexpr const char* kVersionFeature = "ottla.version";
 struct FeatureLevels {
   int16_t first = 0;
   int16_t last = 0;
+
+  [[nodiscard]] Json json() const { return JsonArray({first, last}); }
 };
 
 struct NodeFeatures {
   int32_t id = -1;
   std::string state;  // as in NodeInfo; "unreachable" also for a broker that is up and does not respond
-  // By feature. Nothing if the node has not responded. A node that is only a controller has no address for clients,
+  // By feature. Empty if the node has not responded. A node that is only a controller has no address for clients,
   // so it is not asked.
   std::optional<std::map<std::string, FeatureLevels>> supported{};
 
-  // Of ottla.version, if the node has responded. One that does not know the feature supports only level 0.
+  // The supported levels of ottla.version, if the node responded. A node that does not know the feature supports only
+  // level 0.
   [[nodiscard]] std::optional<FeatureLevels> levels() const;
 };
 
@@ -34,14 +37,14 @@ struct UpgradeStatus {
   std::map<std::string, int16_t> finalized;  // by feature
   std::vector<NodeFeatures> nodes;
 
-  [[nodiscard]] int16_t level() const;  // of ottla.version
-  // The highest level that all nodes support which have responded. It is never below level().
+  [[nodiscard]] int16_t level() const;  // the finalized level of ottla.version
+  // The highest level that all responding nodes support. It is never below level().
   [[nodiscard]] int16_t common_level() const;
   // Why `target` cannot be finalized; empty if it can. Without a target: why no level above level() can, although a
   // node supports one.
   [[nodiscard]] std::string obstacle(std::optional<int16_t> target) const;
+  [[nodiscard]] Fields fields() const;
 };
-void write(const UpgradeStatus& status, JsonWriter& json);
 
 Future<UpgradeStatus> fetch_upgrade_status(Admin admin);
 // The level that all nodes of this cluster could have now, if that is above the finalized one; otherwise 0. It never
@@ -50,11 +53,14 @@ Future<int16_t> find_finalizable_level(Admin admin, const ClusterDescription& cl
 
 struct Finalization {
   int16_t previous_level = 0;
-  int16_t level = 0;  // the same: it was finalized already
+  int16_t level = 0;  // equals previous_level if it was already finalized
   bool is_dry_run = false;
   std::map<std::string, int16_t> features{};  // the other features that are raised, with their new levels
+
+  [[nodiscard]] Fields fields() const {
+    return {{"previousLevel", previous_level}, {"level", level}, {"dryRun", is_dry_run}, {"features", features}};
+  }
 };
-void write(const Finalization& finalization, JsonWriter& json);
 // Finalizes `level`, or else the highest that all nodes support. It fails, and names the node, if one is down or
 // too old. With `is_dry_run` the controller only checks the change. From level 1 on, it also raises share.version and
 // streams.version to what all nodes support.

@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "cluster/clients/admin/operations.h"
+#include "cluster/clients/admin/parameters.h"
 #include "core/foundation/base/ascii.h"
 
 namespace ottla::console {
@@ -12,27 +13,55 @@ namespace {
 constexpr Duration kReadTimeout = Duration::from_s(4);
 constexpr Duration kChangeTimeout = Duration::from_s(30);
 
+// A row of the table, as in cluster/clients/admin/parameters.h.
+template <admin::Literal name, auto function, class... Parameters>
+constexpr ApiOperation api_row(bool changes = false) {
+  const auto handler = [](Call& call, const admin::Arguments& given) {
+    return to_json(admin::call_with<function, Parameters...>(call, given));
+  };
+  return {name.text, admin::kParameterNames<Parameters...>, handler, changes};
+}
+
+std::string read_subject(const admin::Arguments& given, const char* name) {
+  std::string subject = given.text(name);
+  if (subject.empty()) admin::Arguments::refuse(name, "a name");
+  return subject;
+}
+
+using admin::Flag;
+using admin::Text;
+using Subject = admin::Parameter<"subject", read_subject>;
+using Filter = Text<"filter", "">;
+using FirstRow = admin::Count<"first", 0, 0, INT32_MAX>;
+using RowCount = admin::Count<"count", 50, 1, limits::kConsoleRowsMax>;
+
+constexpr std::string_view kReadParameters[] = {"topic", "partition", "partitions", "from",    "cursor",
+                                                "after", "limit",     "full",       "aborted", "text",
+                                                "key",   "header",    "pattern",    "field"};
+constexpr std::string_view kProduceParameters[] = {"topic", "partition",   "key",    "keyFormat",
+                                                   "value", "valueFormat", "headers"};
 constexpr bool kIsChange = true;
 constexpr ApiOperation kApiOperations[] = {
-    {"login", ""},
-    {"logout", ""},
-    {"session", ""},
-    {"simulate", ""},
-    {"view_cluster", "", view_cluster},
-    {"view_topics", "filter, internal, sort, descending, first, count", view_topics},
-    {"view_topic", "topic, first, count", view_topic},
-    {"view_topic_groups", "topic, first, count", view_topic_groups},
-    {"view_groups", "filter, first, count", view_groups},
-    {"view_group", "group, first, count", view_group},
-    {"list_queries", "", list_queries},
-    {"read_records",
-     "topic, partition, partitions, from, cursor, after, limit, full, aborted, text, key, header, pattern, field",
-     read_records},
-    {"produce", "topic, partition, key, keyFormat, value, valueFormat, headers", produce, kIsChange},
-    {"view_subjects", "filter, first, count", view_subjects},
-    {"view_subject", "subject, version, against", view_subject},
-    {"register_schema", "subject, schemaType, schema, references, dryRun", register_schema, kIsChange},
-    {"delete_subject", "subject", delete_subject, kIsChange},
+    {"login"},
+    {"logout"},
+    {"session"},
+    {"simulate"},
+    api_row<"view_cluster", view_cluster>(),
+    api_row<"view_topics", view_topics, Filter, Flag<"internal">, Text<"sort", "name">, Flag<"descending">, FirstRow,
+            RowCount>(),
+    api_row<"view_topic", view_topic, Text<"topic">, FirstRow, RowCount>(),
+    api_row<"view_topic_groups", view_topic_groups, Text<"topic">, FirstRow, RowCount>(),
+    api_row<"view_groups", view_groups, Filter, FirstRow, RowCount>(),
+    api_row<"view_group", view_group, Text<"group">, FirstRow, RowCount>(),
+    api_row<"list_queries", list_queries>(),
+    {"read_records", kReadParameters, read_records},
+    {"produce", kProduceParameters, produce, kIsChange},
+    api_row<"view_subjects", view_subjects, Filter, FirstRow, RowCount>(),
+    api_row<"view_subject", view_subject, Subject, admin::Number<"version">,
+            admin::Optional<admin::Count<"against", 0, 0, INT32_MAX>>>(),
+    api_row<"register_schema", register_schema, Subject, Text<"schemaType", "AVRO">, Text<"schema">,
+            admin::Parameter<"references", &admin::Arguments::find>, Flag<"dryRun">>(kIsChange),
+    api_row<"delete_subject", delete_subject, Subject>(kIsChange),
 };
 
 int32_t status_of(ErrorCode code) {
@@ -55,7 +84,7 @@ ApiOperation find_operation(std::string_view name) {
     if (operation.name == name) return operation;
   }
   for (const admin::Operation& operation : admin::all_operations()) {
-    if (operation.name == name) return {operation.name, operation.arguments, nullptr, operation.changes};
+    if (operation.name == name) return {operation.name, operation.parameters, nullptr, operation.changes};
   }
   for (const ApiOperation& operation : kApiOperations) names.append(names.empty() ? "" : ", ").append(operation.name);
   for (const admin::Operation& operation : admin::all_operations()) names.append(", ").append(operation.name);
@@ -64,7 +93,7 @@ ApiOperation find_operation(std::string_view name) {
 
 std::string run_operation(const ApiOperation& operation, Session& session, const JsonValue& arguments, bool changes,
                           const std::atomic<bool>& is_cancelled) {
-  const admin::Arguments given(arguments, operation.arguments);
+  const admin::Arguments given(arguments, {operation.parameters.begin(), operation.parameters.end()});
   const RegistryCancellation cancellation(is_cancelled);
   Call call(session, operation.changes ? kChangeTimeout : kReadTimeout, is_cancelled, changes);
   if (operation.handler != nullptr) return operation.handler(call, given);
@@ -74,23 +103,15 @@ std::string run_operation(const ApiOperation& operation, Session& session, const
 }
 
 HttpResponse error_response(int32_t status, ErrorCode code, std::string_view text) {
-  HttpResponse response{.status = status, .content_type = "application/json"};
-  JsonWriter json(response.body);
-  json.begin_object();
-  json.key("error"), json.string(text);
-  json.key("code"), json.string(error_name(code));
-  json.end_object();
-  return response;
+  return {.status = status,
+          .content_type = "application/json",
+          .body = to_json(Fields{{"error", text}, {"code", error_name(code)}})};
 }
 
 HttpResponse error_response(const admin::Error& error) {
   return error_response(status_of(error.code), error.code,
                         error.what() + (error.caveat.empty() ? "" : ". " + error.caveat));
 }
-
-Rows::Rows(const admin::Arguments& given, size_t total)
-    : first(std::min(total, given.count("first", 0, 0, INT32_MAX))),
-      end(std::min(total, first + given.count("count", 50, 1, limits::kConsoleRowsMax))) {}
 
 bool passes_filter(std::string_view name, const std::string& filter) {
   if (filter.size() > name.size()) return false;

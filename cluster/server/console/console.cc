@@ -201,7 +201,7 @@ void Console::dispatch_fault(const RequestPtr& request, const std::string& name,
   const bool changes = faults_->changes(name);
   request->operation += "/" + name;
   if (is_get && changes) return respond(request->id, refusal(405, request->operation + " needs POST"));
-  start(request, {"fault", "", nullptr, changes}, [this, name](const Request& given, const JsonValue& arguments) {
+  start(request, {.name = "fault", .changes = changes}, [this, name](const Request& given, const JsonValue& arguments) {
     if (!options_.mechanisms.empty()) given.session->check_fault_permission(given.is_cancelled);
     if (!given.session->may_inject_faults())
       throw admin::Error(ErrorCode::cluster_authorization_failed, "faults need the ACL alter for the cluster");
@@ -307,18 +307,12 @@ void Console::turn(Instant now) {
 // --- Sessions
 
 HttpResponse Console::login_needed(std::string_view why) const {
-  std::string text;
-  JsonWriter json(text);
-  json.begin_object();
-  json.key("error"), json.string(why);
-  json.key("code"), json.string(error_name(ErrorCode::sasl_authentication_failed));
-  json.key("needs"), json.begin_array();
-  if (options_.link != Options::Link::open) json.string("link");
-  if (!password_mechanism(options_).empty()) json.string("password");
-  if (takes_tokens(options_)) json.string("token");
-  json.end_array();
-  json.end_object();
-  HttpResponse response = json_response(std::move(text));
+  JsonArray needs;
+  if (options_.link != Options::Link::open) needs.add("link");
+  if (!password_mechanism(options_).empty()) needs.add("password");
+  if (takes_tokens(options_)) needs.add("token");
+  HttpResponse response = json_response(
+      to_json(Fields{{"error", why}, {"code", error_name(ErrorCode::sasl_authentication_failed)}, {"needs", needs}}));
   response.status = 401;
   response.headers.push_back({"WWW-Authenticate", "Bearer"});
   return response;
@@ -328,7 +322,7 @@ void Console::log_in(const RequestPtr& request) {
   constexpr size_t kLoginValuesMax = 16;
   constexpr size_t kLoggedUserSizeMax = 256;
   const JsonValue arguments = parse_arguments(request->body, kLoginValuesMax);
-  const admin::Arguments given(arguments, "link, user, password, token");
+  const admin::Arguments given(arguments, {"link", "user", "password", "token"});
   const Credentials credentials{given.text("user", ""), given.text("password", ""), given.text("token", "")};
   const std::string link = given.text("link", "");
   const auto fail = [this, id = request->id, address = request->address](const std::string& user,
@@ -376,19 +370,13 @@ void Console::log_in(const RequestPtr& request) {
 }
 
 HttpResponse Console::describe_session(const Request& request) const {
-  std::string text;
-  JsonWriter json(text);
-  const bool may_inject = faults_ != nullptr && request.session->may_inject_faults();
-  json.begin_object();
-  json.key("version"), json.string(OTTLA_VERSION);
-  json.key("user"), options_.mechanisms.empty() ? json.null() : json.string(request.session->user());
-  json.key("readOnly"), json.boolean(options_.is_read_only);
-  json.key("cluster"), json.boolean(options_.cluster.has_value());
-  json.key("faults"), json.boolean(may_inject);
-  json.key("simulation"), json.boolean(options_.simulate != nullptr);
-  json.key("commandOptions"), json.string(options_.command_options);
-  json.end_object();
-  return json_response(std::move(text));
+  return json_response(to_json(Fields{{"version", OTTLA_VERSION},
+                                      {"user", admin::null_if(options_.mechanisms.empty(), request.session->user())},
+                                      {"readOnly", options_.is_read_only},
+                                      {"cluster", options_.cluster.has_value()},
+                                      {"faults", faults_ != nullptr && request.session->may_inject_faults()},
+                                      {"simulation", options_.simulate != nullptr},
+                                      {"commandOptions", options_.command_options}}));
 }
 
 }  // namespace ottla::console

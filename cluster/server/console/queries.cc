@@ -38,16 +38,18 @@ std::map<std::string, std::string> read_catalog(Call& call) {
   return values;
 }
 
-// The copies are text, which takes far less memory than a tree.
-void copy_members(const JsonValue& from, std::initializer_list<const char*> names, JsonValue& to) {
+// Leaves out the members that `from` does not have.
+Fields copy_members(const JsonValue& from, std::initializer_list<const char*> names) {
+  Fields copies;
   for (const char* name : names) {
-    if (const JsonValue* value = from.find(name)) to.add(name, JsonValue::of_digits(value->dump()));
+    if (const JsonValue* value = from.find(name)) copies.add(name, Json::verbatim(value->dump()));
   }
+  return copies;
 }
 
 }  // namespace
 
-std::string list_queries(Call& call, const admin::Arguments&) {
+Json list_queries(Call& call) {
   const std::map<std::string, std::string> values = read_catalog(call);
   // Any number of definitions may name the same statuses.
   size_t size = 0;
@@ -57,39 +59,33 @@ std::string list_queries(Call& call, const admin::Arguments&) {
     if (size > call.budget().result_size_max) throw LimitError("the queries", call.budget().result_size_max);
     return parse_json(text, {.value_count_max = call.budget().json_values_max / 2});
   };
-  JsonValue definitions = JsonValue::array();
+  JsonArray definitions;
   for (const auto& [key, text] : values) {
     if (!key.starts_with(kDefinitionKey)) continue;
-    JsonValue& out = definitions.elements().emplace_back(JsonValue::object());
     const auto stored = parse(text);
     if (!stored.ok() || integer_member(*stored, "version") != 1 || stored->find("relation") == nullptr) {
-      out.add("name", JsonValue::of_string(key.substr(kDefinitionKey.size())));
-      out.add("error", JsonValue::of_string("its definition is damaged, or of a later version"));
+      definitions.add(Fields{{"name", key.substr(kDefinitionKey.size())},
+                             {"error", "its definition is damaged, or of a later version"}});
       continue;
     }
-    copy_members(*stored, {"name", "text", "paused"}, out);
-    copy_members(*stored->find("relation"), {"kind", "topic"}, out);
-    const JsonValue* select = stored->find("select");
-    const JsonValue* options = stored->find("options");
-    out.add("query", JsonValue::of_boolean(select != nullptr && !select->is_null()));
-    out.add("taskCount", JsonValue::of_integer(options == nullptr ? 1 : integer_member(*options, "tasks").value_or(1)));
-    JsonValue& tasks = out.add("tasks", JsonValue::array());
+    JsonArray tasks;
     const std::string prefix = "status/" + std::string(text_member(*stored, "id").value_or("")) + "/";
     for (auto at = values.lower_bound(prefix); at != values.end() && at->first.starts_with(prefix); ++at) {
       const auto status = parse(at->second);
       if (!status.ok()) continue;
-      JsonValue& task = tasks.elements().emplace_back(JsonValue::object());
-      task.add("task", JsonValue::of_integer(read_integer(at->first.substr(prefix.size())).value_or(-1)));
-      copy_members(*status,
-                   {"state", "worker", "reason", "lag", "watermark", "records_in", "records_out", "late", "bad",
-                    "state_size", "waits_for", "updated"},
-                   task);
+      tasks.add(Fields{{"task", read_integer(at->first.substr(prefix.size())).value_or(-1)}} +
+                copy_members(*status, {"state", "worker", "reason", "lag", "watermark", "records_in", "records_out",
+                                       "late", "bad", "state_size", "waits_for", "updated"}));
     }
+    const JsonValue* select = stored->find("select");
+    const JsonValue* options = stored->find("options");
+    definitions.add(copy_members(*stored, {"name", "text", "paused"}) +
+                    copy_members(*stored->find("relation"), {"kind", "topic"}) +
+                    Fields{{"query", select != nullptr && !select->is_null()},
+                           {"taskCount", options == nullptr ? 1 : integer_member(*options, "tasks").value_or(1)},
+                           {"tasks", std::move(tasks)}});
   }
-  JsonValue result = JsonValue::object();
-  result.add("now", JsonValue::of_integer(wall_now().ms()));
-  result.add("definitions", std::move(definitions));
-  return result.dump();
+  return Fields{{"now", wall_now().ms()}, {"definitions", std::move(definitions)}};
 }
 
 }  // namespace ottla::console

@@ -25,16 +25,11 @@ JsonValue get_if_there(Call& call, const std::string& target) {
   }
 }
 
-std::string subject_argument(const admin::Arguments& given) {
-  std::string subject = given.text("subject");
-  if (subject.empty()) admin::Arguments::refuse("subject", "a name");
-  return subject;
-}
+Json json_of(const JsonValue& value) { return Json::verbatim(value.dump()); }
 
 }  // namespace
 
-std::string view_subjects(Call& call, const admin::Arguments& given) {
-  const std::string filter = given.text("filter", "");
+Json view_subjects(Call& call, const std::string& filter, size_t first, size_t count) {
   std::vector<std::string> names;
   if (value_of(call.registry()->may_have_schemas(call.deadline()))) {
     const JsonValue listed = call_registry(call, "GET", "/subjects");
@@ -43,10 +38,8 @@ std::string view_subjects(Call& call, const admin::Arguments& given) {
     }
   }
   std::ranges::sort(names);
-  const Rows page(given, names.size());
-  JsonValue result = JsonValue::object();
-  result.add("total", JsonValue::of_integer(std::ssize(names)));
-  JsonValue& subjects = result.add("subjects", JsonValue::array());
+  const Rows page(first, count, names.size());
+  JsonArray subjects;
   for (size_t i = page.first; i < page.end; ++i) {
     JsonValue latest = get_if_there(call, subject_path(names[i]) + "/versions/latest");
     std::erase_if(latest.members(), [](const auto& member) {
@@ -54,45 +47,41 @@ std::string view_subjects(Call& call, const admin::Arguments& given) {
     });
     if (!latest.is_object()) latest = JsonValue::object();
     latest.add("subject", JsonValue::of_string(names[i]));
-    subjects.elements().push_back(std::move(latest));
+    subjects.add(json_of(latest));
   }
-  return result.dump();
+  return Fields{{"total", names.size()}, {"subjects", subjects}};
 }
 
-std::string view_subject(Call& call, const admin::Arguments& given) {
-  const std::string subject = subject_argument(given);
+Json view_subject(Call& call, const std::string& subject, std::optional<int32_t> version,
+                  std::optional<size_t> against) {
   const std::string path = subject_path(subject) + "/versions";
-  JsonValue versions = call_registry(call, "GET", path);
-  const auto wanted = given.number<int32_t>("version");
-  JsonValue shown = call_registry(call, "GET", path + "/" + (wanted ? std::to_string(*wanted) : "latest"));
+  const JsonValue versions = call_registry(call, "GET", path);
+  const JsonValue shown = call_registry(call, "GET", path + "/" + (version ? std::to_string(*version) : "latest"));
   int64_t previous = 0;  // there is none
-  for (const JsonValue& version : versions.elements()) {
-    if (version.integer() < integer_member(shown, "version")) previous = version.integer().value_or(0);
+  for (const JsonValue& listed : versions.elements()) {
+    if (listed.integer() < integer_member(shown, "version")) previous = listed.integer().value_or(0);
   }
-  const size_t against = given.count("against", static_cast<size_t>(previous), 0, INT32_MAX);
+  const size_t other = against.value_or(static_cast<size_t>(previous));
   const JsonValue config = get_if_there(call, "/config/" + percent_encode(subject) + "?defaultToGlobal=true");
-  const auto level = text_member(config, "compatibilityLevel");
-  JsonValue result = JsonValue::object();
-  result.add("versions", std::move(versions));
-  result.add("compatibility", level ? JsonValue::of_string(*level) : JsonValue());
-  result.add("shown", std::move(shown));
-  result.add("against", against > 0 ? call_registry(call, "GET", path + "/" + std::to_string(against)) : JsonValue());
-  return result.dump();
+  return Fields{
+      {"versions", json_of(versions)},
+      {"compatibility", text_member(config, "compatibilityLevel")},
+      {"shown", json_of(shown)},
+      {"against", other > 0 ? json_of(call_registry(call, "GET", path + "/" + std::to_string(other))) : Json()}};
 }
 
-std::string register_schema(Call& call, const admin::Arguments& given) {
-  const std::string path = subject_path(subject_argument(given)) + "/versions";
-  JsonValue body = JsonValue::object();
-  body.add("schemaType", JsonValue::of_string(given.text("schemaType", "AVRO")));
-  body.add("schema", JsonValue::of_string(given.text("schema")));
-  if (const JsonValue* references = given.find("references")) body.add("references", *references);
-  return call_registry(call, "POST", given.flag("dryRun") ? "/compatibility" + path + "?verbose=true" : path,
-                       body.dump())
-      .dump();
+Json register_schema(Call& call, const std::string& subject, const std::string& type, const std::string& schema,
+                     const JsonValue* references, bool is_dry_run) {
+  const std::string path = subject_path(subject) + "/versions";
+  const Fields body{{"schemaType", type},
+                    {"schema", schema},
+                    {"references", references == nullptr ? Json::omitted() : json_of(*references)}};
+  return json_of(
+      call_registry(call, "POST", is_dry_run ? "/compatibility" + path + "?verbose=true" : path, body.text()));
 }
 
-std::string delete_subject(Call& call, const admin::Arguments& given) {
-  return call_registry(call, "DELETE", subject_path(subject_argument(given))).dump();
+Json delete_subject(Call& call, const std::string& subject) {
+  return json_of(call_registry(call, "DELETE", subject_path(subject)));
 }
 
 }  // namespace ottla::console

@@ -36,8 +36,6 @@ Future<std::set<int32_t>> find_responsive(Admin admin, const Metadata& metadata,
 // How long a page waits for a node. `fetched_in` is the time that the metadata took, and shows how far away the cluster is.
 Duration patience_after(Duration fetched_in) { return std::max(Duration::from_ms(150), fetched_in * 3); }
 
-using admin::write_optional;
-
 // --- Topics
 
 struct TopicRow : admin::TopicSummary {
@@ -45,6 +43,11 @@ struct TopicRow : admin::TopicSummary {
   std::optional<int64_t> size{};     // of all replicas
   std::optional<int64_t> records{};  // offsets between the starts and the ends
   std::optional<int64_t> end_sum{};
+
+  [[nodiscard]] Fields fields() const {
+    return TopicSummary::fields() +
+           Fields{{"internal", is_internal}, {"bytes", size}, {"records", records}, {"endOffsetSum", end_sum}};
+  }
 };
 
 std::span<const PartitionInfo> partitions_of(const Metadata& metadata, const std::string& topic) {
@@ -143,8 +146,9 @@ Future<std::vector<PartitionInfo>> fetch_positions(Admin admin, Metadata metadat
 // --- Groups
 
 // Each row repeats the name of its group or member, which may be long.
-void check_result_size(const Call& call, const std::string& text) {
-  if (text.size() > call.budget().result_size_max) throw LimitError("the results", call.budget().result_size_max);
+void check_result_size(const Call& call, const Json& rows) {
+  if (rows.text().size() > call.budget().result_size_max)
+    throw LimitError("the results", call.budget().result_size_max);
 }
 
 // The age of the first record that a group has not read, in ms, for the partitions that lag most. It takes a fetch, so a
@@ -170,8 +174,7 @@ std::map<TopicPartition, int64_t> find_lag_times(Call& call, std::vector<admin::
   return ages;
 }
 
-void write_group_summary(const admin::GroupDescription& group, const std::map<TopicPartition, int64_t>& ages,
-                         JsonWriter& json) {
+Fields group_summary(const admin::GroupDescription& group, const std::map<TopicPartition, int64_t>& ages) {
   int64_t lag = 0;
   bool is_complete = true;
   std::set<std::string_view> topics;
@@ -182,56 +185,43 @@ void write_group_summary(const admin::GroupDescription& group, const std::map<To
   }
   std::optional<int64_t> age = lag == 0 && is_complete ? std::optional<int64_t>(0) : std::nullopt;
   for (const auto& [name, ms] : ages) age = std::max(age.value_or(0), ms);
-  json.key("memberCount"), json.number(group.members.size());
-  json.key("lag"), json.number(lag);
-  json.key("lagIsComplete"), json.boolean(is_complete);
-  json.key("lagMs"), write_optional(age, json);
-  json.key("topics"), json.begin_array();
-  for (const std::string_view topic : topics) json.string(topic);
-  json.end_array();
-  if (const auto totals = admin::share_totals(group)) {
-    json.key("waiting"), json.number(totals->waiting);
-    json.key("unfinished"), json.number(totals->unfinished);
-    json.key("dead"), json.number(totals->dead);
-    json.key("deadLetterProblems"), json.begin_array();
-    for (const std::string& problem : totals->dead_letter_problems) json.string(problem);
-    json.end_array();
-  }
+  Fields summary{{"memberCount", group.members.size()},
+                 {"lag", lag},
+                 {"lagIsComplete", is_complete},
+                 {"lagMs", age},
+                 {"topics", topics}};
+  const auto totals = admin::share_totals(group);
+  if (!totals) return summary;
+  return summary + Fields{{"waiting", totals->waiting},
+                          {"unfinished", totals->unfinished},
+                          {"dead", totals->dead},
+                          {"deadLetterProblems", totals->dead_letter_problems}};
 }
 
 }  // namespace
 
-std::string view_cluster(Call& call, const admin::Arguments&) {
+Json view_cluster(Call& call) {
   const admin::ClusterDescription cluster = call.read(admin::inspect_cluster);
-  std::string text;
-  JsonWriter json(text);
-  json.begin_object();
-  admin::write_members(cluster, json);
-  json.key("topicCount"), json.number(cluster.topic_count);
-  json.key("partitionCount"), json.number(cluster.partitions.size());
-  json.key("offlinePartitions"), json.number(std::ranges::count(cluster.partitions, -1, &PartitionInfo::leader));
-  json.key("underReplicatedPartitions"),
-      json.number(std::ranges::count_if(cluster.partitions, &PartitionInfo::is_under_replicated));
-  json.key("directories"), json.begin_array();
-  for (const admin::LogDirectory& directory : cluster.directories) {
-    json.begin_object();
-    json.key("node"), json.number(directory.node);
-    json.key("path"), json.string(directory.path);
-    json.key("totalBytes"), json.number(directory.total_size);
-    json.key("usableBytes"), json.number(directory.usable_size);
-    json.key("full"), json.boolean(directory.is_full);
-    json.key("failed"), json.boolean(directory.error != ErrorCode::none);
-    json.key("cordoned"), json.boolean(directory.is_cordoned);
-    json.end_object();
-  }
-  json.end_array();
-  json.end_object();
-  return text;
+  const JsonArray directories(cluster.directories, [](const admin::LogDirectory& directory) {
+    return Fields{{"node", directory.node},
+                  {"path", directory.path},
+                  {"totalBytes", directory.total_size},
+                  {"usableBytes", directory.usable_size},
+                  {"full", directory.is_full},
+                  {"failed", directory.error != ErrorCode::none},
+                  {"cordoned", directory.is_cordoned}};
+  });
+  const auto& partitions = cluster.partitions;
+  return cluster.summary_fields() +
+         Fields{{"topicCount", cluster.topic_count},
+                {"partitionCount", partitions.size()},
+                {"offlinePartitions", std::ranges::count(partitions, -1, &PartitionInfo::leader)},
+                {"underReplicatedPartitions", std::ranges::count_if(partitions, &PartitionInfo::is_under_replicated)},
+                {"directories", directories}};
 }
 
-std::string view_topics(Call& call, const admin::Arguments& given) {
-  const std::string filter = given.text("filter", "");
-  const std::string sort = given.text("sort", "name");
+Json view_topics(Call& call, const std::string& filter, bool shows_internal, const std::string& sort,
+                 bool is_descending, size_t first, size_t count) {
   const Instant began = monotonic_now();
   const Metadata metadata = call.read([](Admin admin) { return admin::fetch_metadata(admin, {}); });
   const Duration patience = patience_after(monotonic_now() - began);
@@ -241,47 +231,28 @@ std::string view_topics(Call& call, const admin::Arguments& given) {
     // By convention, the topics of tools begin with an underscore.
     const bool is_internal = summary.name.starts_with('_');
     if (!passes_filter(summary.name, filter)) continue;
-    if (is_internal && !given.flag("internal")) {
+    if (is_internal && !shows_internal) {
       ++hidden_count;
     } else {
       rows.push_back({std::move(summary), is_internal});
     }
   }
   if (sort == "size") add_sizes(call, metadata, rows, patience);
-  sort_topics(rows, sort, given.flag("descending"));
-  const Rows page(given, rows.size());
+  sort_topics(rows, sort, is_descending);
+  const Rows page(first, count, rows.size());
   const std::span<TopicRow> shown = std::span(rows).subspan(page.first, page.end - page.first);
   if (sort != "size") add_sizes(call, metadata, shown, patience);
   add_record_counts(call, metadata, shown, patience);
-
-  std::string text;
-  JsonWriter json(text);
-  json.begin_object();
-  json.key("total"), json.number(rows.size());
-  json.key("hidden"), json.number(hidden_count);
-  json.key("topics"), json.begin_array();
-  for (const TopicRow& row : shown) {
-    json.begin_object();
-    admin::write_members(row, json);
-    json.key("internal"), json.boolean(row.is_internal);
-    json.key("bytes"), write_optional(row.size, json);
-    json.key("records"), write_optional(row.records, json);
-    json.key("endOffsetSum"), write_optional(row.end_sum, json);
-    json.end_object();
-  }
-  json.end_array();
-  json.end_object();
-  return text;
+  return Fields{{"total", rows.size()}, {"hidden", hidden_count}, {"topics", shown}};
 }
 
-std::string view_topic(Call& call, const admin::Arguments& given) {
-  const std::string topic = given.text("topic");
+Json view_topic(Call& call, const std::string& topic, size_t first, size_t count) {
   const Instant began = monotonic_now();
   Metadata metadata = call.read([&](Admin admin) { return admin::fetch_metadata(admin, {topic}); });
   const Duration patience = patience_after(monotonic_now() - began);
   const std::vector<admin::TopicSummary> summary = admin::summarize_topics(metadata.partitions);
   if (summary.empty()) throw admin::Error(ErrorCode::leader_not_available, "topic " + topic + " has no partitions yet");
-  const Rows page(given, metadata.partitions.size());
+  const Rows page(first, count, metadata.partitions.size());
   metadata.partitions.resize(page.end);
   metadata.partitions.erase(metadata.partitions.begin(),
                             metadata.partitions.begin() + static_cast<std::ptrdiff_t>(page.first));
@@ -290,29 +261,17 @@ std::string view_topic(Call& call, const admin::Arguments& given) {
       return fetch_positions(admin.within(patience * 2), metadata, nodes);
     });
   });
-
-  std::string text;
-  JsonWriter json(text);
-  json.begin_object();
-  admin::write_members(summary.front(), json);
-  json.key("shown"), json.begin_array();
-  for (const PartitionInfo& partition : partitions) {
-    json.begin_object();
-    admin::write_members(partition, json);
-    json.key("offlineReplicas"), admin::write_ids(partition.offline_replicas, json);
-    json.key("logStartOffset"), admin::write_offset(partition.offsets[0], json);
-    json.key("lastStableOffset"), admin::write_offset(partition.offsets[1], json);
-    json.key("highWatermark"), admin::write_offset(partition.offsets[2], json);
-    json.end_object();
-  }
-  json.end_array();
-  json.end_object();
-  return text;
+  const JsonArray shown(partitions, [](const PartitionInfo& partition) {
+    return partition.fields() + Fields{{"offlineReplicas", partition.offline_replicas},
+                                       {"logStartOffset", partition.offsets[0]},
+                                       {"lastStableOffset", partition.offsets[1]},
+                                       {"highWatermark", partition.offsets[2]}};
+  });
+  return summary.front().fields() + Fields{{"shown", shown}};
 }
 
-std::string view_topic_groups(Call& call, const admin::Arguments& given) {
-  const std::string topic = given.text("topic");
-  const Rows page(given, INT32_MAX);
+Json view_topic_groups(Call& call, const std::string& topic, size_t first, size_t count) {
+  const Rows page(first, count, INT32_MAX);
   admin::GroupList list = call.read(admin::fetch_groups);
   const bool is_cut = list.groups.size() > limits::kConsoleGroupsMax;
   std::ranges::stable_sort(list.groups, {}, [](const admin::GroupListing& group) { return group.state == "empty"; });
@@ -328,34 +287,23 @@ std::string view_topic_groups(Call& call, const admin::Arguments& given) {
     return admin::when_all(asked);
   });
 
-  std::string text;
-  JsonWriter json(text);
-  json.begin_object();
-  json.key("complete"), json.boolean(list.missing.is_complete && !is_cut);
-  json.key("positions"), json.begin_array();
+  JsonArray positions;
   for (size_t i = 0; i < list.groups.size(); ++i) {
     for (const auto& [name, offset] : committed[i].offsets) {
       const auto index = static_cast<size_t>(name.partition.value());
       if (name.topic != topic || index < page.first || index >= page.end) continue;
-      check_result_size(call, text);
-      json.begin_object();
-      json.key("group"), json.string(list.groups[i].name);
-      json.key("partition"), json.number(index);
-      json.key("offset"), json.number(offset.value());
-      json.end_object();
+      check_result_size(call, positions);
+      positions.add(Fields{{"group", list.groups[i].name}, {"partition", index}, {"offset", offset}});
     }
   }
-  json.end_array();
-  json.end_object();
-  return text;
+  return Fields{{"complete", list.missing.is_complete && !is_cut}, {"positions", std::move(positions)}};
 }
 
-std::string view_groups(Call& call, const admin::Arguments& given) {
+Json view_groups(Call& call, const std::string& filter, size_t first, size_t count) {
   using Found = std::optional<admin::GroupDescription>;
-  const std::string filter = given.text("filter", "");
   admin::GroupList list = call.read(admin::fetch_groups);
   std::erase_if(list.groups, [&](const admin::GroupListing& group) { return !passes_filter(group.name, filter); });
-  const Rows page(given, list.groups.size());
+  const Rows page(first, count, list.groups.size());
   // The groups share the budget. One that needs more than its part is fetched again, alone.
   const auto large = std::make_shared<std::set<size_t>>();
   const auto describe = [&](Admin admin, size_t i) {
@@ -374,60 +322,40 @@ std::string view_groups(Call& call, const admin::Arguments& given) {
   });
 
   const Instant deadline = monotonic_now() + Duration::from_ms(300);
-  std::string text;
-  JsonWriter json(text);
-  json.begin_object();
-  json.key("total"), json.number(list.groups.size());
-  admin::write_members(list.missing, json);
-  json.key("groups"), json.begin_array();
+  JsonArray groups;
   for (size_t i = page.first; i < page.end; ++i) {
-    json.begin_object();
-    admin::write_members(list.groups[i], json);
     const Found group = large->contains(i) ? call.read([&](Admin admin) { return describe(admin, i); })
                                            : std::move(described[i - page.first]);
-    if (group) write_group_summary(*group, find_lag_times(call, admin::rows_of(*group), deadline), json);
-    json.end_object();
+    groups.add(list.groups[i].fields() +
+               (group ? group_summary(*group, find_lag_times(call, admin::rows_of(*group), deadline)) : Fields()));
   }
-  json.end_array();
-  json.end_object();
-  return text;
+  return Fields{{"total", list.groups.size()}} + list.missing.fields() + Fields{{"groups", std::move(groups)}};
 }
 
-std::string view_group(Call& call, const admin::Arguments& given) {
-  const admin::GroupDescription group =
-      call.read([&](Admin admin) { return admin::fetch_group(admin, given.text("group")); });
+Json view_group(Call& call, const std::string& name, size_t first, size_t count) {
+  const admin::GroupDescription group = call.read([&](Admin admin) { return admin::fetch_group(admin, name); });
   std::vector<admin::GroupRow> rows = admin::rows_of(group);
   std::erase_if(rows, [](const admin::GroupRow& row) { return row.name == nullptr; });
-  const Rows page(given, rows.size());
+  const Rows page(first, count, rows.size());
   const std::vector<admin::GroupRow> shown(rows.begin() + static_cast<std::ptrdiff_t>(page.first),
                                            rows.begin() + static_cast<std::ptrdiff_t>(page.end));
   const Instant deadline = monotonic_now() + Duration::from_ms(300);
   auto ages = find_lag_times(call, shown, deadline);
   if (shown.size() < rows.size()) ages.merge(find_lag_times(call, rows, deadline));
 
-  std::string text;
-  JsonWriter json(text);
-  json.begin_object();
-  json.key("group"), json.string(group.name);
-  json.key("type"), json.string(group.type);
-  json.key("state"), json.string(group.state);
-  write_group_summary(group, ages, json);
-  json.key("members"), admin::write(group.members, json);
-  json.key("total"), json.number(rows.size());
-  json.key("partitions"), json.begin_array();
+  JsonArray partitions;
   for (const admin::GroupRow& row : shown) {
-    check_result_size(call, text);
-    json.begin_object();
-    admin::write_members(row, json);
+    check_result_size(call, partitions);
     const auto age = ages.find(*row.name);
-    json.key("lagMs"), age != ages.end()          ? json.number(age->second)
-                       : row.partition.lag() == 0 ? json.number(0)
-                                                  : json.null();
-    json.end_object();
+    partitions.add(row.fields() +
+                   Fields{{"lagMs", age != ages.end() ? age->second : admin::null_if(row.partition.lag() != 0, 0)}});
   }
-  json.end_array();
-  json.end_object();
-  return text;
+  Fields result =
+      Fields{{"group", group.name}, {"type", group.type}, {"state", group.state}} + group_summary(group, ages);
+  result.add("members", group.members);
+  result.add("total", rows.size());
+  result.add("partitions", partitions);
+  return result;
 }
 
 }  // namespace ottla::console

@@ -197,9 +197,7 @@ std::string run_chaos(Context& context, const Arguments& given) {
     return started;
   });
   context.wait([&](const LocalNodes&) { return run->has_begun() ? "" : "the first faults are not set"; });
-  JsonValue result = parse_json(to_json(fault)).value();
-  result.add("seed", JsonValue::of_integer(seed));
-  return result.dump();
+  return to_json(fault.fields() + Fields{{"seed", seed}});
 }
 
 }  // namespace

@@ -64,9 +64,8 @@ console::Call Context::connect() const {
 
 std::string Context::run(std::string_view name, const JsonValue& arguments) {
   const Operation& operation = find_operation(name);
-  std::string names;
-  for (const Parameter& parameter : operation.parameters)
-    names.append(names.empty() ? "" : ", ").append(parameter.name);
+  std::vector<std::string_view> names;
+  for (const Parameter& parameter : operation.parameters) names.emplace_back(parameter.name);
   try {
     const Arguments given(arguments, names);
     for (const Parameter& parameter : operation.parameters) {

@@ -14,6 +14,9 @@
 
 namespace ottla::faults {
 
+using admin::Fields;
+using admin::Json;
+using admin::JsonArray;
 using admin::to_json;
 
 class Context {

@@ -129,34 +129,22 @@ void lose_unsynced_tails(const UnsyncedTails& unsynced) {
   if (!done.ok()) throw Error(code_of(done.error()), describe(done.error(), unsynced.directory));
 }
 
-void write_lost_tail(BrokerId node, const UnsyncedTail& tail, JsonWriter& json) {
-  json.begin_object();
-  json.key("node"), json.number(node.value());
-  json.key("topic"), json.string(tail.partition.topic);
-  json.key("partition"), json.number(tail.partition.partition.value());
-  json.key("start"), json.number(tail.start.value());
-  json.key("end"), json.number(tail.end.value());
-  json.end_object();
-}
-
 std::string lose_unsynced_records(const Context& context, const std::vector<NodeWithoutPower>& nodes) {
-  std::string text;
-  JsonWriter json(text);
-  json.begin_object(), json.key("lost"), json.begin_array();
+  JsonArray lost;
   for (const NodeWithoutPower& node : nodes) {
     int64_t count = 0;
     for (const UnsyncedTails& directory : node.directories) {
       lose_unsynced_tails(directory);
       for (const UnsyncedTail& tail : directory.tails) {
-        write_lost_tail(context.id_of(node.number), tail, json);
+        lost.add(Fields{{"node", context.id_of(node.number)}} + admin::partition_fields(tail.partition) +
+                 Fields{{"start", tail.start}, {"end", tail.end}});
         count += tail.end - tail.start;
       }
     }
     context.registry().note(node_name(node.number) + " has lost " + std::to_string(count) +
                             (count == 1 ? " record" : " records") + " in a power cut");
   }
-  json.end_array(), json.end_object();
-  return text;
+  return to_json(Fields{{"lost", lost}});
 }
 
 std::set<size_t> given_nodes_or_all(const Context& context, const Arguments& given) {

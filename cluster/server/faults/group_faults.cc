@@ -64,12 +64,7 @@ std::string run_evict(Context& context, const Arguments& given) {
                                               : find_named_member(group, given.text("member"));
   context.admin([group, id = member.id](admin::Admin client) { return admin::remove_member(client, group, id); });
   context.registry().note("group " + group.name + " has evicted " + member.id + " (client " + member.client + ")");
-  std::string text;
-  JsonWriter json(text);
-  json.begin_object();
-  json.key("member"), json.string(member.id);
-  json.end_object();
-  return text;
+  return to_json(Fields{{"member", member.id}});
 }
 
 std::string run_fence_producer(Context& context, const Arguments& given) {

@@ -90,38 +90,29 @@ std::string run_report(Context& context, const Arguments& given) {
     errors += line(ms, of("clientId") + " got " + of("error") + " for " + of("api") + " from node " + of("node") +
                            (of("count") == "1" ? "" : " (" + of("count") + " times)"));
   }
-  JsonValue report = JsonValue::object();
-  report.add("text", JsonValue::of_string((faults.empty() ? "" : "Ottla: faults\n" + faults) +
-                                          (errors.empty() ? "" : "Ottla: last errors given to clients\n" + errors)));
-  report.add("lastId", JsonValue::of_integer(context.registry().last_id()));
-  return report.dump();
+  const std::string text = (faults.empty() ? "" : "Ottla: faults\n" + faults) +
+                           (errors.empty() ? "" : "Ottla: last errors given to clients\n" + errors);
+  return to_json(Fields{{"text", text}, {"lastId", context.registry().last_id()}});
 }
 
 // The table itself, from which the kits' types are generated.
 std::string run_operations(Context&, const Arguments&) {
-  constexpr const char* kKindNames[] = {"text", "texts", "number", "numbers", "real", "flag", "duration"};
-  std::string text;
-  JsonWriter json(text);
-  json.begin_array();
+  const auto parameter_fields = [](const Parameter& parameter) {
+    constexpr const char* kKindNames[] = {"text", "texts", "number", "numbers", "real", "flag", "duration"};
+    return Fields{{"name", parameter.name},
+                  {"kind", kKindNames[parameter.kind]},
+                  {"required", parameter.use == Parameter::required},
+                  {"help", parameter.help}};
+  };
+  JsonArray operations;
   for (const Subject& subject : all_subjects()) {
     for (const Operation& operation : subject.operations) {
-      json.begin_object();
-      json.key("name"), json.string(operation.name);
-      json.key("help"), json.string(operation.help);
-      json.key("parameters"), json.begin_array();
-      for (const Parameter& parameter : operation.parameters) {
-        json.begin_object();
-        json.key("name"), json.string(parameter.name);
-        json.key("kind"), json.string(kKindNames[parameter.kind]);
-        json.key("required"), json.boolean(parameter.use == Parameter::required);
-        json.key("help"), json.string(parameter.help);
-        json.end_object();
-      }
-      json.end_array(), json.end_object();
+      operations.add(Fields{{"name", operation.name},
+                            {"help", operation.help},
+                            {"parameters", JsonArray(operation.parameters, parameter_fields)}});
     }
   }
-  json.end_array();
-  return text;
+  return to_json(operations);
 }
 
 }  // namespace

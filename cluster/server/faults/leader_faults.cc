@@ -157,14 +157,9 @@ std::string change_leader(Context& context, const Arguments& given, LeaderChange
   context.registry().note(node_name(change.to.value()) + " has become " + role +
                           (change.is_unclean ? " in an unclean election" : "") +
                           (change.lost ? " that lost " + admin::count_text(*change.lost, "record") : ""));
-  std::string text;
-  JsonWriter json(text);
-  json.begin_object();
-  json.key("from"), change.from == kNoBroker ? json.null() : json.number(change.from.value());
-  json.key("to"), json.number(change.to.value());
-  if (change.is_unclean) json.key("lost"), admin::write_optional(change.lost, json);
-  json.end_object();
-  return text;
+  return to_json(Fields{{"from", admin::null_if(change.from == kNoBroker, change.from)},
+                        {"to", change.to},
+                        {"lost", admin::omit_if(!change.is_unclean, change.lost)}});
 }
 
 TopicPartition given_partition(const Arguments& given) {

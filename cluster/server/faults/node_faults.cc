@@ -230,25 +230,19 @@ std::string run_reconnect(Context& context, const Arguments& given) {
 std::string run_nodes(Context& context, const Arguments& given) {
   const size_t only = context.node(given);
   return context.on_loop([&](const LocalNodes& nodes) {
-    std::string text;
-    JsonWriter json(text);
-    json.begin_array();
+    JsonArray rows;
     for (size_t number = 1; number <= nodes.count(); ++number) {
       if (only != 0 && number != only) continue;
       const Node* node = nodes.node(number);
       const char* ended = nodes.has_stopped_cleanly(number) ? "stopped" : "killed";
-      json.begin_object();
-      json.key("id"), json.number(context.id_of(number).value());
-      json.key("state"), json.string(node == nullptr ? ended : node->paused() ? "paused" : "running");
-      json.key("cutFrom"), json.begin_array();
+      JsonArray cut_from;
       for (size_t other = 1; other <= nodes.count(); ++other) {
-        if (is_link_cut(context, nodes, number, other)) json.number(other);
+        if (is_link_cut(context, nodes, number, other)) cut_from.add(other);
       }
-      json.end_array();
-      json.end_object();
+      const char* state = node == nullptr ? ended : node->paused() ? "paused" : "running";
+      rows.add(Fields{{"id", context.id_of(number)}, {"state", state}, {"cutFrom", cut_from}});
     }
-    json.end_array();
-    return text;
+    return to_json(rows);
   });
 }
 

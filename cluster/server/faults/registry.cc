@@ -8,14 +8,12 @@
 
 namespace ottla::faults {
 
-void write(const Fault& fault, JsonWriter& json) {
-  json.begin_object();
-  json.key("id"), json.number(fault.id);
-  json.key("timeMs"), json.number(fault.time.ms());
-  json.key("active"), json.boolean(fault.is_active);
-  json.key("hits"), fault.hits != nullptr ? json.number(fault.hits->load()) : json.null();
-  json.key("description"), json.string(fault.description);
-  json.end_object();
+admin::Fields Fault::fields() const {
+  return {{"id", id},
+          {"timeMs", time.ms()},
+          {"active", is_active},
+          {"hits", hits == nullptr ? admin::Json() : hits->load()},
+          {"description", description}};
 }
 
 Fault& Registry::insert(Fault fault) {

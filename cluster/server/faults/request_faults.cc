@@ -263,42 +263,36 @@ std::string run_record_requests(Context& context, const Arguments& given) {
 }
 
 template <class Entry>
-void write_request_origin(const Entry& entry, JsonWriter& json) {
-  json.key("timeMs"), json.number(entry.time.ms());
-  json.key("node"), json.number(entry.node.value());
-  json.key("clientId"), json.string(entry.client_id);
-  json.key("api"), json.string(wire::find_api(entry.api_key)->name);
+Fields origin_fields(const Entry& entry) {
+  return {{"timeMs", entry.time.ms()},
+          {"node", entry.node},
+          {"clientId", entry.client_id},
+          {"api", wire::find_api(entry.api_key)->name}};
 }
 
 // Leaves out names that are empty or repeated.
 template <class List, class NameOf>
-void write_distinct_names(const char* key, const List& list, NameOf name_of, JsonWriter& json) {
+JsonArray distinct_names(const List& list, NameOf name_of) {
   std::set<std::string_view> seen{""};
-  json.key(key), json.begin_array();
-  for (const auto& element : list) {
+  return JsonArray(list, [&](const auto& element) {
     const std::string_view name = std::invoke(name_of, element);
-    if (seen.insert(name).second) json.string(name);
-  }
-  json.end_array();
+    return admin::omit_if(!seen.insert(name).second, name);
+  });
 }
 
-void append_logged_request(const LoggedRequest& entry, std::string& text) {
+Fields request_fields(const LoggedRequest& entry) {
   constexpr const char* kOutcomes[] = {"pending", "answered", "unacknowledged", "request lost", "response lost"};
-  JsonWriter json(text);
-  json.begin_object();
-  write_request_origin(entry, json);
-  json.key("version"), json.number(entry.version);
-  write_distinct_names("groups", entry.targets, &LoggedRequest::Target::group, json);
-  write_distinct_names("topics", entry.targets, &LoggedRequest::Target::topic, json);
-  json.key("durationMs");
-  entry.outcome == intercept::Outcome::pending ? json.null()
-                                               : json.number(static_cast<double>(entry.duration.us()) / 1000);
-  json.key("outcome"), json.string(kOutcomes[static_cast<size_t>(entry.outcome)]);
-  write_distinct_names("errors", entry.errors, error_name, json);
-  write_distinct_names("faults", entry.faults, std::identity(), json);
-  text.append(R"(,"request":)").append(entry.request.empty() ? "null" : entry.request);
-  text.append(R"(,"response":)").append(entry.response.empty() ? "null" : entry.response);
-  json.end_object();
+  const double duration_ms = static_cast<double>(entry.duration.us()) / 1000;
+  return origin_fields(entry) +
+         Fields{{"version", entry.version},
+                {"groups", distinct_names(entry.targets, &LoggedRequest::Target::group)},
+                {"topics", distinct_names(entry.targets, &LoggedRequest::Target::topic)},
+                {"durationMs", admin::null_if(entry.outcome == intercept::Outcome::pending, duration_ms)},
+                {"outcome", kOutcomes[static_cast<size_t>(entry.outcome)]},
+                {"errors", distinct_names(entry.errors, error_name)},
+                {"faults", distinct_names(entry.faults, std::identity())},
+                {"request", entry.request.empty() ? Json() : Json::verbatim(entry.request)},
+                {"response", entry.response.empty() ? Json() : Json::verbatim(entry.response)}};
 }
 
 std::string run_requests(Context& context, const Arguments& given) {
@@ -324,32 +318,21 @@ std::string run_requests(Context& context, const Arguments& given) {
     }
     return log.dropped_count();
   });
-  std::string text = R"({"requests":[)";
-  for (; !found.empty(); found.pop_back()) {
-    append_logged_request(found.back(), text);
-    if (found.size() > 1) text += ',';
-  }
-  return text + R"(],"dropped":)" + std::to_string(dropped_count) + "}";
+  JsonArray requests;
+  for (; !found.empty(); found.pop_back()) requests.add(request_fields(found.back()));
+  return to_json(Fields{{"requests", std::move(requests)}, {"dropped", dropped_count}});
 }
 
 std::string run_client_errors(Context& context, const Arguments& given) {
   const bool clears = given.flag("clear");
-  std::string text;
-  JsonWriter json(text);
-  json.begin_object(), json.key("errors"), json.begin_array();
+  JsonArray errors;
   context.on_loop([&](LocalNodes&) {
     intercept::ClientErrors& kept = interception(context).errors;
-    for (const auto& entry : kept.entries()) {
-      json.begin_object();
-      write_request_origin(entry, json);
-      json.key("error"), json.string(error_name(entry.error));
-      json.key("count"), json.number(entry.count);
-      json.end_object();
-    }
+    for (const auto& entry : kept.entries())
+      errors.add(origin_fields(entry) + Fields{{"error", error_name(entry.error)}, {"count", entry.count}});
     if (clears || !kept.is_enabled()) kept.restart();
   });
-  json.end_array(), json.end_object();
-  return text;
+  return to_json(Fields{{"errors", errors}});
 }
 
 std::vector<Parameter> with_request_filter(std::vector<Parameter> parameters) {

@@ -5,7 +5,6 @@
 #include <ctime>
 
 #include "cluster/clients/admin/share_offsets.h"
-#include "core/foundation/base/json_writer.h"
 #include "core/foundation/json/json.h"
 #include "core/foundation/model/settings.h"
 #include "core/foundation/model/topic_name.h"
@@ -26,95 +25,56 @@ std::string format_time(Timestamp time, const char* format) {
 
 // --- Writing
 
-template <class Write>
-std::string to_text(Write write) {
-  std::string text;
-  JsonWriter json(text);
-  json.begin_object();
-  json.key("format"), json.number(kArchiveFormat);
-  write(json);
-  json.end_object();
-  return text + "\n";
+std::string file_text(const admin::Fields& fields) {
+  return to_json(admin::Fields{{"format", kArchiveFormat}} + fields) + "\n";
 }
 
-template <class List, class Write>
-void write_list(JsonWriter& json, std::string_view name, const List& list, Write write) {
-  json.key(name), json.begin_array();
-  for (const auto& element : list) write(element);
-  json.end_array();
+admin::Fields part_fields(const Part& part) { return {{"key", part.key}, {"size", part.size}, {"crc32c", part.crc}}; }
+
+admin::Fields archived_partition_fields(const ArchivedPartition& partition) {
+  const auto& last = partition.last;
+  return {
+      {"start", partition.start},
+      {"end", partition.end},
+      {"completeAt", partition.complete_at.ms()},
+      {"last", last ? admin::JsonArray({last->base, last->crc, last->last_record.value() + 1, last->last_record_crc})
+                    : admin::Json::omitted()},
+      {"stopped", admin::omit_if_empty(partition.stop_reason)}};
 }
 
-void write_part(JsonWriter& json, const Part& part) {
-  json.key("key"), json.string(part.key);
-  json.key("size"), json.number(part.size);
-  json.key("crc32c"), json.number(part.crc);
+admin::Fields topic_fields(const std::pair<const std::string, ArchivedTopic>& entry) {
+  const auto& [name, topic] = entry;
+  return {{"name", name},
+          {"id", topic.id.text()},
+          {"generation", topic.generation},
+          {"origin", topic.origin},
+          {"renewedAt", topic.renewed_at},
+          {"size", topic.size},
+          {"firstSize", topic.first_size},
+          {"mayLackTombstones", admin::omit_if(!topic.may_lack_tombstones, true)},
+          {"missingSince", topic.missing_since ? topic.missing_since->ms() : admin::Json::omitted()},
+          {"schemas", topic.schemas ? part_fields(*topic.schemas) : admin::Json::omitted()},
+          {"replicas", admin::omit_if(topic.replica_count <= 0, topic.replica_count)},
+          {"settings", topic.settings},
+          {"partitions", admin::JsonArray(topic.partitions, archived_partition_fields)}};
 }
 
-void write_part_object(JsonWriter& json, const Part& part) {
-  json.begin_object(), write_part(json, part), json.end_object();
+admin::Fields group_fields(const std::pair<const std::string, GroupOffsets>& entry) {
+  const GroupOffsets& group = entry.second;
+  admin::JsonArray offsets;
+  for (const auto& [partition, offset] : group.offsets)
+    offsets.add(admin::JsonArray(
+        {partition.topic, partition.partition, offset, admin::OffsetDetails::find(group.metadata, partition)}));
+  return {{"name", entry.first},
+          {"share", group.is_share},
+          {"settings", admin::omit_if_empty(group.settings)},
+          {"offsets", offsets}};
 }
 
-void write_settings(JsonWriter& json, const Settings& settings) {
-  json.key("settings"), json.begin_object();
-  for (const auto& [name, value] : settings) json.key(name), json.string(value);
-  json.end_object();
-}
-
-void write_topic(JsonWriter& json, const std::string& name, const ArchivedTopic& topic) {
-  json.begin_object();
-  json.key("name"), json.string(name);
-  json.key("id"), json.string(topic.id.text());
-  json.key("generation"), json.number(topic.generation);
-  json.key("origin"), json.number(topic.origin);
-  json.key("renewedAt"), json.number(topic.renewed_at);
-  json.key("size"), json.number(topic.size);
-  json.key("firstSize"), json.number(topic.first_size);
-  if (topic.may_lack_tombstones) json.key("mayLackTombstones"), json.boolean(true);
-  if (topic.missing_since) json.key("missingSince"), json.number(topic.missing_since->ms());
-  if (topic.schemas) json.key("schemas"), write_part_object(json, *topic.schemas);
-  if (topic.replica_count > 0) json.key("replicas"), json.number(topic.replica_count);
-  write_settings(json, topic.settings);
-  write_list(json, "partitions", topic.partitions, [&](const ArchivedPartition& partition) {
-    json.begin_object();
-    json.key("start"), json.number(partition.start.value());
-    json.key("end"), json.number(partition.end.value());
-    json.key("completeAt"), json.number(partition.complete_at.ms());
-    if (const auto& last = partition.last) {
-      const std::array<int64_t, 4> numbers{last->base.value(), last->crc, last->last_record.value() + 1,
-                                           last->last_record_crc};
-      write_list(json, "last", numbers, [&](int64_t number) { json.number(number); });
-    }
-    if (!partition.stop_reason.empty()) json.key("stopped"), json.string(partition.stop_reason);
-    json.end_object();
-  });
-  json.end_object();
-}
-
-void write_group(JsonWriter& json, const std::string& name, const GroupOffsets& group) {
-  json.begin_object();
-  json.key("name"), json.string(name);
-  json.key("share"), json.boolean(group.is_share);
-  if (!group.settings.empty()) write_settings(json, group.settings);
-  write_list(json, "offsets", group.offsets, [&](const auto& entry) {
-    json.begin_array();
-    json.string(entry.first.topic), json.number(entry.first.partition.value()), json.number(entry.second.value());
-    json.string(admin::OffsetDetails::find(group.metadata, entry.first));
-    json.end_array();
-  });
-  json.end_object();
-}
-
-void write_rules(JsonWriter& json, const AccessRules& rules) {
-  write_list(json, "acls", rules.acls, [&](const StandardAcl& acl) {
-    json.begin_array();
-    json.number(static_cast<int>(acl.resource.type)), json.string(acl.resource.name),
-        json.number(static_cast<int>(acl.resource.pattern));
-    json.string(acl.principal.text()), json.string(acl.host);
-    json.number(static_cast<int>(acl.operation)), json.number(static_cast<int>(acl.permission));
-    json.end_array();
-  });
-  write_list(json, "quotas", rules.quotas, [&](const admin::QuotaInfo& quotas) { admin::write(quotas, json); });
-  write_list(json, "users", rules.users, [&](const std::string& user) { json.string(user); });
+admin::JsonArray acl_row(const StandardAcl& acl) {
+  return admin::JsonArray({static_cast<int>(acl.resource.type), acl.resource.name,
+                           static_cast<int>(acl.resource.pattern), acl.principal.text(), acl.host,
+                           static_cast<int>(acl.operation), static_cast<int>(acl.permission)});
 }
 
 // --- Reading
@@ -255,27 +215,23 @@ std::optional<Timestamp> time_of_name(std::string_view name) {
 }
 
 std::string encode(const Manifest& manifest) {
-  return to_text([&](JsonWriter& json) {
-    json.key("clusterId"), json.string(manifest.cluster_id);
-    json.key("begun"), json.number(manifest.begun.ms());
-    json.key("complete"), json.boolean(manifest.is_complete);
-    json.key("topics"), json.number(manifest.topic_count);
-    json.key("offsets"), json.number(manifest.offset_count);
-    json.key("groups"), json.number(manifest.group_count);
-    json.key("addedBytes"), json.number(manifest.added_size);
-    write_list(json, "problems", manifest.problems, [&](const std::string& problem) { json.string(problem); });
-    if (!manifest.warnings.empty())
-      write_list(json, "warnings", manifest.warnings, [&](const std::string& warning) { json.string(warning); });
-    json.key("state"), write_part_object(json, manifest.state);
-    json.key("schemas"), manifest.schemas ? write_part_object(json, *manifest.schemas) : json.null();
-    if (!manifest.earlier_schemas.empty())
-      write_list(json, "earlierSchemas", manifest.earlier_schemas,
-                 [&](const Part& part) { write_part_object(json, part); });
-    write_list(json, "indexes", manifest.indexes, [&](const IndexPart& index) {
-      json.begin_object(), write_part(json, index), json.key("extents"), json.number(index.extent_count),
-          json.end_object();
-    });
+  const admin::JsonArray indexes(manifest.indexes, [](const IndexPart& index) {
+    return part_fields(index) + admin::Fields{{"extents", index.extent_count}};
   });
+  return file_text({{"clusterId", manifest.cluster_id},
+                    {"begun", manifest.begun.ms()},
+                    {"complete", manifest.is_complete},
+                    {"topics", manifest.topic_count},
+                    {"offsets", manifest.offset_count},
+                    {"groups", manifest.group_count},
+                    {"addedBytes", manifest.added_size},
+                    {"problems", manifest.problems},
+                    {"warnings", admin::omit_if_empty(manifest.warnings)},
+                    {"state", part_fields(manifest.state)},
+                    {"schemas", manifest.schemas ? part_fields(*manifest.schemas) : admin::Json()},
+                    {"earlierSchemas", omit_if(manifest.earlier_schemas.empty(),
+                                               admin::JsonArray(manifest.earlier_schemas, part_fields))},
+                    {"indexes", indexes}});
 }
 
 void decode(std::string_view text, Manifest& manifest) {
@@ -303,12 +259,12 @@ void decode(std::string_view text, Manifest& manifest) {
 }
 
 std::string encode(const ArchivedState& state) {
-  return to_text([&](JsonWriter& json) {
-    write_list(json, "topics", state.topics, [&](const auto& topic) { write_topic(json, topic.first, topic.second); });
-    write_list(json, "groups", state.groups, [&](const auto& group) { write_group(json, group.first, group.second); });
-    write_rules(json, state.rules);
-    if (state.schema_id_floor > 0) json.key("schemaIdFloor"), json.number(state.schema_id_floor);
-  });
+  return file_text({{"topics", admin::JsonArray(state.topics, topic_fields)},
+                    {"groups", admin::JsonArray(state.groups, group_fields)},
+                    {"acls", admin::JsonArray(state.rules.acls, acl_row)},
+                    {"quotas", state.rules.quotas},
+                    {"users", state.rules.users},
+                    {"schemaIdFloor", admin::omit_if(state.schema_id_floor <= 0, state.schema_id_floor)}});
 }
 
 void decode(std::string_view text, ArchivedState& state) {
@@ -335,21 +291,14 @@ void decode(std::string_view text, ArchivedState& state) {
 }
 
 std::string encode(const Index& index) {
-  return to_text([&](JsonWriter& json) {
-    write_list(json, "objects", index, [&](const ArchivedObject& object) {
-      json.begin_object();
-      write_part(json, object);
-      json.key("topic"), json.string(object.topic);
-      json.key("generation"), json.number(object.generation);
-      write_list(json, "extents", object.extents, [&](const Extent& extent) {
-        json.begin_array();
-        json.number(extent.partition), json.number(extent.first.value()), json.number(extent.end.value()),
-            json.number(extent.size);
-        json.end_array();
-      });
-      json.end_object();
+  const auto object_fields = [](const ArchivedObject& object) {
+    const admin::JsonArray extents(object.extents, [](const Extent& extent) {
+      return admin::JsonArray({extent.partition, extent.first, extent.end, extent.size});
     });
-  });
+    return part_fields(object) +
+           admin::Fields{{"topic", object.topic}, {"generation", object.generation}, {"extents", extents}};
+  };
+  return file_text({{"objects", admin::JsonArray(index, object_fields)}});
 }
 
 void decode(std::string_view text, Index& index) {

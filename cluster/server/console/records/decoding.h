@@ -24,9 +24,8 @@ class RecordDecoder {
   // Both write an object with the members format, text and size, or null. Unless `is_full`, a long text is cut.
   void write(const RecordView& record, Part part, bool is_full, JsonWriter& json);
   void write_plain(std::optional<BytesView> bytes, bool is_full, JsonWriter& json);
-  // Comes before a text, and so many bytes in base64, are written. Throws if the result would be too large then.
+  // Call this before writing `text` and `base64_size` bytes as base64. Throws if the result would become too large.
   void count_output(std::string_view text, size_t base64_size);
-  [[nodiscard]] size_t output_size() const { return output_size_; }
 
   // Why schemas could not be looked up; empty if they could.
   [[nodiscard]] const std::string& registry_error() const { return registry_error_; }

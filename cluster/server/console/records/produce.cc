@@ -54,7 +54,7 @@ std::string produce(Call& call, const admin::Arguments& given) {
   const std::optional<Bytes> value = encode(call, given, "value", "valueFormat", topic + "-value");
   std::deque<std::pair<std::string, std::optional<Bytes>>> owned;
   std::vector<HeaderView> headers;
-  for (const admin::Arguments& header : given.objects("headers", "name, nameBase64, value, format")) {
+  for (const admin::Arguments& header : given.objects("headers", {"name", "nameBase64", "value", "format"})) {
     const auto raw_name = base64_decode(header.text("nameBase64", ""));
     if (!raw_name) admin::Arguments::refuse("nameBase64", "base64 with padding");
     const auto& [name, bytes] =
@@ -86,14 +86,8 @@ std::string produce(Call& call, const admin::Arguments& given) {
     throw events.texts.empty() ? admin::response_error(code, "topic " + topic)
                                : admin::Error(code, events.texts.front().second);
 
-  std::string text;
-  JsonWriter json(text);
-  json.begin_object();
-  json.key("topic"), json.string(topic);
-  json.key("partition"), json.number(events.partitions.front());
-  json.key("offset"), json.number(events.offsets.front());
-  json.end_object();
-  return text;
+  return to_json(
+      Fields{{"topic", topic}, {"partition", events.partitions.front()}, {"offset", events.offsets.front()}});
 }
 
 }  // namespace ottla::console

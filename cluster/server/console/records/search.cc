@@ -324,24 +324,18 @@ std::string Search::run() {
   int64_t left_count = 0;
   for (const auto& [index, range] : cursor.ranges) left_count += range.end == kUnknownEnd ? 0 : range.size();
 
-  std::string text;
-  text.reserve(decoder_.output_size());
-  JsonWriter json(text);
-  json.begin_object();
-  json.key("topicId"), json.string(bounds_.topic_id.text());
-  json.key("read"), json.number(read_count_);
-  json.key("left"), json.number(left_count);
-  json.key("cursor"), cursor.ranges.empty() ? json.null() : json.string(cursor.text());
-  json.key("head"), json.string(head_.text());
-  json.key("partitions"), json.number(bounds_.partition_count);
-  json.key("covered"), json.number(bounds_.ranges.size() + bounds_.unavailable.size());
-  json.key("unavailable"), admin::write_ids(bounds_.unavailable, json);
-  json.key("registryError"), decoder_.registry_error().empty() ? json.null() : json.string(decoder_.registry_error());
-  json.key("records"), json.begin_array();
-  for (const std::string& record : records_) text.append(&record == &records_.front() ? "" : ",").append(record);
-  json.end_array();
-  json.end_object();
-  return text;
+  JsonArray records;
+  for (std::string& record : records_) records.add(Json::verbatim(std::move(record)));
+  return to_json(Fields{{"topicId", bounds_.topic_id.text()},
+                        {"read", read_count_},
+                        {"left", left_count},
+                        {"cursor", admin::null_if(cursor.ranges.empty(), cursor.text())},
+                        {"head", head_.text()},
+                        {"partitions", bounds_.partition_count},
+                        {"covered", bounds_.ranges.size() + bounds_.unavailable.size()},
+                        {"unavailable", bounds_.unavailable},
+                        {"registryError", admin::null_if_empty(decoder_.registry_error())},
+                        {"records", std::move(records)}});
 }
 
 }  // namespace
