@@ -1,10 +1,10 @@
-// Ottla from C++17: a header that wraps ottla.h in classes that own its handles and throw its errors.
+// Ottla's C++17 API: header-only classes that own the handles of ottla.h and throw its errors as exceptions.
 //
 //   ottla::Cluster cluster({{"num.partitions", "3"}});
 //   ottla::Client client({{"bootstrap.servers", cluster.bootstrap_servers()}});
 //
-// ottla.h describes what each call does. Its conventions hold here too, above all threads (6), fork (12) and aborts
-// (13).
+// ottla.h describes what each call does. Its conventions apply here too, especially threads (6), stability (10), fork
+// (12) and aborts (13). Classes and methods marked "Provisional" may change in a minor release.
 #ifndef OTTLA_OTTLA_HPP
 #define OTTLA_OTTLA_HPP
 
@@ -22,19 +22,19 @@
 #include <vector>
 
 namespace ottla {
-// Every part of a program compiles its own copy of these inline functions. The namespace gives the classes of each
-// minor version their own names, so parts that were built with different versions can live in one program.
+// Every part of a program compiles its own copy of these inline functions. The namespace gives each minor version its
+// own class names, so parts built against different versions can coexist in one program.
 static_assert(OTTLA_VERSION_MAJOR == 0 && OTTLA_VERSION_MINOR == 1, "the namespace below has the version's name");
 inline namespace v0_1 {
 
-// The error that a call returned.
+// The exception that a failed call throws.
 class Error : public std::exception {
  public:
   // Takes ownership of the error, which must not be null.
   explicit Error(ottla_error* error) : error_(error, ottla_error_destroy) {}
 
   [[nodiscard]] int32_t code() const noexcept { return ottla_error_code(error_.get()); }
-  // The code in Kafka's spelling: "OFFSET_OUT_OF_RANGE".
+  // Kafka's name for the code, such as "OFFSET_OUT_OF_RANGE".
   [[nodiscard]] std::string_view name() const noexcept { return ottla_error_name(error_.get()); }
   [[nodiscard]] std::string_view message() const noexcept { return ottla_error_message(error_.get()); }
   [[nodiscard]] const char* what() const noexcept override { return ottla_error_message(error_.get()); }
@@ -65,14 +65,14 @@ inline bool setting_exists(const std::string& scope, const std::string& name) no
   return ottla_setting_exists(scope.c_str(), name.c_str());
 }
 
-// The settings, the log callback and the number of nodes that a cluster is opened with. Copies share them: a change to
-// one changes all.
+// The settings, log callback and node count used to open a cluster or a client. Copies share their state, so a change
+// to one copy affects all of them.
 class Options {
  public:
   using Log = std::function<void(LogLevel level, std::string_view line)>;
 
   Options() : shared_(std::make_shared<Shared>()) {}
-  Options(const Options&) = default;  // a move would leave an object without its shared part, so there is none
+  Options(const Options&) = default;  // no move constructor, because a move would leave `shared_` null
   Options& operator=(const Options&) = default;
   Options(std::initializer_list<std::pair<std::string_view, std::string_view>> settings) : Options() {
     for (const auto& [name, value] : settings) set(name, value);
@@ -85,12 +85,13 @@ class Options {
     throw_if(ottla_options_set(shared_->handle.get(), std::string(name).c_str(), std::string(value).c_str()));
     return *this;
   }
-  // How many nodes the cluster has.
+  // Sets the number of nodes in the cluster.
   Options& set_node_count(int32_t count) {
     throw_if(ottla_options_set_node_count(shared_->handle.get(), count));
     return *this;
   }
-  // `log` runs on a thread of the library, under the rules of ottla_log_callback. Its exceptions are ignored.
+  // `log` runs on one of the library's threads, and must follow the rules of ottla_log_callback. Any exception that it
+  // throws is ignored.
   Options& set_log(Log log) {
     auto kept = log ? std::make_shared<Log>(std::move(log)) : nullptr;
     throw_if(ottla_options_set_log(shared_->handle.get(), kept ? &call : nullptr, kept.get()));
@@ -111,12 +112,12 @@ class Options {
 
   struct Shared {
     std::unique_ptr<ottla_options, void (*)(ottla_options*)> handle{ottla_options_create(), ottla_options_destroy};
-    std::shared_ptr<Log> log;  // the handle calls it
+    std::shared_ptr<Log> log;  // the callback that `handle` points to
   };
   std::shared_ptr<Shared> shared_;
 };
 
-// A cluster in this process. It is open as long as the object lives, unless close() ends it earlier.
+// A cluster in this process. It runs until close() is called or the object is destroyed.
 class Cluster {
  public:
   Cluster() : Cluster(Options()) {}
@@ -128,7 +129,7 @@ class Cluster {
   Cluster(std::initializer_list<std::pair<std::string_view, std::string_view>> settings) : Cluster(Options(settings)) {}
 
   Cluster(Cluster&&) noexcept = default;
-  // Closes this object's own cluster first, because that one calls its log until it is closed.
+  // Closes the old cluster before releasing its log callback, which the cluster may call until it is closed.
   Cluster& operator=(Cluster&& other) noexcept {
     handle_ = std::move(other.handle_);
     log_ = std::move(other.log_);
@@ -152,20 +153,20 @@ class Cluster {
     throw_if(ottla_cluster_schema_registry_url(handle_.get(), &url));
     return url;
   }
-  // Opens the port of the web console at the first call (ottla_cluster_console_url).
+  // The first call opens the web console's port (ottla_cluster_console_url). Provisional.
   [[nodiscard]] std::string console_url() const {
     const char* url = nullptr;
     throw_if(ottla_cluster_console_url(handle_.get(), &url));
     return url;
   }
 
-  // One node of the cluster, by its number from 1 on (ottla_cluster_kill_node, ottla_cluster_start_node).
+  // These act on one node. Node numbers start at 1 (ottla_cluster_kill_node, ottla_cluster_start_node).
   void kill_node(int32_t number) const { throw_if(ottla_cluster_kill_node(handle_.get(), number)); }
   void stop_node(int32_t number) const { throw_if(ottla_cluster_stop_node(handle_.get(), number)); }
   void start_node(int32_t number) const { throw_if(ottla_cluster_start_node(handle_.get(), number)); }
   void pause_node(int32_t number) const { throw_if(ottla_cluster_pause_node(handle_.get(), number)); }
   void resume_node(int32_t number) const { throw_if(ottla_cluster_resume_node(handle_.get(), number)); }
-  // One of OTTLA_NODE_...
+  // Returns one of OTTLA_NODE_...
   [[nodiscard]] int32_t node_state(int32_t number) const {
     int32_t state = 0;
     throw_if(ottla_cluster_node_state(handle_.get(), number, &state));
@@ -188,14 +189,14 @@ class Cluster {
     throw_if(ottla_cluster_rolling_restart(handle_.get(), wait_ms));
   }
 
-  // The link between two nodes.
+  // These cut and restore the link between two nodes.
   void cut_link(int32_t one, int32_t other) const { throw_if(ottla_cluster_cut_link(handle_.get(), one, other)); }
   void heal_link(int32_t one, int32_t other) const { throw_if(ottla_cluster_heal_link(handle_.get(), one, other)); }
 
-  // Causes, lists or ends a fault. The arguments and the result are JSON (ottla_cluster_fault).
+  // Injects, lists or ends faults. The arguments and the result are JSON (ottla_cluster_fault). Provisional.
   std::string fault(const std::string& operation, const std::string& arguments = "{}", int64_t wait_ms = 60'000) const;
 
-  // Waits until all replicas of all partitions are in sync; -1 waits for ever.
+  // Waits until all replicas of all partitions are in sync. A `wait_ms` of -1 waits forever.
   void wait(int64_t wait_ms) const { throw_if(ottla_cluster_wait(handle_.get(), wait_ms)); }
 
   // The destructor closes the cluster too, but ignores errors.
@@ -207,7 +208,7 @@ class Cluster {
   struct Destroy {
     void operator()(ottla_cluster* cluster) const noexcept { ottla_cluster_destroy(cluster); }
   };
-  std::shared_ptr<Options::Log> log_;  // declared first: the cluster calls it until it is closed
+  std::shared_ptr<Options::Log> log_;  // declared first, so that it outlives the cluster that calls it
   std::unique_ptr<ottla_cluster, Destroy> handle_;
 };
 
@@ -231,7 +232,7 @@ inline std::vector<const char*> names_of(const std::vector<std::string>& topics)
 
 }  // namespace detail
 
-// Results that were polled from a queue (ottla_events).
+// The results polled from a queue (ottla_events).
 class Events {
  public:
   Events() = default;
@@ -249,7 +250,7 @@ class Events {
   detail::Owned<ottla_events, ottla_events_destroy> handle_;
 };
 
-// A completion queue. It must live as long as whatever was started with it.
+// A completion queue. It must outlive every operation that was started with it.
 class Queue {
  public:
   explicit Queue(size_t limit) {
@@ -257,7 +258,7 @@ class Queue {
     throw_if(ottla_queue_open(limit, &opened));
     handle_.reset(opened);
   }
-  // All results in the queue. Empty if none arrives in time.
+  // Takes all results from the queue. The result is empty if none arrives in time.
   [[nodiscard]] Events poll(int64_t wait_ms) const {
     ottla_events* events = nullptr;
     throw_if(ottla_queue_poll(handle_.get(), wait_ms, &events));
@@ -285,7 +286,7 @@ class Client {
   Client(std::initializer_list<std::pair<std::string_view, std::string_view>> settings) : Client(Options(settings)) {}
 
   void connect(int64_t wait_ms) const { throw_if(ottla_client_connect(handle_.get(), wait_ms)); }
-  // Adds an event to the queue once it is connected (ottla_client_notify_connected).
+  // Adds an event to the queue once the client is connected (ottla_client_notify_connected).
   void notify_connected(const Queue& queue, uint64_t tag) const {
     throw_if(ottla_client_notify_connected(handle_.get(), queue.handle(), tag));
   }
@@ -300,7 +301,7 @@ class Client {
              uint64_t tag) const {
     throw_if(ottla_client_admin(handle_.get(), operation.c_str(), arguments.c_str(), timeout_ms, queue.handle(), tag));
   }
-  // Sends any request of Kafka's protocol and waits for the response. Both are JSON (ottla_client_request).
+  // Sends any Kafka request and waits for the response. Both are JSON (ottla_client_request).
   [[nodiscard]] std::string request(const std::string& api, const std::string& body, const std::string& to = {},
                                     int64_t timeout_ms = 30'000) const {
     const Queue queue(1);
@@ -312,7 +313,7 @@ class Client {
     throw_if(
         ottla_client_request(handle_.get(), api.c_str(), body.c_str(), to.c_str(), timeout_ms, queue.handle(), tag));
   }
-  // The text of the only event, which is the response to a request.
+  // Returns the text of a single event that holds the response to a request. Throws if the event has an error.
   [[nodiscard]] static std::string response_of(const Events& events) {
     if (events.code(0) == OTTLA_ERROR_NONE) return std::string(events.text(0));
     const std::string_view more = events.text(0);
@@ -329,7 +330,7 @@ class Client {
 
 class Schema;
 
-// A table whose rows become records (ottla_table). It takes over the stream.
+// A table whose rows become records (ottla_table). It takes ownership of the stream. Provisional.
 class Table {
  public:
   explicit Table(ArrowArrayStream* stream, const std::string& key = {}, const std::string& timestamp = {}) {
@@ -338,10 +339,11 @@ class Table {
                               timestamp.empty() ? nullptr : timestamp.c_str(), &opened));
     handle_.reset(opened);
   }
-  // One whose rows the schema encodes (ottla_table_open_typed). Without a schema they are JSON.
+  // Opens a table whose rows are encoded with the schema, or as JSON if it is null (ottla_table_open_typed).
   [[nodiscard]] static Table typed(ArrowArrayStream* stream, const Schema* schema, const std::string& message = {},
                                    const std::string& key = {}, const std::string& timestamp = {});
-  // One whose columns are the parts of records (ottla_table_open_records). A schema encodes a column of JSON texts.
+  // Opens a table whose columns are the parts of a record (ottla_table_open_records). If a schema is given, it encodes
+  // a column of JSON text.
   [[nodiscard]] static Table of_records(ArrowArrayStream* stream, const Schema* key = nullptr,
                                         const Schema* value = nullptr, const std::string& key_message = {},
                                         const std::string& value_message = {});
@@ -370,7 +372,7 @@ class Producer {
     throw_if(ottla_producer_open(client.handle(), queue.handle(), &opened));
     handle_.reset(opened);
   }
-  // A transactional producer (ottla_producer_open_transactional).
+  // Creates a transactional producer (ottla_producer_open_transactional).
   Producer(const Client& client, const Queue& queue, const std::string& transactional_id, uint64_t tag) {
     ottla_producer* opened = nullptr;
     throw_if(
@@ -378,7 +380,7 @@ class Producer {
     handle_.reset(opened);
   }
   void begin_transaction() const { throw_if(ottla_producer_begin_transaction(handle_.get())); }
-  // For a group without members (ottla_producer_send_group_offset_to_transaction).
+  // Adds an offset for a group that has no members (ottla_producer_send_group_offset_to_transaction).
   void send_group_offset_to_transaction(const std::string& group, const std::string& topic, int32_t partition,
                                         int64_t next_offset) const {
     throw_if(ottla_producer_send_group_offset_to_transaction(handle_.get(), group.c_str(), topic.c_str(), partition,
@@ -386,7 +388,7 @@ class Producer {
   }
   void commit_transaction() const { throw_if(ottla_producer_commit_transaction(handle_.get())); }
   void abort_transaction() const { throw_if(ottla_producer_abort_transaction(handle_.get())); }
-  // The same without waiting: an event with the tag reports the result.
+  // Non-blocking variants. An event with the tag reports the result.
   void commit_transaction_async(uint64_t tag) const {
     throw_if(ottla_producer_commit_transaction_async(handle_.get(), tag));
   }
@@ -407,7 +409,7 @@ class Producer {
                                               data_of(record.value), record.value ? record.value->size() : 0,
                                               names.size(), names.data(), values.data(), sizes.data(), wait_ms, tag));
   }
-  // Sends values without keys with one call (ottla_producer_send_many).
+  // Sends several values without keys in one call (ottla_producer_send_many).
   void send_many(const std::string& topic, const std::vector<std::string_view>& values, uint64_t first_tag,
                  int64_t wait_ms = -1) const {
     std::vector<const void*> data;
@@ -420,7 +422,7 @@ class Producer {
     throw_if(ottla_producer_send_many(handle_.get(), topic.c_str(), -1, values.size(), nullptr, nullptr, data.data(),
                                       sizes.data(), wait_ms, first_tag, &sent));
   }
-  // Sends the next rows of a table, and returns their number; 0 at its end (ottla_producer_send_table).
+  // Sends the next rows of a table and returns how many, or 0 at the end (ottla_producer_send_table). Provisional.
   size_t send(const std::string& topic, const Table& table, uint64_t first_tag, int64_t wait_ms = -1) const {
     size_t sent = 0;
     throw_if(ottla_producer_send_table(handle_.get(), topic.c_str(), table.handle(), wait_ms, first_tag, &sent));
@@ -431,13 +433,13 @@ class Producer {
   void notify_writable(const Queue& queue, uint64_t tag) const {
     throw_if(ottla_producer_notify_writable(handle_.get(), queue.handle(), tag));
   }
-  // Waits until each record is stored or has failed; its event tells which (ottla_producer_flush).
+  // Waits until each record is stored or has failed. Its event says which (ottla_producer_flush).
   void flush(int64_t wait_ms = -1) const { throw_if(ottla_producer_flush(handle_.get(), wait_ms)); }
   void start_flush() const { throw_if(ottla_producer_start_flush(handle_.get())); }
   [[nodiscard]] ottla_producer* handle() const noexcept { return handle_.get(); }
 
  private:
-  // An empty text may have no address, and NULL would mean null.
+  // An empty string_view may have a null data(), which the C API would read as a null key or value.
   static const void* data_of(const Text& text) {
     return text && text->data() == nullptr ? "" : text ? text->data() : nullptr;
   }
@@ -445,7 +447,7 @@ class Producer {
   detail::Owned<ottla_producer, ottla_producer_destroy> handle_;
 };
 
-// Records of one partition (ottla_batch).
+// Records from one partition (ottla_batch).
 class Batch {
  public:
   Batch() = default;
@@ -456,7 +458,7 @@ class Batch {
   [[nodiscard]] int32_t partition() const noexcept { return ottla_batch_partition(handle_.get()); }
   [[nodiscard]] int64_t offset(size_t index) const noexcept { return ottla_batch_offsets(handle_.get())[index]; }
   [[nodiscard]] int64_t timestamp(size_t index) const noexcept { return ottla_batch_timestamps(handle_.get())[index]; }
-  // Only for the batches of a Worker.
+  // The job's delivery count, starting at 1. Valid only for a Worker's batches. Provisional.
   [[nodiscard]] int32_t attempt(size_t index) const noexcept { return ottla_batch_attempts(handle_.get())[index]; }
   [[nodiscard]] std::optional<std::string_view> key(size_t index) const { return cell(ottla_batch_keys, index); }
   [[nodiscard]] std::optional<std::string_view> value(size_t index) const { return cell(ottla_batch_values, index); }
@@ -488,7 +490,7 @@ class Batch {
 
 class Decoder;
 
-// The records of one poll of all partitions (ottla_batches).
+// The records that one poll read from all partitions (ottla_batches). Provisional.
 class Batches {
  public:
   struct Partition {
@@ -512,13 +514,13 @@ class Batches {
     }
     return all;
   }
-  // The records of one topic, which the caller releases (ottla_batches_export).
+  // Exports the records of one topic as a stream, which the caller must release (ottla_batches_export).
   [[nodiscard]] ArrowArrayStream table(const std::string& topic) const {
     ArrowArrayStream stream{};
     throw_if(ottla_batches_export(handle_.get(), topic.c_str(), &stream));
     return stream;
   }
-  // The same records with typed columns (ottla_batches_decode). A decoder may be null.
+  // Decodes the records of one topic into typed columns (ottla_batches_decode). A decoder may be null.
   [[nodiscard]] Batches decode(const std::string& topic, const Decoder* keys, const Decoder* values,
                                int64_t wait_ms) const;
   [[nodiscard]] ottla_batches* handle() const noexcept { return handle_.get(); }
@@ -527,7 +529,7 @@ class Batches {
   detail::Owned<ottla_batches, ottla_batches_destroy> handle_;
 };
 
-// Reads ranges of partitions (ottla_reader).
+// Reads offset ranges of partitions (ottla_reader).
 class Reader {
  public:
   explicit Reader(const Client& client, bool follow = false) {
@@ -538,23 +540,23 @@ class Reader {
   void add(const std::string& topic, int32_t partition, int64_t start, int64_t end) const {
     throw_if(ottla_reader_add(handle_.get(), topic.c_str(), partition, start, end));
   }
-  // The next records. Empty if none came in time, or when everything is read: then at_end() is true.
+  // Returns the next records. The batch is empty on a timeout, or when everything has been read and at_end() is true.
   [[nodiscard]] Batch poll(int64_t wait_ms) {
     ottla_batch* batch = nullptr;
     throw_if(ottla_reader_poll(handle_.get(), wait_ms, &batch, &at_end_));
     return Batch(batch);
   }
   [[nodiscard]] bool at_end() const noexcept { return at_end_; }
-  // Adds an event to the queue once it should be polled again (ottla_reader_notify_readable).
+  // Adds an event to the queue once the reader should be polled again (ottla_reader_notify_readable).
   void notify_readable(const Queue& queue, uint64_t tag) const {
     throw_if(ottla_reader_notify_readable(handle_.get(), queue.handle(), tag));
   }
-  // Gives this reader to a stream of Arrow's C interface (ottla_reader_export).
+  // Moves this reader into an Arrow C stream (ottla_reader_export). Provisional.
   void export_to(ArrowArrayStream* stream, bool text_keys, bool text_values) && {
     throw_if(ottla_reader_export(handle_.get(), text_keys, text_values, stream));
     (void)handle_.release();
   }
-  // The same with typed columns (ottla_reader_export_typed). A decoder may be null.
+  // The same with typed columns (ottla_reader_export_typed). A decoder may be null. Provisional.
   void export_typed_to(ArrowArrayStream* stream, bool text_keys, bool text_values, const Decoder* keys,
                        const Decoder* values, bool bad_as_null, int64_t wait_ms) &&;
 
@@ -573,7 +575,7 @@ class Consumer {
     throw_if(ottla_consumer_open(client.handle(), group.c_str(), names.size(), names.data(), follow, &opened));
     handle_.reset(opened);
   }
-  // A consumer like Kafka's, for subscribe() or assign() (ottla_consumer_create).
+  // Creates a Kafka-style consumer, for use with subscribe() or assign() (ottla_consumer_create).
   [[nodiscard]] static Consumer create(const Client& client, const std::optional<std::string>& group,
                                        bool auto_commit) {
     ottla_consumer* created = nullptr;
@@ -581,7 +583,7 @@ class Consumer {
     return Consumer(client, created);
   }
   Consumer(Consumer&&) noexcept = default;
-  // Ends this object's own consumer first, because that one calls its log until then.
+  // Destroys the old consumer before releasing its log callback, which the consumer may call until then.
   Consumer& operator=(Consumer&& other) noexcept {
     handle_ = std::move(other.handle_);
     log_ = std::move(other.log_);
@@ -589,7 +591,7 @@ class Consumer {
     return *this;
   }
 
-  // The next records. Empty if none came in time, or when everything is read: then at_end() is true.
+  // Returns the next records. The batch is empty on a timeout, or when everything has been read and at_end() is true.
   [[nodiscard]] Batch poll(int64_t wait_ms, size_t record_count_max = SIZE_MAX) {
     ottla_batch* batch = nullptr;
     throw_if(ottla_consumer_poll(handle_.get(), record_count_max, wait_ms, &batch, &at_end_));
@@ -601,7 +603,8 @@ class Consumer {
     int32_t partition = 0;
     int64_t offset = 0;
   };
-  // The next records of all partitions, below their ends (ottla_consumer_poll_batches). It sets at_end(), too.
+  // Returns the next records from all partitions, up to the given ends, and updates at_end()
+  // (ottla_consumer_poll_batches). Provisional.
   [[nodiscard]] Batches poll_batches(size_t record_count_max, int64_t wait_ms, const std::vector<End>& ends = {}) {
     std::vector<const char*> topics;
     std::vector<int32_t> partitions;
@@ -622,15 +625,15 @@ class Consumer {
     throw_if(ottla_consumer_is_assignment_valid(handle_.get(), &is_valid));
     return is_valid;
   }
-  // Acknowledges all records of the partition below `next_offset`.
+  // Acknowledges all records in the partition below `next_offset`.
   void store_offset(const std::string& topic, int32_t partition, int64_t next_offset) const {
     throw_if(ottla_consumer_store_offset(handle_.get(), topic.c_str(), partition, next_offset));
   }
-  // Acknowledges one record, independently of those before it.
+  // Acknowledges a single record, regardless of the records before it.
   void ack(const std::string& topic, int32_t partition, int64_t offset) const {
     throw_if(ottla_consumer_ack(handle_.get(), topic.c_str(), partition, offset));
   }
-  // The polled records are processed (ottla_consumer_advance).
+  // Marks the polled records as processed (ottla_consumer_advance).
   void advance() const { throw_if(ottla_consumer_advance(handle_.get())); }
   [[nodiscard]] bool has_processed() const {
     bool has_any = false;
@@ -638,13 +641,13 @@ class Consumer {
     return has_any;
   }
   void ack_processed() const { throw_if(ottla_consumer_ack_processed(handle_.get())); }
-  // The next polls return unacknowledged records again (ottla_consumer_rewind).
+  // Makes the next polls return unacknowledged records again (ottla_consumer_rewind).
   void rewind(bool processed_too) const { throw_if(ottla_consumer_rewind(handle_.get(), processed_too)); }
-  // The transaction has committed the offsets of send_offsets_to_transaction().
+  // Call this after the transaction has committed the offsets from send_offsets_to_transaction().
   void mark_committed() const { throw_if(ottla_consumer_mark_committed(handle_.get())); }
   void commit_acked(int64_t wait_ms) const { throw_if(ottla_consumer_commit_acked(handle_.get(), wait_ms)); }
   void close() const { throw_if(ottla_consumer_close(handle_.get())); }
-  // The same without waiting: an event with the tag reports the result.
+  // Non-blocking variants. An event with the tag reports the result.
   void notify_readable(const Queue& queue, uint64_t tag) const {
     throw_if(ottla_consumer_notify_readable(handle_.get(), queue.handle(), tag));
   }
@@ -670,7 +673,7 @@ class Consumer {
     }
     throw_if(ottla_consumer_assign(handle_.get(), topics.size(), topics.data(), numbers.data()));
   }
-  // The assignment changes: the tags are OTTLA_PARTITION_..., the texts are the topics.
+  // Returns the assignment changes. Each event's tag is one of OTTLA_PARTITION_..., and its text is the topic.
   [[nodiscard]] Events poll_rebalance() const {
     ottla_events* changes = nullptr;
     throw_if(ottla_consumer_poll_rebalance(handle_.get(), &changes));
@@ -701,11 +704,12 @@ class Consumer {
  private:
   Consumer(const Client& client, ottla_consumer* created) : log_(client.log()), handle_(created) {}
 
-  std::shared_ptr<Options::Log> log_;  // declared first: the consumer calls it as long as it lives
+  std::shared_ptr<Options::Log> log_;  // declared first, so that it outlives the consumer that calls it
   detail::Owned<ottla_consumer, ottla_consumer_destroy> handle_;
   bool at_end_ = false;
 };
 
+// Provisional.
 enum class JobOutcome : int32_t {
   done = OTTLA_JOB_DONE,
   retry = OTTLA_JOB_RETRY,
@@ -713,7 +717,7 @@ enum class JobOutcome : int32_t {
   unstarted = OTTLA_JOB_UNSTARTED
 };
 
-// A worker of a queue (ottla_worker). One thread at a time may take jobs; any thread may finish them.
+// A queue worker (ottla_worker). Only one thread at a time may take jobs, but any thread may finish them. Provisional.
 class Worker {
  public:
   Worker(const Client& client, const std::string& group, const std::vector<std::string>& topics, bool follow = true) {
@@ -723,7 +727,7 @@ class Worker {
     handle_ = {opened, Destroy{client.log()}};
   }
 
-  // The next jobs. Empty if none came in time, or at the end: then at_end() is true.
+  // Returns the next jobs. The batch is empty on a timeout, or when no jobs are left and at_end() is true.
   [[nodiscard]] Batch take(size_t held_count_max, int64_t wait_ms) {
     ottla_batch* batch = nullptr;
     throw_if(ottla_worker_take(handle_.get(), held_count_max, wait_ms, &batch, &at_end_));
@@ -747,7 +751,7 @@ class Worker {
   }
   void commit(int64_t wait_ms) const { throw_if(ottla_worker_commit(handle_.get(), wait_ms)); }
   void close() const { throw_if(ottla_worker_close(handle_.get())); }
-  // The same without waiting: an event with the tag reports the result.
+  // Non-blocking variants. An event with the tag reports the result.
   void notify_readable(const Queue& queue, uint64_t tag) const {
     throw_if(ottla_worker_notify_readable(handle_.get(), queue.handle(), tag));
   }
@@ -761,7 +765,7 @@ class Worker {
 
  private:
   struct Destroy {
-    std::shared_ptr<Options::Log> log;  // the worker calls it as long as it lives
+    std::shared_ptr<Options::Log> log;  // must outlive the worker that calls it
     void operator()(ottla_worker* worker) const noexcept { ottla_worker_destroy(worker); }
   };
 
@@ -769,7 +773,7 @@ class Worker {
   bool at_end_ = false;
 };
 
-// Has the producer's transaction commit the offsets after the consumer's unacknowledged records
+// Adds the offsets that follow the consumer's unacknowledged records to the producer's transaction
 // (ottla_producer_send_offsets_to_transaction).
 inline void send_offsets_to_transaction(const Producer& producer, const Consumer& consumer) {
   throw_if(ottla_producer_send_offsets_to_transaction(producer.handle(), consumer.handle()));
@@ -791,24 +795,16 @@ inline std::string Cluster::fault(const std::string& operation, const std::strin
   return detail::take_text(result);
 }
 
-// A parsed schema (ottla_schema). An empty `message` means the first of a Protobuf file.
+// A parsed schema (ottla_schema). An empty `message` selects the first message in a Protobuf file. Provisional.
 class Schema {
  public:
   explicit Schema(ottla_schema* found) : handle_(found) {}
-  // Needs no registry. `references` has the schemas that it uses, with their names.
+  // Parses a schema without a registry. `references` lists the schemas that it uses, with their names.
   static Schema parse(int32_t type, const std::string& text,
                       const std::vector<std::pair<std::string, const Schema*>>& references = {}) {
-    std::vector<const char*> names;
-    std::vector<const ottla_schema*> schemas;
-    for (const auto& [name, schema] : references) {
-      names.push_back(name.c_str());
-      schemas.push_back(schema != nullptr ? schema->handle() : nullptr);
-    }
-    ottla_schema* parsed = nullptr;
-    throw_if(ottla_schema_parse(type, text.c_str(), names.size(), names.data(), schemas.data(), &parsed));
-    return Schema(parsed);
+    return Schema(type, text, references);
   }
-  // Parses it without a registry (ottla_schema_parse).
+  // The same as parse() (ottla_schema_parse).
   Schema(int32_t type, const std::string& text,
          const std::vector<std::pair<std::string, const Schema*>>& references = {}) {
     std::vector<const char*> names;
@@ -824,7 +820,7 @@ class Schema {
 
   [[nodiscard]] int32_t id() const noexcept { return ottla_schema_id(handle_.get()); }
   [[nodiscard]] int32_t version() const noexcept { return ottla_schema_version(handle_.get()); }
-  // One of OTTLA_SCHEMA_...
+  // Returns one of OTTLA_SCHEMA_...
   [[nodiscard]] int32_t type() const noexcept { return ottla_schema_type(handle_.get()); }
   [[nodiscard]] std::string_view text() const noexcept { return ottla_schema_text(handle_.get()); }
   [[nodiscard]] std::string describe(const std::string& message = {}) const {
@@ -832,7 +828,7 @@ class Schema {
     throw_if(ottla_schema_describe(handle_.get(), detail::or_null(message), &description));
     return detail::take_text(description);
   }
-  // A key or value in Confluent's wire format.
+  // Encodes JSON as a key or value in Confluent's wire format.
   [[nodiscard]] std::string encode(std::string_view json, const std::string& message = {}) const {
     ottla_buffer* encoded = nullptr;
     throw_if(ottla_schema_encode(handle_.get(), detail::or_null(message), json.empty() ? "" : json.data(), json.size(),
@@ -845,7 +841,7 @@ class Schema {
   detail::Owned<ottla_schema, ottla_schema_destroy> handle_;
 };
 
-// A client of a schema registry (ottla_registry). `references` is JSON, or empty.
+// A schema registry client (ottla_registry). `references` is JSON, or empty. Provisional.
 class Registry {
  public:
   static constexpr int64_t kWaitMs = 30'000;
@@ -908,12 +904,12 @@ class Registry {
   detail::Owned<ottla_registry, ottla_registry_destroy> handle_;
 };
 
-// Decoded keys or values (ottla_decoded).
+// Decoded keys or values (ottla_decoded). Provisional.
 class Decoded {
  public:
   explicit Decoded(ottla_decoded* made) : handle_(made) {}
 
-  // Nothing if the key or value was null, or is bad.
+  // Returns nullopt if the key or value was null, or could not be decoded.
   [[nodiscard]] std::optional<std::string_view> json(size_t index = 0) const {
     const int64_t* bounds = nullptr;
     const uint8_t* bytes = nullptr;
@@ -923,10 +919,10 @@ class Decoded {
     return std::string_view(reinterpret_cast<const char*>(bytes) + bounds[index],
                             static_cast<size_t>(bounds[index + 1] - bounds[index]));
   }
-  // Null unless the row is bad.
+  // Returns the reason why the row could not be decoded, or null if it was decoded.
   [[nodiscard]] const char* error(size_t index) const noexcept { return ottla_decoded_error(handle_.get(), index); }
   [[nodiscard]] int32_t type(size_t index) const noexcept { return ottla_decoded_types(handle_.get())[index]; }
-  // Null if there is no such type.
+  // Returns null if there is no such type.
   [[nodiscard]] const char* description(int32_t number) const noexcept {
     return ottla_decoded_description(handle_.get(), number);
   }
@@ -935,7 +931,7 @@ class Decoded {
   detail::Owned<ottla_decoded, ottla_decoded_destroy> handle_;
 };
 
-// Decodes keys or values by the schemas that they name (ottla_decoder).
+// Decodes keys or values with the schemas that they refer to (ottla_decoder). Provisional.
 class Decoder {
  public:
   explicit Decoder(const Registry& registry, const std::string& subject = {}, const Schema* reader = nullptr,
@@ -1000,7 +996,7 @@ inline Table Table::of_records(ArrowArrayStream* stream, const Schema* key, cons
   return table;
 }
 
-// A cluster whose time, network and disks are simulated (ottla_simulation).
+// A cluster with simulated time, network and disks (ottla_simulation). Provisional.
 class Simulation {
  public:
   explicit Simulation(const Options& options, uint64_t seed) {
@@ -1014,19 +1010,19 @@ class Simulation {
     throw_if(ottla_simulation_execute(handle_.get(), line.c_str(), &output));
     return output;
   }
-  // Executes a query whose result is a table, which the caller releases.
+  // Executes a query whose result is a table. The caller must release the stream.
   [[nodiscard]] ArrowArrayStream table(const std::string& line) const {
     ArrowArrayStream stream{};
     throw_if(ottla_simulation_export(handle_.get(), line.c_str(), &stream));
     return stream;
   }
-  // Another simulation, which replays the same steps up to this time.
+  // Creates a second simulation that replays the same steps up to this time.
   [[nodiscard]] Simulation rewind(int64_t to_us) const {
     ottla_simulation* earlier = nullptr;
     throw_if(ottla_simulation_rewind(handle_.get(), to_us, &earlier));
     return Simulation(earlier);
   }
-  // Opens the port of the web console at the first call (ottla_simulation_console_url).
+  // The first call opens the web console's port (ottla_simulation_console_url).
   [[nodiscard]] std::string console_url() const {
     const char* url = nullptr;
     throw_if(ottla_simulation_console_url(handle_.get(), &url));

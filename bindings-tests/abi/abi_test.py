@@ -13,6 +13,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 HEADER = (ROOT / "capi/ottla.h").read_text()
 MAP = (ROOT / "capi/ottla.map").read_text()
+MAJOR, MINOR = map(int, re.findall(r"project\(ottla VERSION (\d+)\.(\d+)", (ROOT / "CMakeLists.txt").read_text())[0])
 
 # The libraries that libottla.so may need. The wheel has to bring each of them along, so think of its size before you
 # add one.
@@ -23,13 +24,13 @@ NEEDED = re.compile(
 
 
 def declared():
-    """Each function of the header with the version since which it exists."""
+    """Each function of the header with its symbol version: "0.1" if it is stable, or "PROVISIONAL_0.1"."""
     functions = {}
     for match in re.finditer(r"/\*((?:(?!\*/).)*)\*/\s*OTTLA_API([^;]*);", HEADER, re.S):
         name = re.search(r"\b(ottla_\w+)\s*\(", match.group(2)).group(1)
-        since = re.search(r"\(since (\d+\.\d+)\)\s*$", match.group(1))
-        assert since, f"{name}: its comment ends with no (since ...)"
-        functions[name] = since.group(1)
+        mark = re.search(r"\((?:since (\d+\.\d+)|provisional)\)\s*$", match.group(1))
+        assert mark, f"{name}: its comment must end with (since ...) or (provisional)"
+        functions[name] = mark.group(1) or f"PROVISIONAL_{MAJOR}.{MINOR}"
     assert len(functions) == len(re.findall(r"^OTTLA_API", HEADER, re.M)), "a function without a comment of its own"
     return functions
 
@@ -37,7 +38,7 @@ def declared():
 def listed(text=MAP):
     """Each symbol of the map with its version."""
     symbols = {}
-    for version, body in re.findall(r"OTTLA_(\d+\.\d+)\s*\{(.*?)\}", text, re.S):
+    for version, body in re.findall(r"OTTLA_((?:PROVISIONAL_)?\d+\.\d+)\s*\{(.*?)\}", text, re.S):
         for name in re.findall(r"^\s*(ottla_\w+);", body, re.M):
             symbols[name] = version
     return symbols
@@ -71,9 +72,8 @@ def test_the_comparison_is_not_empty():
 
 
 def test_no_function_is_newer_than_the_library():
-    version = re.search(r"project\(ottla VERSION (\d+)\.(\d+)", (ROOT / "CMakeLists.txt").read_text())
-    newest = (int(version.group(1)), int(version.group(2)))
-    assert all(tuple(map(int, since.split("."))) <= newest for since in declared().values())
+    versions = {since.removeprefix("PROVISIONAL_") for since in declared().values()}
+    assert all(tuple(map(int, version.split("."))) <= (MAJOR, MINOR) for version in versions)
 
 
 def dynamic(library, tag):
@@ -82,8 +82,7 @@ def dynamic(library, tag):
 
 
 def test_the_namespace_of_ottla_hpp_has_the_version():
-    version = re.search(r"project\(ottla VERSION (\d+)\.(\d+)", (ROOT / "CMakeLists.txt").read_text())
-    assert f"inline namespace v{version[1]}_{version[2]} {{" in (ROOT / "capi/ottla.hpp").read_text()
+    assert f"inline namespace v{MAJOR}_{MINOR} {{" in (ROOT / "capi/ottla.hpp").read_text()
 
 
 def test_the_soname_has_the_version_of_the_interface(library):

@@ -1,8 +1,8 @@
-/* The baseline of the C API: every type, function and constant that a program may have compiled in.
+/* The baseline of the stable ABI: every stable type, function and constant that a program may have compiled in.
  *
- * The API only grows (convention 10 in ottla.h). If a row no longer compiles, existing programs would break. So never
- * change or remove a row. Append rows for additions, under a SINCE with the version that adds them. baseline_test.py
- * compiles this file, and checks that it covers the headers and the library's symbols. */
+ * The stable ABI only grows (convention 10 in ottla.h). If a row no longer compiles, existing programs would break, so
+ * never change or remove a row. Append rows for additions, under a SINCE with the version that adds them. Provisional
+ * names have no rows. baseline_test.py compiles this file, and checks that it covers all other names and symbols. */
 #include <ottla/ottla.h>
 
 /* Compares types without calling anything. Const counts too, because a caller in C++ would notice a change. */
@@ -27,12 +27,8 @@ HANDLE(ottla_events);
 HANDLE(ottla_client);
 HANDLE(ottla_producer);
 HANDLE(ottla_consumer);
-HANDLE(ottla_worker);
-HANDLE(ottla_table);
 HANDLE(ottla_batch);
-HANDLE(ottla_batches);
 HANDLE(ottla_reader);
-HANDLE(ottla_simulation);
 
 CALLBACK(ottla_log_callback, void, void*, int32_t, const char*);
 
@@ -77,7 +73,6 @@ SIGNATURE(ottla_cluster_resume_node, ottla_error*, ottla_cluster*, int32_t);
 SIGNATURE(ottla_cluster_node_state, ottla_error*, ottla_cluster*, int32_t, int32_t*);
 SIGNATURE(ottla_cluster_cut_link, ottla_error*, ottla_cluster*, int32_t, int32_t);
 SIGNATURE(ottla_cluster_heal_link, ottla_error*, ottla_cluster*, int32_t, int32_t);
-SIGNATURE(ottla_cluster_fault, ottla_error*, ottla_cluster*, const char*, const char*, int64_t, ottla_buffer**);
 SIGNATURE(ottla_cluster_wait, ottla_error*, ottla_cluster*, int64_t);
 SIGNATURE(ottla_cluster_close, ottla_error*, ottla_cluster*);
 SIGNATURE(ottla_cluster_destroy, void, ottla_cluster*);
@@ -120,56 +115,17 @@ SIGNATURE(ottla_producer_send_many, ottla_error*, ottla_producer*, const char*, 
 SIGNATURE(ottla_producer_send_with_headers, ottla_error*, ottla_producer*, const char*, int32_t, int64_t, const void*,
           size_t, const void*, size_t, size_t, const char* const*, const void* const*, const size_t*, int64_t,
           uint64_t);
-SIGNATURE(ottla_table_open, ottla_error*, struct ArrowArrayStream*, const char*, const char*, ottla_table**);
-SIGNATURE(ottla_producer_send_table, ottla_error*, ottla_producer*, const char*, ottla_table*, int64_t, uint64_t,
-          size_t*);
-SIGNATURE(ottla_table_destroy, void, ottla_table*);
 SIGNATURE(ottla_producer_flush, ottla_error*, ottla_producer*, int64_t);
 SIGNATURE(ottla_producer_start_flush, ottla_error*, ottla_producer*);
 SIGNATURE(ottla_producer_destroy, void, ottla_producer*);
-SIGNATURE(ottla_table_open_records, ottla_error*, struct ArrowArrayStream*, const ottla_schema*, const char*,
-          const ottla_schema*, const char*, ottla_table**);
-SIGNATURE(ottla_table_open_typed, ottla_error*, struct ArrowArrayStream*, const char*, const char*, const ottla_schema*,
-          const char*, ottla_table**);
 SIGNATURE(ottla_producer_send_group_offset_to_transaction, ottla_error*, ottla_producer*, const char*, const char*,
           int32_t, int64_t);
-
-SIGNATURE(ottla_consumer_poll_batches, ottla_error*, ottla_consumer*, size_t, size_t, const char* const*,
-          const int32_t*, const int64_t*, int64_t, ottla_batches**, bool*);
-SIGNATURE(ottla_batches_partition_count, size_t, const ottla_batches*);
-SIGNATURE(ottla_batches_partition, ottla_error*, const ottla_batches*, size_t, const char**, int32_t*, size_t*,
-          int64_t*, int64_t*, int64_t*);
-SIGNATURE(ottla_batches_export, ottla_error*, const ottla_batches*, const char*, struct ArrowArrayStream*);
-SIGNATURE(ottla_batches_decode, ottla_error*, const ottla_batches*, const char*, const ottla_decoder*,
-          const ottla_decoder*, int64_t, ottla_batches**);
-SIGNATURE(ottla_batches_destroy, void, ottla_batches*);
-
-SIGNATURE(ottla_simulation_open, ottla_error*, const ottla_options*, uint64_t, ottla_simulation**);
-SIGNATURE(ottla_simulation_execute, ottla_error*, ottla_simulation*, const char*, const char**);
-SIGNATURE(ottla_simulation_export, ottla_error*, ottla_simulation*, const char*, struct ArrowArrayStream*);
-SIGNATURE(ottla_simulation_rewind, ottla_error*, ottla_simulation*, int64_t, ottla_simulation**);
-SIGNATURE(ottla_simulation_destroy, void, ottla_simulation*);
 
 SIGNATURE(ottla_reader_open, ottla_error*, ottla_client*, bool, ottla_reader**);
 SIGNATURE(ottla_reader_add, ottla_error*, ottla_reader*, const char*, int32_t, int64_t, int64_t);
 SIGNATURE(ottla_reader_notify_readable, ottla_error*, ottla_reader*, ottla_queue*, uint64_t);
 SIGNATURE(ottla_reader_poll, ottla_error*, ottla_reader*, int64_t, ottla_batch**, bool*);
-SIGNATURE(ottla_reader_export, ottla_error*, ottla_reader*, bool, bool, struct ArrowArrayStream*);
 SIGNATURE(ottla_reader_destroy, void, ottla_reader*);
-
-SIGNATURE(ottla_worker_open, ottla_error*, ottla_client*, const char*, size_t, const char* const*, bool,
-          ottla_worker**);
-SIGNATURE(ottla_worker_take, ottla_error*, ottla_worker*, size_t, int64_t, ottla_batch**, bool*);
-SIGNATURE(ottla_batch_attempts, const int32_t*, const ottla_batch*);
-SIGNATURE(ottla_worker_finish, ottla_error*, ottla_worker*, const char*, int32_t, int64_t, int32_t);
-SIGNATURE(ottla_worker_reject, ottla_error*, ottla_worker*, const char*, int32_t, int64_t, const char*);
-SIGNATURE(ottla_worker_holds, ottla_error*, ottla_worker*, const char*, int32_t, int64_t, bool*);
-SIGNATURE(ottla_worker_commit, ottla_error*, ottla_worker*, int64_t);
-SIGNATURE(ottla_worker_close, ottla_error*, ottla_worker*);
-SIGNATURE(ottla_worker_notify_readable, ottla_error*, ottla_worker*, ottla_queue*, uint64_t);
-SIGNATURE(ottla_worker_commit_async, ottla_error*, ottla_worker*, ottla_queue*, uint64_t);
-SIGNATURE(ottla_worker_close_async, ottla_error*, ottla_worker*, ottla_queue*, uint64_t);
-SIGNATURE(ottla_worker_destroy, void, ottla_worker*);
 
 SIGNATURE(ottla_consumer_open, ottla_error*, ottla_client*, const char*, size_t, const char* const*, bool,
           ottla_consumer**);
@@ -213,58 +169,6 @@ SIGNATURE(ottla_batch_header_names, void, const ottla_batch*, const int64_t**, c
 SIGNATURE(ottla_batch_header_values, void, const ottla_batch*, const int64_t**, const uint8_t**, const uint8_t**);
 SIGNATURE(ottla_batch_destroy, void, ottla_batch*);
 
-HANDLE(ottla_registry);
-HANDLE(ottla_schema);
-HANDLE(ottla_buffer);
-HANDLE(ottla_decoder);
-HANDLE(ottla_decoded);
-CONSTANT(OTTLA_SCHEMA_AVRO, 1);
-CONSTANT(OTTLA_SCHEMA_JSON, 2);
-CONSTANT(OTTLA_SCHEMA_PROTOBUF, 3);
-CONSTANT(OTTLA_SCHEMA_VERSION_LATEST, -1);
-SIGNATURE(ottla_buffer_data, const char*, const ottla_buffer*);
-SIGNATURE(ottla_buffer_size, size_t, const ottla_buffer*);
-SIGNATURE(ottla_buffer_destroy, void, ottla_buffer*);
-SIGNATURE(ottla_registry_open, ottla_error*, ottla_client*, const ottla_options*, ottla_registry**);
-SIGNATURE(ottla_registry_url, ottla_error*, ottla_registry*, int64_t, const char**);
-SIGNATURE(ottla_registry_request, ottla_error*, ottla_registry*, const char*, const char*, const char*, int64_t,
-          int32_t*, ottla_buffer**);
-SIGNATURE(ottla_registry_register, ottla_error*, ottla_registry*, const char*, int32_t, const char*, const char*,
-          int64_t, ottla_schema**);
-SIGNATURE(ottla_registry_lookup, ottla_error*, ottla_registry*, const char*, int32_t, const char*, const char*, int64_t,
-          ottla_schema**);
-SIGNATURE(ottla_registry_parse, ottla_error*, ottla_registry*, int32_t, const char*, const char*, int64_t,
-          ottla_schema**);
-SIGNATURE(ottla_registry_get_version, ottla_error*, ottla_registry*, const char*, int32_t, int64_t, ottla_schema**);
-SIGNATURE(ottla_registry_get_id, ottla_error*, ottla_registry*, const char*, int32_t, int64_t, ottla_schema**);
-SIGNATURE(ottla_registry_close, ottla_error*, ottla_registry*);
-SIGNATURE(ottla_registry_destroy, void, ottla_registry*);
-SIGNATURE(ottla_schema_parse, ottla_error*, int32_t, const char*, size_t, const char* const*,
-          const ottla_schema* const*, ottla_schema**);
-SIGNATURE(ottla_schema_id, int32_t, const ottla_schema*);
-SIGNATURE(ottla_schema_version, int32_t, const ottla_schema*);
-SIGNATURE(ottla_schema_type, int32_t, const ottla_schema*);
-SIGNATURE(ottla_schema_text, const char*, const ottla_schema*);
-SIGNATURE(ottla_schema_describe, ottla_error*, const ottla_schema*, const char*, ottla_buffer**);
-SIGNATURE(ottla_schema_encode, ottla_error*, const ottla_schema*, const char*, const char*, size_t, ottla_buffer**);
-SIGNATURE(ottla_schema_destroy, void, ottla_schema*);
-SIGNATURE(ottla_decoder_open, ottla_error*, ottla_registry*, const char*, const ottla_schema*, const char*,
-          ottla_decoder**);
-SIGNATURE(ottla_decoder_decode, ottla_error*, ottla_decoder*, const void*, size_t, const void*, size_t, int64_t,
-          ottla_decoded**);
-SIGNATURE(ottla_decoder_decode_batch, ottla_error*, ottla_decoder*, const ottla_batch*, bool, int64_t, ottla_decoded**);
-SIGNATURE(ottla_reader_export_typed, ottla_error*, ottla_reader*, bool, bool, const ottla_decoder*,
-          const ottla_decoder*, bool, int64_t, struct ArrowArrayStream*);
-SIGNATURE(ottla_decoder_destroy, void, ottla_decoder*);
-SIGNATURE(ottla_decoded_json, void, const ottla_decoded*, const int64_t**, const uint8_t**, const uint8_t**);
-SIGNATURE(ottla_decoded_error, const char*, const ottla_decoded*, size_t);
-SIGNATURE(ottla_decoded_types, const int32_t*, const ottla_decoded*);
-SIGNATURE(ottla_decoded_description, const char*, const ottla_decoded*, int32_t);
-SIGNATURE(ottla_decoded_destroy, void, ottla_decoded*);
-
-SIGNATURE(ottla_cluster_console_url, ottla_error*, ottla_cluster*, const char**);
-SIGNATURE(ottla_simulation_console_url, ottla_error*, ottla_simulation*, const char**);
-
 CONSTANT(OTTLA_LOG_DEBUG, 0);
 CONSTANT(OTTLA_LOG_INFO, 1);
 CONSTANT(OTTLA_LOG_WARN, 2);
@@ -276,10 +180,6 @@ CONSTANT(OTTLA_NODE_STOPPED, 4);
 CONSTANT(OTTLA_PARTITION_ASSIGNED, 1);
 CONSTANT(OTTLA_PARTITION_REVOKED, 2);
 CONSTANT(OTTLA_PARTITION_LOST, 3);
-CONSTANT(OTTLA_JOB_DONE, 1);
-CONSTANT(OTTLA_JOB_RETRY, 2);
-CONSTANT(OTTLA_JOB_REJECT, 3);
-CONSTANT(OTTLA_JOB_UNSTARTED, 5);
 CONSTANT(OTTLA_TIMESTAMP_LATEST, -1);
 CONSTANT(OTTLA_TIMESTAMP_EARLIEST, -2);
 

@@ -1,6 +1,7 @@
-"""Tests that the C API only grows: everything in baseline.c is unchanged, and every addition is in baseline.c.
+"""Tests that the stable ABI only grows: everything in baseline.c is unchanged, and every addition is in baseline.c.
 
-abi_test.py checks that the library exports exactly the symbols of ottla.map.
+Names that ottla.h marks as provisional may change. abi_test.py checks that the library exports exactly the symbols of
+ottla.map.
 """
 
 import pathlib
@@ -49,10 +50,20 @@ def declared_names(api):
     return {name for name in names if not NOT_CONSTANTS.fullmatch(name)}
 
 
+def provisional_names(api):
+    """The functions, types and constants whose comment ends with (provisional)."""
+    marked = re.findall(r"\(provisional\) \*/\n((?:#define .*\n)+|[^;]*;)", (api / "ottla.h").read_text())
+    return set(re.findall(r"(?<=#define )\w+|\bottla_\w+(?=[(;])", "".join(marked)))
+
+
 def violations(api):
     rows, names, symbols = baseline_rows(), declared_names(api), listed((api / "ottla.map").read_text())
     found = [f"{name} was removed" for name in sorted(set(rows) - names)]
-    found += [f"{name} is new: append it to {BASELINE.name}" for name in sorted((names | set(symbols)) - set(rows))]
+    provisional = provisional_names(api)
+    stable = (names | set(symbols)) - provisional
+    found += [f"{name} is new: append it to {BASELINE.name}" for name in sorted(stable - set(rows))]
+    frozen = set(re.findall(r"\w+", BASELINE.read_text()))  # includes the types that stable functions use
+    found += [f"{name} is part of the stable ABI, and cannot be provisional" for name in sorted(provisional & frozen)]
     for name, version in rows.items():
         if version is not None and symbols.get(name) != version:
             found.append(f"{name} is no longer exported with the symbol version {version}")
@@ -65,7 +76,7 @@ def violations(api):
 
 def test_the_api_matches_the_baseline(api):
     found = violations(api)
-    assert not found, "The C API only grows, so that existing programs keep working:\n" + "\n".join(found)
+    assert not found, "The stable ABI only grows, so that existing programs keep working:\n" + "\n".join(found)
 
 
 @pytest.mark.parametrize(
@@ -85,6 +96,8 @@ def test_the_api_matches_the_baseline(api):
             "OTTLA_LOG_FATAL is new",
         ),
         ("ottla.h", "typedef void (*", "void ottla_new(void);\ntypedef void (*", "ottla_new is new"),
+        ("ottla.h", "queue. (since 0.1)", "queue. (provisional)", "ottla_producer_open is part of the stable ABI"),
+        ("ottla.h", "simulation. (provisional)", "simulation. (since 0.1)", "ottla_simulation_destroy is new"),
         ("error_codes.h", "CLOSED = -103", "CLOSED = -199", "OTTLA_ERROR_CLOSED has changed its value"),
         ("ottla.map", "ottla_version;", "", "ottla_version is no longer exported"),
         ("ottla.map", "OTTLA_0.1 {", "OTTLA_0.9 {", "ottla_version is no longer exported with the symbol version 0.1"),
@@ -95,3 +108,19 @@ def test_a_change_is_reported(api, file, old, new, expected):
     assert old in text
     (api / file).write_text(text.replace(old, new))
     assert any(violation.startswith(expected) for violation in violations(api))
+
+
+@pytest.mark.parametrize(
+    "old, new",
+    [
+        ("int64_t to_us", "int32_t to_us"),
+        ("ottla_simulation_rewind", "ottla_simulation_replay"),
+        ("ottla_worker", "ottla_share_consumer"),
+        ("OTTLA_JOB_UNSTARTED 5", "OTTLA_JOB_UNSTARTED 4"),
+    ],
+)
+def test_a_provisional_name_may_change(api, old, new):
+    assert old in (api / "ottla.h").read_text()
+    for name in FILES:
+        (api / name).write_text((api / name).read_text().replace(old, new))
+    assert violations(api) == []

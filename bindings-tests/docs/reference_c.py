@@ -11,12 +11,14 @@ INTRODUCTION = """\
 This page has the conventions of `ottla.h`, and the contract of each of its types and functions.
 [First cluster in C](../start/c.md) shows a whole program and how to build it. `ottla.hpp`, the Python package and
 the examples for other languages are built on this API.
+[API stability](stability.md) explains what **Provisional** means.
 """
 CPP = """\
 ## C++
 
 [`ottla.hpp`](../../capi/ottla.hpp) wraps the C API for C++17, in the namespace `ottla`. Each class owns its handle, and
-a call that fails throws an `ottla::Error`. The conventions above hold there, too.
+a call that fails throws an `ottla::Error`. The conventions above apply there, too. A class or a method
+is provisional if it wraps something provisional.
 
 | Class | Wraps | Methods |
 | --- | --- | --- |
@@ -104,15 +106,16 @@ def render():
     for number, title, text in re.findall(r"^ \* (\d+)\. ([A-Z ]+\b)(.*?)\n \*/?$", head, re.M | re.S):
         page.append(f"{number}. **{title.strip().capitalize()}**{' ' * title.endswith(' ')}{prose(text, names)}")
     for part in ordered(parts):
+        comment = re.sub(r"\s*(?:\* )?\(since ([\d.]+)\)", r" *Since \1.*", part.get("comment") or "")
+        comment = re.sub(r"\s*(?:\* )?\(provisional\)", " **Provisional.**", comment)
         if "title" in part:
             page.append(f"## {part['title']}")
         elif part["declaration"]:
             name = name_of(part["declaration"])
-            comment = re.sub(r"\s*(?:\* )?\(since ([\d.]+)\)", r" *Since \1.*", part["comment"] or "")
             page += [f"### `{name}`", f"```c\n{signature(part['declaration'])}\n```", prose(comment, names, name)]
         elif part["constants"]:
             prefix = re.match(r"#define (OTTLA_[A-Z]+_)", part["constants"])[1]
-            page += [f"### `{prefix}...`", f"```c\n{part['constants']}```", prose(part["comment"] or "", names)]
+            page += [f"### `{prefix}...`", f"```c\n{part['constants']}```", prose(comment, names)]
         else:
-            page += ["---", prose(part["comment"], names)]  # about the functions that follow
+            page += ["---", prose(comment, names)]  # about the functions that follow
     return "\n\n".join(text.strip() for text in [*page, CPP + "".join(cpp_classes())] if text) + "\n"

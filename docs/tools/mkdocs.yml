@@ -169,6 +169,7 @@ nav:
           - reference/python/plot.md
           - reference/python/pytest.md
       - reference/c.md
+      - reference/stability.md
       - reference/cli.md
       - reference/sql.md
       - reference/ksqldb.md

@@ -1,5 +1,7 @@
 """Plots of topics, segment files and simulations. They need matplotlib: `pip install matplotlib`.
 
+Provisional: this API may change in a minor release.
+
 Each function draws a new figure and returns matplotlib's axes; if there are several panels, the axes of the first
 panel. A notebook shows the figure. A script saves it with `axes.figure.savefig("plot.png")`. The logs and histories of
 a simulation can also be plotted with `Table.plot()`.

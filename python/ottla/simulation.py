@@ -232,6 +232,8 @@ class SimulatedFault:
 class Simulation:
     """A cluster with simulated time, network and disks. The brokers are the same, but time passes only when you say so.
 
+    Provisional: this API may change in a minor release.
+
     The same seed and the same steps produce the same history, byte for byte. Whatever you set up before the first `run`
     happens at 0 ms. Queries change nothing.
 

@@ -92,6 +92,8 @@ class Records(AttributeHints):
 class RecordBatch(AttributeHints):
     """The result of one `Consumer.poll_arrow` call. `len` gives the number of records, which may be zero.
 
+    Provisional: this API may change in a minor release.
+
     topics        the `Records` of each topic that has any
     offsets       the next offset of each partition whose position has advanced. A position also advances past
                   transaction markers and aborted records, so a batch without records can still have offsets

@@ -197,6 +197,8 @@ class Job(BaseJob[K, V]):
 class Queue(BaseConsumer, Generic[K, V]):
     """An iterable over the jobs of one worker in a share group, created by `Topic.queue`.
 
+    Provisional: this API may change in a minor release.
+
     A job is done once the loop asks for the next one and everything that this connection has sent so far is stored. If
     the loop exits early, including through an exception, the current job is redelivered. With `auto_ack=False`, only
     the methods of `Job` finish a job, and the loop waits while the worker holds `prefetch` jobs.

@@ -27,6 +27,8 @@ def _schema_of(spec: SchemaSpec) -> tuple[Schema, Imports]:
 class Subject:
     """The versions of a schema in the registry. Get one from `Connection.subject`.
 
+    Provisional: this API may change in a minor release.
+
     The values of a topic named orders use the subject orders-value, and its keys use orders-key. If the registry
     rejects a request, a RegistryError is raised.
 

@@ -30,6 +30,8 @@ _USE_PROXY = """async (id, shownMs) => {
 class Console:
     """The web console of a `Cluster` or a `Simulation`. Display it in a notebook cell, or open its `url` in a browser.
 
+    Provisional: this API may change in a minor release.
+
     It listens only on loopback. If Jupyter runs on another machine, the console appears through jupyter-server-proxy,
     behind Jupyter's login; without that proxy, the cell explains what to do. It keeps serving until its cluster closes,
     or for as long as its simulation or this object exists.

@@ -215,6 +215,8 @@ def _run(words: list[str], clusters: Mapping[str, bytes]) -> list[dict[str, Any]
 class Mirror:
     """Copies topics, groups and schemas from Apache Kafka or Ottla into Ottla, preserving offsets.
 
+    Provisional: this API may change in a minor release.
+
     The methods correspond to the subcommands of `ottla mirror`, and return their JSON. All state is kept in the target,
     so you can recreate this object at any time.
 
@@ -295,6 +297,8 @@ class Mirror:
 
 class Archive:
     """The backups of one cluster, which may be Apache Kafka, in a directory or in "s3://BUCKET/PREFIX".
+
+    Provisional: this API may change in a minor release.
 
     The methods correspond to `ottla backup` and `ottla restore`, and return their JSON. For S3, the endpoint and
     credentials come from the AWS_* environment variables. `cluster` and the other arguments are the same as for a

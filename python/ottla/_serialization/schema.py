@@ -38,6 +38,8 @@ def _type_of(text: str) -> str:
 class Schema:
     """An Avro, Protobuf or JSON schema. Pass it as a topic's `key` or `value` to send and read dicts.
 
+    Provisional: this API may change in a minor release.
+
     text         its text. The constructor also takes a dict, for Avro and JSON Schema
     type         "AVRO", "PROTOBUF" or "JSON". By default, text that is not JSON is Protobuf, JSON with "$schema" or the
                  type "object" is JSON Schema, and anything else is Avro

@@ -54,6 +54,8 @@ class UnmatchedFaultWarning(UserWarning):
 class Fault:
     """A fault that is active from its creation until its `with` block ends or it is healed.
 
+    Provisional: this API may change in a minor release.
+
     id            its number within the cluster
     description   what it does, in one line
 

@@ -96,6 +96,8 @@ def status_of(context: Context, definition: Definition) -> Status:
 class Query(Displayable):
     """A persistent query, returned by CREATE ... AS SELECT, INSERT INTO ... SELECT, PAUSE and RESUME.
 
+    Provisional: this API may change in a minor release.
+
     For a table, look up rows by key: `query[key]`, or `query[first, second]` for a two-column key. Iterating yields all
     rows, and any tool that reads Arrow accepts the query. Like a pull query, these read what has been committed so far.
 
@@ -348,6 +350,8 @@ class Pump(Background):
 
 class Changes(Displayable):
     """A push query, returned by SELECT ... EMIT CHANGES. Iterating yields the current rows, and then each change.
+
+    Provisional: this API may change in a minor release.
 
     If the result is a table, its last column is `deleted`. A row with `deleted` set was removed from the table, and
     holds its last values. Any other row replaces the row with the same key, so select `rowkey` from a table that has no

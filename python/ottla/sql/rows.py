@@ -72,6 +72,8 @@ def _row(names: Sequence[str], values: tuple[Any, ...]) -> Row:
 class Rows(Displayable):
     """The result of a pull query, or of SHOW, DESCRIBE or EXPLAIN. It is immutable and outlives its connection.
 
+    Provisional: this API may change in a minor release.
+
     Any tool that reads Arrow accepts it: polars.DataFrame(rows). Iterating yields each `Row`, `len` counts them, and
     `rows["name"]` is a column as a list. In Python values, nanoseconds are dropped and a month counts as 30 days.
 
