@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/foundation/base/backoff.h"
+
 namespace ottla::admin {
 namespace {
 
@@ -46,7 +48,7 @@ struct Attempts : std::enable_shared_from_this<Attempts> {
   std::function<bool(const void*)> is_final;
   FutureState::Ptr result = std::make_shared<FutureState>();
   FutureState last;
-  Duration backoff = kBackoffMin;
+  Backoff backoff;
   bool may_have_changed = false;
 
   void start(const Future<Done>& when) {
@@ -62,9 +64,9 @@ struct Attempts : std::enable_shared_from_this<Attempts> {
     may_have_changed |= outcome.error && !outcome.error->caveat.empty();
     const bool was_cut_short = is_wanted_again && now >= admin.deadline;
     if (!was_cut_short || !last.is_ready()) last = std::move(outcome);
-    if (is_wanted_again && now + backoff < deadline) {
+    const Duration pause = backoff.next(kBackoffMin, kBackoffMax);
+    if (is_wanted_again && now + pause < deadline) {
       if (last.error) admin.scheduler->client().admin().refresh_metadata();
-      const Duration pause = std::exchange(backoff, std::min(backoff * 2, kBackoffMax));
       return start(admin.scheduler->wait(now + pause, nullptr));
     }
     if (may_have_changed && last.error && last.error->caveat.empty()) {

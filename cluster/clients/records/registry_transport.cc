@@ -64,11 +64,11 @@ Result<void, ClientError> RegistryTransport::check_may_send(Instant deadline) co
   return Failure(ClientError{ErrorCode::timed_out, "the schema registry must be asked, and no time is left for that"});
 }
 
-bool RegistryTransport::pause_before_retry(Duration& pause, Instant deadline) {
+bool RegistryTransport::pause_before_retry(Backoff& backoff, Instant deadline) {
+  const Duration pause = backoff.next(kRegistryPauseMin, kRegistryPauseMax);
   if (monotonic_now() + pause >= deadline) return false;
   std::unique_lock lock(mutex_);
   closing_.wait_for(lock, std::chrono::nanoseconds(pause.ns()), [&] { return must_give_up(); });
-  pause = std::min(pause * 2, kRegistryPauseMax);
   return !must_give_up() && monotonic_now() < deadline;
 }
 
@@ -107,14 +107,14 @@ Result<RegistryTransport::BrokerAnswer, ClientError> RegistryTransport::ask_clus
     if (connected.error().code != ErrorCode::transport) return Failure(std::move(connected).error());
     if (monotonic_now() >= deadline) return Failure(ClientError{ErrorCode::timed_out, connected.error().text});
   }
-  for (Duration pause = kRegistryPauseMin;;) {
+  for (Backoff backoff;;) {
     BrokerAnswer answer = ask_broker(*cluster, wants_url, deadline);
     if (answer.error == ErrorCode::none) return answer;
     // Only a broker of another kind refuses this request, and it names no registry.
     if (answer.error == ErrorCode::unsupported_version || answer.error == ErrorCode::cluster_authorization_failed) {
       return BrokerAnswer();
     }
-    if (is_retriable(answer.error) && pause_before_retry(pause, deadline)) continue;
+    if (is_retriable(answer.error) && pause_before_retry(backoff, deadline)) continue;
     if (must_give_up()) return registry_was_closed();
     return Failure(ClientError{
         is_retriable(answer.error) ? ErrorCode::timed_out : answer.error,
@@ -190,7 +190,7 @@ Result<HttpResponse, ClientError> RegistryTransport::send(HttpRequest request, I
   const size_t header_count = request.headers.size();
   std::optional<HttpResponse> refusal;
   std::string failure = "no time was left for a request";
-  Duration pause = kRegistryPauseMin;
+  Backoff backoff;
   do {
     OTTLA_TRY(const Servers servers, find_servers(deadline));
     if (servers->empty()) {
@@ -242,7 +242,7 @@ Result<HttpResponse, ClientError> RegistryTransport::send(HttpRequest request, I
     // Each node names its own registry, so the next answer may lead to one that works.
     const std::lock_guard lock(mutex_);
     if (urls_.empty()) servers_ = nullptr;
-  } while (pause_before_retry(pause, deadline));
+  } while (pause_before_retry(backoff, deadline));
   if (must_give_up()) return registry_was_closed();
   if (refusal) return std::move(*refusal);
   return Failure(ClientError{ErrorCode::timed_out, "cannot reach the schema registry: " + failure});

@@ -13,6 +13,7 @@
 #include "cluster/transport/http/client.h"
 #include "cluster/transport/http/token_client.h"
 #include "core/client/client_settings.h"
+#include "core/foundation/base/backoff.h"
 
 namespace ottla {
 
@@ -58,7 +59,7 @@ class RegistryTransport {
   // Fails if nothing may be sent any more.
   [[nodiscard]] Result<void, ClientError> check_may_send(Instant deadline) const;
   // Returns false, at once, if no time would be left after the pause.
-  bool pause_before_retry(Duration& pause, Instant deadline);
+  bool pause_before_retry(Backoff& backoff, Instant deadline);
   Result<Servers, ClientError> find_servers(Instant deadline);
   // A question for the URL opens the port of an embedded cluster.
   Result<BrokerAnswer, ClientError> ask_cluster(bool wants_url, Instant deadline);

@@ -99,9 +99,10 @@ void TokenClient::keep_renewing() {
     auto token = request();
     lock.lock();
     error_ = token.ok() ? "" : "cannot get a token from " + token.error();
-    backoff_ = token.ok() ? Duration() : std::min(std::max(backoff_ * 2, endpoint_.backoff_min), endpoint_.backoff_max);
-    request_at_ = token.ok() ? begun + token->lifetime / 5 * 4 : monotonic_now() + backoff_;
+    request_at_ = token.ok() ? begun + token->lifetime / 5 * 4
+                             : monotonic_now() + backoff_.next(endpoint_.backoff_min, endpoint_.backoff_max);
     if (token.ok()) {
+      backoff_.reset();
       token_ = std::move(token->text);
       valid_until_ = begun + token->lifetime;
     }

@@ -13,6 +13,7 @@
 #include "cluster/transport/http/client.h"
 #include "cluster/transport/net/thread.h"
 #include "core/client/client.h"
+#include "core/foundation/base/backoff.h"
 
 namespace ottla {
 
@@ -47,7 +48,7 @@ class TokenClient final : public TokenSource {
   Instant valid_until_;
   Instant requested_at_;
   Instant request_at_;
-  Duration backoff_;
+  Backoff backoff_;
   bool is_stopping_ = false;
   std::condition_variable changed_;
   Thread thread_;

@@ -333,8 +333,8 @@ void PeerLinks::on_connect_failed(Peer& peer, bool is_refused, bool retriable) {
   ++counts_.connects_failed;
   close(std::move(peer.next));
   const Instant now = monotonic_now();
-  peer.backoff = std::min(peer.backoff * 2, kBackoffMax);
-  peer.connect_at = now + Duration::from_ns(prng_.between(peer.backoff.ns() / 2, peer.backoff.ns()));
+  const Duration backoff = peer.backoff.next(kBackoffMin, kBackoffMax);
+  peer.connect_at = now + Duration::from_ns(prng_.between(backoff.ns() / 2, backoff.ns()));
   if (!is_refused && retriable && peer.connect_at < peer.connect_deadline) return;
   if (!peer.refusal.empty()) warn_once(peer, "has no link to a node", peer.refusal);
   peer.is_refused |= is_refused;
@@ -548,7 +548,7 @@ void PeerLinks::link_opened(Peer& peer) {
   os::set_tcp_timeout(peer.link->data->stream().descriptor(), kDataTimeout);
   ++counts_.opened;
   peer.wants_link = false;
-  peer.backoff = kBackoffMin;
+  peer.backoff.reset();
   peer.connect_at = Instant();
   peer.last_warning.clear();
   events_.push_back({peer.id, peer.link->incarnation});

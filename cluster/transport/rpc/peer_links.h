@@ -13,6 +13,7 @@
 
 #include "cluster/transport/rpc/links.h"
 #include "cluster/transport/rpc/peer_connection.h"
+#include "core/foundation/base/backoff.h"
 #include "core/foundation/base/prng.h"
 
 namespace ottla {
@@ -51,7 +52,8 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
   static constexpr Duration kDataTimeout = Duration::from_s(30);
   static constexpr Duration kHandshakeTimePerTurn = Duration::from_ms(2);  // of inbound connections
   static constexpr Duration kTimeoutGrace = Duration::from_ms(200);
-  static constexpr Duration kBackoffMin = Duration::from_ms(10);  // between attempts to connect
+  static constexpr Duration kBackoffMin =
+      Duration::from_ms(20);  // between attempts to connect; jitter takes up to half off
   static constexpr Duration kBackoffMax = Duration::from_ms(500);
   static constexpr Duration kAskInterval = Duration::from_ms(200);  // between requests for unknown addresses
   static constexpr Duration kTrimInterval = Duration::from_s(1);
@@ -92,11 +94,11 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
     bool wants_link = false;           // an attempt is under way, or starts at `connect_at`
     Instant connect_deadline;          // if no link is open by then
     Instant connect_at;
-    size_t tried_count = 0;          // of addresses, since a link was wanted
-    bool is_refused = false;         // by the machine at one of them
-    Duration backoff = kBackoffMin;  // before the next attempt
-    std::string refusal;             // why the node refused the last attempt, if it did
-    std::string last_warning;        // the last that was logged
+    size_t tried_count = 0;    // of addresses, since a link was wanted
+    bool is_refused = false;   // by the machine at one of them
+    Backoff backoff;           // before the next attempt
+    std::string refusal;       // why the node refused the last attempt, if it did
+    std::string last_warning;  // the last that was logged
 
     // The different ones of the three. Any of them may be out of date, so they are tried in turn.
     [[nodiscard]] std::vector<std::string> addresses() const;

@@ -262,7 +262,7 @@ void ClientNetwork::dispatch_responses(Node& node) {
   ClientResponse response;
   while (node.connection != nullptr && node.connection->take_response(response)) {
     if (response.error == ErrorCode::none) {
-      node.backoff = Duration();
+      node.backoff.reset();
       authentication_error_.clear();  // a later outage is not a wrong password
     }
     if (response.error == ErrorCode::malformed) ++malformed_;
@@ -281,8 +281,7 @@ void ClientNetwork::drop(Node& node) {
   if (!node.connection->authentication_error().empty()) authentication_error_ = node.connection->authentication_error();
   node.connection->closed();
   node.state = State::idle;
-  node.backoff = std::clamp(node.backoff * 2, options_.backoff_min, options_.backoff_max);
-  node.retry_at = now_ + node.backoff;
+  node.retry_at = now_ + node.backoff.next(options_.backoff_min, options_.backoff_max);
   dispatch_responses(node);
 }
 

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "core/client/network/connection.h"
+#include "core/foundation/base/backoff.h"
 #include "core/foundation/model/ids.h"
 
 namespace ottla {
@@ -159,7 +160,7 @@ class ClientNetwork {
     ClientConnectionId id;
     std::unique_ptr<ClientConnection> connection;
     std::deque<Handler> handlers;  // in the order of the requests in flight
-    Duration backoff;
+    Backoff backoff;
     Instant retry_at;
     Instant connect_started_at;  // the attempt to connect
   };

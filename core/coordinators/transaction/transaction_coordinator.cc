@@ -105,7 +105,7 @@ void TransactionCoordinator::update_soft_state(std::string_view id) {
     return schedule_at(id, now_ + std::clamp(left, Duration(), std::max(Duration(), txn->timeout)));
   }
   PendingMarkers& pending = soft_state_.pending_markers[std::string(id)];
-  pending = {{txn->partitions.begin(), txn->partitions.end()}, 0, kMarkerBackoffMin, {}};
+  pending = {{txn->partitions.begin(), txn->partitions.end()}, 0, {}, {}};
   pending.charge = {writer_.memory(), id.size() + owned_size(pending.unwritten)};
   schedule_at(id, now_ + kMarkerBackoffMax);
 }
@@ -501,8 +501,7 @@ void TransactionCoordinator::on_marker_request_ended(const std::string& id, uint
   if (found == soft_state_.pending_markers.end() || found->second.request_id != request_id) return;
   PendingMarkers& pending = found->second;
   pending.request_id = 0;
-  schedule_at(id, now_ + pending.backoff);
-  pending.backoff = std::min(pending.backoff * 2, kMarkerBackoffMax);
+  schedule_at(id, now_ + pending.backoff.next(kMarkerBackoffMin, kMarkerBackoffMax));
 }
 
 // When this record cannot be written, send_markers() comes back here: it finds no partition without a marker.

@@ -23,6 +23,7 @@
 
 #include "core/coordinators/transaction/transaction_context.h"
 #include "core/coordinators/transaction/transaction_state.h"
+#include "core/foundation/base/backoff.h"
 #include "core/protocol/wire/messages/65_describe_transactions.h"
 
 namespace ottla {
@@ -115,7 +116,7 @@ class TransactionCoordinator final : public CoordinatorShard {
   struct PendingMarkers {
     std::set<TopicPartition> unwritten;  // partitions that have not confirmed their marker
     uint64_t request_id = 0;             // of the marker request in flight; 0: none
-    Duration backoff;                    // before the next request, if this one leaves markers unwritten
+    Backoff backoff;                     // before the next request, if this one leaves markers unwritten
     CoordinatorMemory::Charge charge;
     bool is_inherited = false;  // an earlier coordinator may have written the decision
   };

@@ -12,6 +12,7 @@ namespace {
 
 constexpr Duration kResponseTimeout = Duration::from_s(1);  // a response is lost only with its connection
 constexpr Duration kSlowLeaderTimeout = Duration::from_s(10);
+constexpr Duration kBackoffMin = Duration::from_ms(10);
 constexpr Duration kBackoffMax = Duration::from_s(1);
 constexpr Duration kErrorBackoff = Duration::from_ms(500);  // a disk is full, or cannot be read
 
@@ -24,10 +25,7 @@ void PartitionFollower::retry_after(Instant now, Duration delay) {
 }
 
 // Either broker may have stale metadata, which lasts a moment, or a log that is loading, which may last minutes.
-void PartitionFollower::retry_with_backoff(Instant now) {
-  retry_after(now, backoff_);
-  backoff_ = std::min(backoff_ * 2, kBackoffMax);
-}
+void PartitionFollower::retry_with_backoff(Instant now) { retry_after(now, backoff_.next(kBackoffMin, kBackoffMax)); }
 
 std::optional<ReplicationRequest::Partition> PartitionFollower::take_request(Log& log, StreamNumber number,
                                                                              int32_t partition_epoch, Instant now) {
@@ -98,7 +96,7 @@ void PartitionFollower::on_response(const ReplicationResponse::Partition& respon
   switch (response.verdict) {
     case ReplicationResponse::Verdict::accepted:
       is_open_ = true;
-      backoff_ = kBackoffMin;
+      backoff_.reset();
       return;
     case ReplicationResponse::Verdict::diverged: return truncate(response, log, now);
     case ReplicationResponse::Verdict::needs_full_truncation: return truncate_fully(response, log, now);

@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 
+#include "core/foundation/base/backoff.h"
 #include "core/foundation/base/time.h"
 #include "core/replication/replica/replication_messages.h"
 #include "core/storage/log/log.h"
@@ -54,8 +55,6 @@ class PartitionFollower {
   [[nodiscard]] Instant next_deadline() const { return is_open_ ? Instant::never() : send_at_; }
 
  private:
-  static constexpr Duration kBackoffMin = Duration::from_ms(10);
-
   [[nodiscard]] bool is_current(const ReplicationResponse::Partition& response) const {
     return response.stream.number == stream_ && stream_ != StreamNumber();
   }
@@ -77,7 +76,7 @@ class PartitionFollower {
   bool is_open_ = false;
   bool awaits_log_ = false;
   Instant send_at_;
-  Duration backoff_ = kBackoffMin;
+  Backoff backoff_;
   std::optional<ReplicaEnds> reported_;
   // A leadership check is confirmed only when the log start that came with it is durable. So a confirmation also tells
   // the leader that no crash brings deleted records back here.

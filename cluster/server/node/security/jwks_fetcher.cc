@@ -85,8 +85,7 @@ void JwksFetcher::take_result(Instant now) {
   Keys keys = *std::exchange(result_, std::nullopt);
   if (!keys.ok()) {
     ++failure_count_;
-    backoff_ = std::min(std::max(backoff_ * 2, endpoint_.backoff_min), endpoint_.backoff_max);
-    due_at_ = now + backoff_;
+    due_at_ = now + backoff_.next(endpoint_.backoff_min, endpoint_.backoff_max);
     if (std::exchange(error_, keys.error()) != keys.error())
       sink_.warn("cannot fetch the keys of the token issuer, so the old ones stay",
                  {{"listener", listener_}, {"why", error_}});
@@ -99,7 +98,7 @@ void JwksFetcher::take_result(Instant now) {
     sink_.info("has fetched the keys of the token issuer", {{"listener", listener_}, {"keys", ids}});
   validator_.set_keys(std::move(*keys));
   error_.clear();
-  backoff_ = Duration();
+  backoff_.reset();
   due_at_ = now + endpoint_.interval;
   fetched_at_ = wall_now();
   // The issuer may have added a key since the request began. So unless the keys are new, later clients wait for the next.

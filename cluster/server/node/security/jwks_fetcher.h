@@ -17,6 +17,7 @@
 #include "cluster/transport/http/client.h"
 #include "cluster/transport/net/loop.h"
 #include "cluster/transport/net/thread.h"
+#include "core/foundation/base/backoff.h"
 #include "core/foundation/base/log_sink.h"
 
 namespace ottla {
@@ -75,7 +76,7 @@ class JwksFetcher final : private EventHandler {
   std::deque<std::pair<std::weak_ptr<SaslWaiter>, std::string>> ended_waits_;  // with their results
   Instant begun_at_;                                                           // the last request
   Instant due_at_;                                                             // the next one, unless somebody waits
-  Duration backoff_;
+  Backoff backoff_;
   std::string key_ids_;  // as they were logged last
   std::string error_;    // the same
   Timestamp fetched_at_;

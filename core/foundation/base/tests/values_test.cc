@@ -7,6 +7,7 @@
 #include <unordered_set>
 #include <vector>
 
+#include "core/foundation/base/backoff.h"
 #include "core/foundation/base/endian.h"
 #include "core/foundation/base/log_sink.h"
 #include "core/foundation/base/strong_id.h"
@@ -175,6 +176,14 @@ TEST(LogSink, drops_lines_below_its_level) {
   log.warn("w");
   log.error("e");
   EXPECT_EQ(log.lines, (std::vector<std::string>{"2 w", "3 e"}));
+}
+
+TEST(Backoff, doubles_up_to_the_maximum_until_it_is_reset) {
+  Backoff backoff;
+  const auto next_ms = [&] { return backoff.next(Duration::from_ms(10), Duration::from_ms(50)).ms(); };
+  for (const int64_t expected : {10, 20, 40, 50, 50}) EXPECT_EQ(next_ms(), expected);
+  backoff.reset();
+  EXPECT_EQ(next_ms(), 10);
 }
 
 }  // namespace
