@@ -113,7 +113,7 @@ Broker::Parts::Parts(const BrokerOptions& given, BrokerId id, Instant at, Timest
   memory = options.memory;
   listeners = &options.listeners;
   registry_url = options.registry_url;
-  *metadata_cache = MetadataCache(std::min(limits::kMetadataCacheSizeMax, memory.size() / 8));
+  *metadata_cache = MetadataCache(std::min(limits::kMetadataCacheSizeMax, memory.of(MemoryPart::metadata_cache)));
   metadata_cache->budget = TurnBudget(options.turn_work_max);
   fetch_from_follower = has_rack_aware_selector(*given.settings);
   now = at;
@@ -201,7 +201,7 @@ void Broker::Parts::open(OpenDirectories opened) {
   append_queue = AppendQueue::make(*this);
   fetch_sessions = std::make_unique<FetchSessions>(
       static_cast<size_t>(settings->get(settings::kMaxIncrementalFetchSessionCacheSlots)), *purgatory, *options.entropy,
-      *sink, memory.of(MemoryShare::sessions) / 2);
+      *sink, memory.of(MemoryPart::fetch_sessions));
   make_coordinators();
   make_registration();
   cluster_id = directories->cluster_id;

@@ -1,5 +1,5 @@
-// What a node's settings allow its HTTP ports. Each has a fixed part of MemoryShare::http, so that the clients of one
-// cannot close those of another.
+// The limits of a node's HTTP ports. Each port has a fixed MemoryPart, so that the clients of one port cannot make the
+// node close connections at another.
 #pragma once
 
 #include "cluster/server/node/config/memory_limit.h"
@@ -11,7 +11,7 @@ namespace ottla {
 
 struct HttpLimits {
   HttpLimits() = default;
-  // The nodes of one loop give their parts to the one port.
+  // Nodes that share a loop also share one port, which gets the memory of all of them.
   explicit HttpLimits(const NodeOptions& options)
       : budget(memory_budget(*options.settings, options.links == nullptr ? 1 : options.nodes_in_process)),
         failed_login_delay(Duration::from_ms(options.settings->get(settings::kConnectionFailedAuthenticationDelayMs))) {
@@ -19,10 +19,6 @@ struct HttpLimits {
 
   MemoryBudget budget;
   Duration failed_login_delay;
-  size_t registry_size = budget.of(MemoryShare::http) / 2;
-  size_t metrics_size = budget.of(MemoryShare::http) / 4;
-  size_t console_size = budget.of(MemoryShare::http) / 4;
-  size_t console_operations_size = budget.size() / 8;  // beside the shares, because the console is a client
 };
 
 }  // namespace ottla

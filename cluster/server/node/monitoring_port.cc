@@ -56,7 +56,7 @@ Result<std::unique_ptr<MonitoringPort>, StartError> MonitoringPort::open(Loop& l
                       }}},
       .host_names = std::move(options.host_names),
       .connections_max = DescriptorBudget::kMetricsClientsMax,
-      .memory_size_max = options.allowed.metrics_size,
+      .memory_size_max = options.allowed.budget.of(MemoryPart::metrics_port),
       .failed_login_delay = options.allowed.failed_login_delay};
   server.on_memory_limit = [port = made.get()](std::string_view client) {
     if (port->broker_ != nullptr) report_limit(port->broker_->sink(), Limit::http_memory, client);

@@ -91,8 +91,8 @@ Result<std::unique_ptr<console::Console>, StartError> open_node_console(Loop& lo
   console->connections_max = std::clamp<size_t>(descriptors / 2, 16, limits::kConsoleConnectionsMax);
   console->sessions_max = std::clamp<size_t>(descriptors / 8, 4, limits::kConsoleSessionsMax);
   const HttpLimits allowed(options);
-  console->port_memory_size = allowed.console_size;
-  console->budget = console::Budget(allowed.console_operations_size);
+  console->port_memory_size = allowed.budget.of(MemoryPart::console_port);
+  console->budget = console::Budget(allowed.budget.of(MemoryPart::console_operations));
   const bool is_exposed = !is_loopback(console->host) && (console->tls == nullptr || console->mechanisms.empty());
   if (is_exposed)
     options.sink->warn("the console is not on loopback, and its listener lacks TLS or SASL",

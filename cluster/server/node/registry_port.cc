@@ -84,7 +84,7 @@ Result<RegistryAddress, StartError> RegistryPort::open() {
                              .host_names = host_names_,
                              .connections_max = DescriptorBudget::of_this_process(sharing_count).http_max};
   const HttpLimits allowed(options_);
-  server.memory_size_max = allowed.registry_size;
+  server.memory_size_max = allowed.budget.of(MemoryPart::registry_port);
   server.failed_login_delay = allowed.failed_login_delay;
   server.on_memory_limit = [this](std::string_view client) {
     if (!members_.empty()) report_limit(members_.front().handler->sink(), Limit::http_memory, client);

@@ -57,7 +57,7 @@ bool ShareSessions::add(ShareSession& session, const ShareTopicPartition& partit
   }
   if (!session.fetched.try_emplace(partition).second) return true;
   // The node's limit exempts small sessions, so that a few large ones cannot lock the others out.
-  const size_t memory_max = context_.broker.memory.of(MemoryShare::sessions) / 2;
+  const size_t memory_max = context_.broker.memory.of(MemoryPart::share_sessions);
   const bool is_node_full = ++partition_count_ > limits::kShareSessionsPartitionsMax || memory_size() > memory_max / 2;
   constexpr size_t kAlwaysAllowed = 8;  // partitions; the number of sessions bounds them
   if (memory_size() > memory_max) return session.fetched.size() + session.forgotten.size() <= kAlwaysAllowed;

@@ -21,7 +21,7 @@ ReplicaManager::ReplicaManager(const Options& options, std::span<const OpenDirec
       logs_(options.self, directories, table_, sink, options.turn_work_max),
       repair_(context_, table_, logs_, *options.node, jobs, sink),
       applier_(context_, table_, logs_, repair_, *options.node, sink, budget_),
-      maintenance_(table_, logs_, applier_, *options.node, entropy, options.memory.size() / 8),
+      maintenance_(table_, logs_, applier_, *options.node, entropy, options.memory.of(MemoryPart::compaction_keys)),
       traffic_(context_, table_, applier_, *options.node,
                {.window_size = options.replication_window_size,
                 .fetch_from_follower = options.fetch_from_follower,
@@ -31,7 +31,7 @@ ReplicaManager::ReplicaManager(const Options& options, std::span<const OpenDirec
   context_.disks.resize(directories.size());
   context_.isr_timeouts = IsrTimeouts::of(*options.node);
   const size_t share = options.memory.of(MemoryShare::replication);
-  context_.tails.size_max = std::min(limits::kLeaderTailsSizeMax, share / 2);
+  context_.tails.size_max = std::min(limits::kLeaderTailsSizeMax, options.memory.of(MemoryPart::leader_tails));
   for (const OpenDirectory& directory : directories) {
     scrubbers_.emplace_back(*directory.logs, applier_, *options.node, now);
     directory.logs->unsynced_size_max = (share - context_.tails.size_max) / directories.size();
