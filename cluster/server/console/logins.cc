@@ -42,11 +42,8 @@ std::string jaas_quoted(std::string_view text) {
 std::string Credentials::name() const {
   if (token.empty()) return user;
   const size_t first = token.find('.') + 1;
-  std::string claims = token.substr(first, token.find('.', first) - first);
-  std::ranges::replace(claims, '-', '+');
-  std::ranges::replace(claims, '_', '/');
-  claims.append((4 - claims.size() % 4) % 4, '=');
-  const auto json = parse_json(base64_decode(claims).value_or(Bytes()).view().text());
+  const auto claims = base64url_decode(token.substr(first, token.find('.', first) - first));
+  const auto json = parse_json(claims.value_or(Bytes()).view().text());
   return std::string(json.ok() ? text_member(*json, "sub").value_or("(token)") : "(token)");
 }
 

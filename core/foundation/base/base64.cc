@@ -1,5 +1,6 @@
 #include "core/foundation/base/base64.h"
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 
@@ -62,6 +63,22 @@ std::optional<Bytes> base64_decode(std::string_view text) {
   }
   if (held != 0) return std::nullopt;
   return out.freeze();
+}
+
+std::string base64url_encode(BytesView bytes) {
+  std::string text = base64_encode(bytes);
+  std::ranges::replace(text, '+', '-');
+  std::ranges::replace(text, '/', '_');
+  std::erase(text, '=');
+  return text;
+}
+
+std::optional<Bytes> base64url_decode(std::string_view text) {
+  std::string standard(text);
+  std::ranges::replace(standard, '-', '+');
+  std::ranges::replace(standard, '_', '/');
+  standard.append((4 - standard.size() % 4) % 4, '=');
+  return base64_decode(standard);
 }
 
 }  // namespace ottla

@@ -13,13 +13,9 @@ namespace {
 
 constexpr size_t kKeysTriedMax = 4;  // for one token; each may take a millisecond of the loop
 
-// Base64 as URLs have it. Empty if it is malformed.
-std::string from_base64url(std::string_view given) {
-  std::string text(given);
-  std::ranges::replace(text, '-', '+');
-  std::ranges::replace(text, '_', '/');
-  text.append((4 - text.size() % 4) % 4, '=');
-  const auto bytes = base64_decode(text);
+// Returns an empty string if the text is malformed.
+std::string from_base64url(std::string_view text) {
+  const auto bytes = base64url_decode(text);
   return bytes ? std::string(bytes->view().text()) : "";
 }
 

@@ -84,6 +84,12 @@ TEST(Base64, one_value_has_exactly_one_text) {
   }
 }
 
+TEST(Base64, the_url_safe_variant_needs_no_padding) {
+  EXPECT_EQ(base64url_encode(BytesView::of("\xfb\xff\xbf!")), "-_-_IQ");
+  for (const char* text : {"-_-_IQ", "-_-_IQ=="}) EXPECT_EQ(decoded(base64url_decode(text)), "\xfb\xff\xbf!");
+  EXPECT_FALSE(base64url_decode("-_-_I").has_value());
+}
+
 TEST(Base64, round_trip) {
   EXPECT_TRUE(rc::check([](const std::vector<uint8_t>& bytes) {
     const std::string text = base64_encode(BytesView(bytes));
