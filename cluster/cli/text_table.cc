@@ -7,6 +7,7 @@
 
 #include "cluster/cli/output.h"
 #include "cluster/clients/admin/diagnosis.h"
+#include "core/foundation/base/split.h"
 
 namespace ottla::cli {
 namespace {
@@ -96,8 +97,7 @@ std::string wrapped(std::string_view first, std::string_view text) {
   std::string all(first);
   size_t column = first.size();
   while (!text.empty()) {
-    const std::string_view word = text.substr(0, text.find(' '));
-    text.remove_prefix(std::min(text.size(), word.size() + 1));
+    const std::string_view word = take_token(text, ' ');
     if (column > first.size() && column + 1 + word.size() > kLineSize) {
       all += '\n' + std::string(first.size(), ' ');
       column = first.size();

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/access/credentials.h"
+#include "core/foundation/base/split.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/metadata/features.h"
 #include "core/metadata/opaque_record.h"
@@ -81,9 +82,7 @@ Authorizer::Authorizer(const MetadataImage& image, const SettingValues& node) : 
   // Kafka separates them by semicolons, because names may have commas.
   std::string_view rest = node.get(settings::kSuperUsers);
   while (!rest.empty()) {
-    const size_t end = std::min(rest.find(';'), rest.size());
-    if (const auto user = Principal::parse(rest.substr(0, end))) super_users_.push_back(*user);
-    rest.remove_prefix(std::min(end + 1, rest.size()));
+    if (const auto user = Principal::parse(take_token(rest, ';'))) super_users_.push_back(*user);
   }
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/foundation/base/base64.h"
+#include "core/foundation/base/split.h"
 #include "core/foundation/model/limits.h"
 
 namespace ottla {
@@ -34,10 +35,7 @@ std::string make_nonce(Entropy& entropy) {
 // Takes the attribute `name` and its value off the front of a message: "r=abc,s=..." for 'r'.
 std::optional<std::string_view> take_attribute(std::string_view& message, char name) {
   if (message.size() < 2 || message[0] != name || message[1] != '=') return std::nullopt;
-  const size_t end = std::min(message.find(','), message.size());
-  const std::string_view value = message.substr(2, end - 2);
-  message.remove_prefix(std::min(end + 1, message.size()));
-  return value;
+  return take_token(message, ',').substr(2);
 }
 
 // In a user's name, "=2C" stands for a comma and "=3D" for an equals sign.

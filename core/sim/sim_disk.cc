@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/foundation/base/ascii.h"
+#include "core/foundation/base/split.h"
 #include "core/sim/sim_open_file.h"
 
 namespace ottla::sim {
@@ -88,12 +89,10 @@ Failure<IoError> SimDisk::fail(IoError::Code code, IoOperation operation) {
 IoResult<std::shared_ptr<SimDirectory>> SimDisk::directory_at(std::string_view path, IoOperation operation) {
   std::shared_ptr<SimDirectory> at = root_;
   while (!path.empty()) {
-    const size_t slash = path.find('/');
-    const SimNode* node = at->find(path.substr(0, slash));
+    const SimNode* node = at->find(take_token(path, '/'));
     if (node == nullptr) return fail(IoError::not_found, operation);
     if (!node->is_directory()) return fail(IoError::wrong_kind, operation);
     at = node->directory;
-    path.remove_prefix(slash == std::string_view::npos ? path.size() : slash + 1);
   }
   return at;
 }

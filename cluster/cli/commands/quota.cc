@@ -11,6 +11,7 @@
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
 #include "cluster/clients/admin/quotas.h"
+#include "core/foundation/base/split.h"
 #include "core/foundation/model/settings.h"
 
 namespace ottla::cli {
@@ -50,10 +51,10 @@ void alter_quotas(const QuotaCommandOptions& options, const admin::QuotaInfo& ch
 void set_quotas(const QuotaCommandOptions& options) {
   admin::QuotaInfo changes{options.owner};
   for (const std::string& quota : options.quotas) {
-    const size_t equals = quota.find('=');
-    const auto value = parse_double(equals == quota.npos ? "" : quota.substr(equals + 1));
+    const auto pair = split_once(quota, '=');
+    const auto value = pair ? parse_double(pair->second) : std::nullopt;
     if (!value) throw CommandError("expects a quota as name=number, not \"" + quota + "\"");
-    changes.values[quota.substr(0, equals)] = value;
+    changes.values[std::string(pair->first)] = value;
   }
   alter_quotas(options, changes);
 }

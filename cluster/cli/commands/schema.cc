@@ -20,6 +20,7 @@
 #include "cluster/cli/output.h"
 #include "cluster/cli/schema_text.h"
 #include "cluster/cli/text_table.h"
+#include "core/foundation/base/split.h"
 #include "core/foundation/model/settings.h"
 #include "core/foundation/os/named_file.h"
 
@@ -90,9 +91,9 @@ SchemaType type_of_file(RegistryClient& registry, const SchemaOptions& options, 
 
 SchemaDefinition::Reference read_reference(RegistryClient& registry, const SchemaOptions& options,
                                            const std::string& text) {
-  const size_t equals = text.find('=');
-  if (equals == text.npos) throw CommandError("--reference " + text + ": expects NAME=SUBJECT or NAME=SUBJECT@VERSION");
-  SchemaDefinition::Reference reference{text.substr(0, equals), text.substr(equals + 1)};
+  const auto pair = split_once(text, '=');
+  if (!pair) throw CommandError("--reference " + text + ": expects NAME=SUBJECT or NAME=SUBJECT@VERSION");
+  SchemaDefinition::Reference reference{std::string(pair->first), std::string(pair->second)};
   const size_t at = reference.subject.rfind('@');
   const auto version = at == text.npos ? std::nullopt : read_integer(reference.subject.substr(at + 1));
   if (version && *version > 0 && *version <= INT32_MAX) {

@@ -9,7 +9,6 @@
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
 #include <algorithm>
-#include <charconv>
 #include <cstdio>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -22,6 +21,7 @@
 #include "cluster/clients/records/message_json.h"
 #include "core/foundation/base/hex.h"
 #include "core/foundation/base/json_writer.h"
+#include "core/foundation/base/parse_integer.h"
 #include "core/foundation/model/limits.h"
 #include "core/protocol/wire/codec.h"
 #include "core/protocol/wire/frame.h"
@@ -91,11 +91,8 @@ std::string versions_text(wire::Versions versions) {
 }
 
 const ApiInfo& find_api(const std::string& wanted) {
-  int key = 0;
-  const auto [end, error] = std::from_chars(wanted.data(), wanted.data() + wanted.size(), key);
-  const bool is_number = error == std::errc() && end == wanted.data() + wanted.size();
-  const bool is_key = is_number && key >= INT16_MIN && key <= INT16_MAX;
-  const ApiInfo* row = is_key ? wire::find_api(static_cast<int16_t>(key)) : wire::find_api(std::string_view(wanted));
+  const auto key = parse_integer<int16_t>(wanted);
+  const ApiInfo* row = key ? wire::find_api(*key) : wire::find_api(std::string_view(wanted));
   if (row == nullptr) throw CommandError("there is no API " + wanted + "; `ottla wire list` prints those there are");
   return *row;
 }

@@ -1,7 +1,6 @@
 #include "cluster/server/faults/request_faults.h"
 
 #include <algorithm>
-#include <charconv>
 #include <set>
 #include <utility>
 
@@ -11,6 +10,7 @@
 #include "core/broker/api/served.h"
 #include "core/coordinators/registry/registry.h"
 #include "core/foundation/base/ascii.h"
+#include "core/foundation/base/parse_integer.h"
 #include "core/foundation/model/edit_distance.h"
 #include "core/foundation/model/quoted.h"
 #include "core/foundation/os/posix_clock.h"
@@ -194,11 +194,9 @@ int32_t read_registry_error(const Arguments& given) {
                        name);
   }
   const std::string text = given.find("error") == nullptr ? "" : given.find("error")->text();
-  int32_t error = 0;
-  const bool is_number =
-      std::from_chars(text.data(), text.data() + text.size(), error).ptr == text.data() + text.size();
+  const int32_t error = parse_integer<int32_t>(text).value_or(0);
   const int32_t status = error < 1000 ? error : error / 100;
-  if (!is_number || status < 400 || status > 599)
+  if (status < 400 || status > 599)
     Arguments::refuse("error", "an HTTP status from 400 to 599, or a code of the registry such as 40401 or 50001");
   return error;
 }

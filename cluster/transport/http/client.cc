@@ -15,7 +15,10 @@
 #include "cluster/transport/http/parser.h"
 #include "cluster/transport/net/socket.h"
 #include "cluster/transport/net/tls.h"
+#include "core/foundation/base/ascii.h"
 #include "core/foundation/base/base64.h"
+#include "core/foundation/base/parse_integer.h"
+#include "core/foundation/base/split.h"
 #include "core/foundation/model/settings_load.h"
 #include "core/foundation/os/os_error.h"
 #include "core/foundation/os/posix_clock.h"
@@ -72,7 +75,7 @@ bool is_exempt(const HttpUrl& server, std::string entry) {
   if (entry == "*" || entry.find('/') != std::string::npos) return entry == "*" || is_in_network(server.host, entry);
   entry.erase(0, entry.find_first_not_of("*."));
   const auto matches = [&](const std::string& name) { return name == entry || name.ends_with("." + entry); };
-  const std::string host = to_lower_ascii(server.host);
+  const std::string host = lower_case(server.host);
   return matches(host) || matches(address_text(host, server.port));
 }
 
@@ -88,7 +91,7 @@ std::optional<std::string> request_bytes(const HttpUrl& url, const std::optional
   bool has_authorization = false;
   for (const HttpField& header : request.headers) {
     if (!is_visible_ascii(header.name) || header.value.find_first_of("\r\n") != std::string::npos) return std::nullopt;
-    has_authorization |= to_lower_ascii(header.name) == "authorization";
+    has_authorization |= lower_case(header.name) == "authorization";
     text += header.name + ": " + header.value + "\r\n";
   }
   if (url.user && !has_authorization) text += "Authorization: " + basic_authorization(*url.user, url.password) + "\r\n";
@@ -105,7 +108,7 @@ Result<HttpUrl, std::string> HttpUrl::parse(std::string_view text) {
   };
   HttpUrl url;
   const size_t scheme_size = text.find("://");
-  const std::string scheme = to_lower_ascii(text.substr(0, scheme_size));
+  const std::string scheme = lower_case(text.substr(0, scheme_size));
   if (scheme_size == std::string_view::npos || (scheme != "http" && scheme != "https"))
     return refuse("does not begin with http:// or https://");
   url.is_tls = scheme == "https";
@@ -128,9 +131,8 @@ Result<HttpUrl, std::string> HttpUrl::parse(std::string_view text) {
     authority.remove_prefix(at + 1);
   }
   if (const size_t colon = authority.rfind(':'); colon != std::string_view::npos && !authority.ends_with(']')) {
-    const char* const end = authority.data() + authority.size();
-    const auto read = std::from_chars(authority.data() + colon + 1, end, url.port);
-    if (read.ec != std::errc() || read.ptr != end || url.port == 0) return refuse("has no port from 1 to 65535");
+    url.port = parse_integer<uint16_t>(authority.substr(colon + 1)).value_or(0);
+    if (url.port == 0) return refuse("has no port from 1 to 65535");
     authority = authority.substr(0, colon);
   }
   const bool has_brackets = authority.starts_with('[') && authority.ends_with(']');
@@ -166,10 +168,11 @@ Result<std::optional<HttpUrl>, std::string> find_proxy(const HttpUrl& server) {
                                  : proxy_variable("http_proxy", "HTTP_PROXY"));
   if (text.empty()) text = proxy_variable("all_proxy", "ALL_PROXY");
   if (text.empty() || is_loopback(server.host)) return std::optional<HttpUrl>();
-  const std::string exempt = to_lower_ascii(proxy_variable("no_proxy", "NO_PROXY"));
-  for (size_t start = 0, end = 0; start < exempt.size(); start = end + 1) {
-    end = std::min(exempt.find_first_of(", ", start), exempt.size());
-    if (end > start && is_exempt(server, exempt.substr(start, end - start))) return std::optional<HttpUrl>();
+  std::string exempt = lower_case(proxy_variable("no_proxy", "NO_PROXY"));
+  std::ranges::replace(exempt, ' ', ',');
+  for (std::string_view rest = exempt; !rest.empty();) {
+    const std::string entry(take_token(rest, ','));
+    if (!entry.empty() && is_exempt(server, entry)) return std::optional<HttpUrl>();
   }
   auto proxy = HttpUrl::parse(text.find("://") == std::string::npos ? "http://" + text : text);
   if (proxy.ok() && !proxy->is_tls) return std::optional(std::move(*proxy));

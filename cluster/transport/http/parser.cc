@@ -5,15 +5,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/foundation/base/ascii.h"
 #include "core/foundation/model/limits.h"
 
 namespace ottla {
-
-std::string to_lower_ascii(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return lower;
-}
 
 struct HttpParser::Callbacks {
   static HttpParser& of(llhttp_t* llhttp) { return *static_cast<HttpParser*>(llhttp->data); }
@@ -33,7 +28,7 @@ struct HttpParser::Callbacks {
       }
       headers.emplace_back();
     }
-    headers.back().name += to_lower_ascii({at, size});
+    headers.back().name += lower_case({at, size});
     return HPE_OK;
   }
   static int on_header_field_complete(llhttp_t* llhttp) {
@@ -182,7 +177,7 @@ bool HttpParser::check_head() {
     if (header.name.empty() || header.name.back() == ' ') return fail(400, "the name of a header is malformed");
     const bool is_encoding = header.name == "transfer-encoding";
     if (is_encoding || header.name == "content-length") ++length_count;
-    if (is_encoding && (to_lower_ascii(header.value) != "chunked" || (llhttp_->flags & F_CHUNKED) == 0)) {
+    if (is_encoding && (lower_case(header.value) != "chunked" || (llhttp_->flags & F_CHUNKED) == 0)) {
       return fail(400, "Transfer-Encoding is not \"chunked\"");
     }
     if (is_encoding && is_version_1_0()) return fail(400, "HTTP/1.0 has no Transfer-Encoding");

@@ -13,8 +13,6 @@ struct llhttp__internal_s;  // NOLINT(readability-identifier-naming): llhttp's n
 
 namespace ottla {
 
-std::string to_lower_ascii(std::string_view text);
-
 class HttpParser {
  public:
   enum class Kind : uint8_t { request, response, response_to_head };

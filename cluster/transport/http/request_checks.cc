@@ -4,6 +4,7 @@
 
 #include "cluster/transport/http/parser.h"
 #include "cluster/transport/net/socket.h"
+#include "core/foundation/base/ascii.h"
 #include "core/foundation/model/settings_handles.h"
 
 namespace ottla {
@@ -14,14 +15,14 @@ bool is_known_host(std::string_view authority, std::span<const std::string> name
   if (colon != std::string_view::npos && authority.find_first_not_of("0123456789", colon + 1) == std::string_view::npos)
     authority = authority.substr(0, colon);
   if (authority.starts_with('[') && authority.ends_with(']')) authority = authority.substr(1, authority.size() - 2);
-  const std::string host = to_lower_ascii(authority);
+  const std::string host = lower_case(authority);
   return is_ip_address(host) || host == "localhost" ||
          std::ranges::any_of(names, [&](const std::string& name) { return name == host || name == "*"; });
 }
 
 // Confluent's registry also takes application/octet-stream. A page cannot send that to another origin either.
 bool is_json_media_type(std::string_view content_type) {
-  std::string type = to_lower_ascii(content_type.substr(0, content_type.find(';')));
+  std::string type = lower_case(content_type.substr(0, content_type.find(';')));
   type.erase(type.find_last_not_of(" \t") + 1);
   return type == "application/json" || type == "application/octet-stream" ||
          (type.starts_with("application/") && type.ends_with("+json") && type.find(',') == std::string::npos);
@@ -45,8 +46,8 @@ std::optional<HttpRefusal> check_request(const HttpRequest& request, bool needs_
   if (request.method == "GET") return std::nullopt;
 
   if (const auto given = request.header("origin")) {
-    const std::string origin = to_lower_ascii(*given);
-    const std::string own = to_lower_ascii(host.value_or(""));
+    const std::string origin = lower_case(*given);
+    const std::string own = lower_case(host.value_or(""));
     if (origin != "http://" + own && origin != "https://" + own)
       return HttpRefusal{403, "the request comes from a web page of another origin"};
   }

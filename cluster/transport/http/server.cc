@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "cluster/transport/http/request_checks.h"
+#include "core/foundation/base/ascii.h"
 #include "core/foundation/base/assert.h"
 #include "core/foundation/model/limits.h"
 
@@ -44,7 +45,7 @@ std::string_view reason_phrase(int32_t status) {
 HttpServer::HttpServer(Options options, std::function<void()> request_turn)
     : options_(std::move(options)), request_turn_(std::move(request_turn)) {
   OTTLA_ASSERT(!options_.routes.empty());
-  for (std::string& name : options_.host_names) name = to_lower_ascii(name);
+  for (std::string& name : options_.host_names) name = lower_case(name);
 }
 
 HttpServer::Counts HttpServer::counts() const {
@@ -238,7 +239,7 @@ bool HttpServer::parse(Connection& connection, std::string_view& input) {
       enter(connection, Stage::head);
     } else if (state == State::in_body && connection.stage != Stage::body) {
       enter(connection, Stage::body);
-      const bool waits = to_lower_ascii(connection.parser.message().header("expect").value_or("")) == "100-continue";
+      const bool waits = lower_case(connection.parser.message().header("expect").value_or("")) == "100-continue";
       if (waits && !connection.parser.is_version_1_0()) send(connection, Bytes::of_static(BytesView::of(kContinue)));
     }
   }

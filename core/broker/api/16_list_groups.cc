@@ -19,9 +19,7 @@ using Response = wire::ListGroupsResponse;
 
 bool passes(const wire::Array<wire::String>& filter, std::string_view value) {
   return filter.empty() || std::any_of(filter.begin(), filter.end(), [&](const wire::String& allowed) {
-           const std::string_view wanted = allowed.view();
-           return std::equal(wanted.begin(), wanted.end(), value.begin(), value.end(),
-                             [](char a, char b) { return to_lower(a) == to_lower(b); });
+           return equals_ignore_case(allowed.view(), value);
          });
 }
 

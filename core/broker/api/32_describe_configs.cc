@@ -6,7 +6,6 @@
 // and with its description. Sensitive settings have no value. A resource that is named twice is answered once.
 //
 // Listener-prefixed settings are not listed. broker_loggers.h explains the loggers.
-#include <charconv>
 #include <span>
 #include <vector>
 
@@ -16,6 +15,7 @@
 #include "core/broker/api/request_steps.h"
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/runtime/limit_monitor.h"
+#include "core/foundation/base/parse_integer.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/topic_name.h"
@@ -129,11 +129,10 @@ class ConfigDescriber {
 
   // Refuses any other name.
   bool names_this_broker(std::string_view name, Response::Resource& result) {
-    int32_t id = 0;
-    const auto [end, problem] = std::from_chars(name.data(), name.data() + name.size(), id);
-    if (problem != std::errc() || end != name.data() + name.size()) {
+    const auto id = parse_integer<int32_t>(name);
+    if (!id) {
       refuse(result, ErrorCode::invalid_request, join("A broker id must be a number, not ", name));
-    } else if (id != services_.self.value()) {
+    } else if (*id != services_.self.value()) {
       refuse(result, ErrorCode::invalid_request,
              join("A broker describes only itself; this one is ", std::to_string(services_.self.value())));
     }

@@ -11,6 +11,7 @@
 #include "core/broker/connection/sasl_authenticator.h"
 #include "core/foundation/base/ascii.h"
 #include "core/foundation/base/base64.h"
+#include "core/foundation/base/split.h"
 
 namespace ottla {
 namespace {
@@ -30,11 +31,7 @@ bool takes_passwords(const BrokerListener& listener) {
                              [](const std::string& mechanism) { return mechanism != kBearerMechanism; });
 }
 
-std::string scheme_of(std::string_view authorization) {
-  std::string scheme(authorization.substr(0, authorization.find(' ')));
-  for (char& c : scheme) c = to_lower(c);
-  return scheme;
-}
+std::string scheme_of(std::string_view authorization) { return lower_case(take_token(authorization, ' ')); }
 
 // Basic needs a listener with PLAIN or SCRAM, and Bearer one with OAUTHBEARER. The error is for the log.
 Result<HttpCredentials, std::string> read_credentials(const BrokerListener& listener, std::string_view authorization) {
@@ -45,10 +42,9 @@ Result<HttpCredentials, std::string> read_credentials(const BrokerListener& list
   if (scheme != "basic" || !takes_passwords(listener))
     return Failure(std::string("this listener does not offer the scheme"));
   const Bytes decoded = base64_decode(value).value_or(Bytes());
-  const std::string_view pair = decoded.view().text();
-  const size_t colon = pair.find(':');
-  if (colon == std::string_view::npos) return Failure(std::string("a malformed message"));
-  return HttpCredentials{kPlainMechanism, plain_message(pair.substr(0, colon), pair.substr(colon + 1))};
+  const auto pair = split_once(decoded.view().text(), ':');
+  if (!pair) return Failure(std::string("a malformed message"));
+  return HttpCredentials{kPlainMechanism, plain_message(pair->first, pair->second)};
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/foundation/base/ascii.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/metadata/features.h"
@@ -44,11 +45,6 @@ ControllerResponse voter_response(ErrorCode error, std::string_view why, wire::V
 
 std::string name_of(const Voter& voter) {
   return "node " + std::to_string(voter.id.value()) + " with the directory " + voter.directory.text();
-}
-
-std::string capitalize(std::string sentence) {
-  if (!sentence.empty() && sentence[0] >= 'a' && sentence[0] <= 'z') sentence[0] += 'A' - 'a';
-  return sentence;
 }
 
 ErrorCode code_of(VoterChange change) {
@@ -263,8 +259,8 @@ std::string QuorumRequestHandler::reason(const Change& change, VoterChange why) 
     case VoterChange::written:
     case VoterChange::not_leader: return {};
     case VoterChange::no_change:
-      return change.adds ? capitalize(name) + " votes already."
-                         : capitalize(name) + " does not vote. Voters are " + voters() + ".";
+      return change.adds ? capitalized(name) + " votes already."
+                         : capitalized(name) + " does not vote. Voters are " + voters() + ".";
     case VoterChange::awaits_third_voter:
       if (const BrokerImage* node = options_.controller->image()->find_broker(change.voter.id);
           node != nullptr && !node->machine.empty()) {

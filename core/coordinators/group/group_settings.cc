@@ -28,8 +28,7 @@ bool lists_protocol(const SettingValues& node, std::string_view name) {
 }
 
 bool migration_allows(const SettingValues& node, std::string_view change) {
-  std::string policy(node.get(settings::kGroupConsumerMigrationPolicy));
-  for (char& c : policy) c = to_lower(c);
+  const std::string policy = lower_case(node.get(settings::kGroupConsumerMigrationPolicy));
   return policy == "bidirectional" || policy == change;
 }
 

@@ -1,12 +1,13 @@
 #include "core/coordinators/registry/registry.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "core/coordinators/registry/guid.h"
 #include "core/coordinators/registry/operation.h"
 #include "core/coordinators/registry/subject.h"
 #include "core/foundation/base/ascii.h"
+#include "core/foundation/base/parse_integer.h"
+#include "core/foundation/base/split.h"
 #include "core/foundation/model/quoted.h"
 
 namespace ottla::registry {
@@ -84,24 +85,12 @@ constexpr Route kRegistryRoutes[] = {
     {"POST", "", kAnyState, {}, get_root},
 };
 
-std::string_view take_segment(std::string_view& pattern) {
-  const std::string_view segment = pattern.substr(0, pattern.find('/'));
-  pattern.remove_prefix(std::min(pattern.size(), segment.size() + 1));
-  return segment;
-}
-
 bool matches_path(std::string_view pattern, std::span<const std::string> path) {
   for (const std::string& given : path) {
-    const std::string_view segment = take_segment(pattern);
+    const std::string_view segment = take_token(pattern, '/');
     if (segment.size() != 1 && segment != given) return false;
   }
   return pattern.empty();
-}
-
-std::optional<int32_t> parse_int32(std::string_view text) {
-  int32_t number = 0;
-  const auto read = std::from_chars(text.data(), text.data() + text.size(), number);
-  return read.ec == std::errc() && read.ptr == text.data() + text.size() ? std::optional(number) : std::nullopt;
 }
 
 OrRefusal<std::string> read_scope(std::string_view text, std::string_view context, bool is_subject) {
@@ -121,13 +110,13 @@ OrRefusal<void> read_segment(std::string_view placeholder, const std::string& te
     arguments.context = context_of(scope);
     arguments.subject = qualify({}, arguments.context);
   } else if (placeholder == "V") {
-    arguments.version = text == "latest" ? kLatestVersion : parse_int32(text).value_or(0);
+    arguments.version = text == "latest" ? kLatestVersion : parse_integer<int32_t>(text).value_or(0);
     if (arguments.version < 1 && arguments.version != kLatestVersion) {
       return refuse(Code::invalid_version, "The specified version " + quoted(text) +
                                                " is not a valid version id; expects a number from 1, or latest");
     }
   } else if (placeholder == "N") {
-    const std::optional<int32_t> id = parse_int32(text);
+    const std::optional<int32_t> id = parse_integer<int32_t>(text);
     if (!id) return refuse(Code::no_schema, "Schema " + quoted(text) + " not found; expects a number as id");
     arguments.id = *id;
     if (const auto subject = arguments.target.parameter("subject"); subject && subject->starts_with(":.")) {
@@ -144,7 +133,7 @@ OrRefusal<void> read_segment(std::string_view placeholder, const std::string& te
 // A negative number means the default.
 OrRefusal<void> read_page_parameter(const HttpTarget& target, std::string_view name, size_t& value) {
   const std::string_view text = target.parameter(name).value_or("-1");
-  const std::optional<int32_t> number = parse_int32(text);
+  const std::optional<int32_t> number = parse_integer<int32_t>(text);
   if (!number) return refuse(Code::bad_request, std::string(name) + " is " + quoted(text) + "; expects a number");
   if (*number >= 0) value = static_cast<size_t>(*number);
   return {};
@@ -167,7 +156,7 @@ OrRefusal<const Route*> find_route(const HttpRequest& request, Arguments& argume
       continue;
     }
     std::string_view pattern = route.path;
-    for (const std::string& text : path) OTTLA_TRY_DONE(read_segment(take_segment(pattern), text, arguments));
+    for (const std::string& text : path) OTTLA_TRY_DONE(read_segment(take_token(pattern, '/'), text, arguments));
     OTTLA_TRY_DONE(read_page_parameter(arguments.target, "offset", arguments.offset));
     OTTLA_TRY_DONE(read_page_parameter(arguments.target, "limit", arguments.limit));
     return &route;
@@ -179,8 +168,7 @@ OrRefusal<const Route*> find_route(const HttpRequest& request, Arguments& argume
 // A web page can send a form, plain text or a body without a type to any address, and the browser does not ask first.
 OrRefusal<void> check_media_type(const HttpRequest& request) {
   const std::optional<std::string_view> header = request.header("content-type");
-  std::string type(header.value_or("").substr(0, header.value_or("").find_first_of("; ")));
-  for (char& c : type) c = to_lower(c);
+  const std::string type = lower_case(header.value_or("").substr(0, header.value_or("").find_first_of("; ")));
   const bool is_json = type == kRegistryMediaType || type == "application/vnd.schemaregistry+json" ||
                        type == "application/json" || type == "application/octet-stream";
   if (header ? is_json : !request.header("origin").has_value()) return {};

@@ -1,6 +1,7 @@
-// The case of ASCII letters. Other bytes stay as they are, whatever the locale is.
+// Converts and compares the case of ASCII letters. Other bytes are left unchanged, regardless of the locale.
 #pragma once
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 
@@ -13,6 +14,15 @@ inline std::string lower_case(std::string_view text) {
   std::string lowered(text);
   for (char& c : lowered) c = to_lower(c);
   return lowered;
+}
+
+inline std::string capitalized(std::string text) {
+  if (!text.empty()) text[0] = to_upper(text[0]);
+  return text;
+}
+
+inline bool equals_ignore_case(std::string_view a, std::string_view b) {
+  return std::ranges::equal(a, b, {}, to_lower, to_lower);
 }
 
 }  // namespace ottla

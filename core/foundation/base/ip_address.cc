@@ -6,6 +6,8 @@
 #include <span>
 #include <vector>
 
+#include "core/foundation/base/split.h"
+
 namespace ottla {
 namespace {
 
@@ -33,11 +35,10 @@ bool read_ipv6_groups(std::string_view text, bool is_end, AddressGroups& groups)
   if (text.ends_with(':')) return false;
   while (!text.empty()) {
     if (is_end && read_ipv4(text, groups)) return true;
-    const std::string_view digits = text.substr(0, text.find(':'));
+    const std::string_view digits = take_token(text, ':');
     const char* const end = digits.data() + digits.size();
     if (digits.empty() || digits.size() > 4) return false;
     if (std::from_chars(digits.data(), end, groups.emplace_back(), 16).ptr != end) return false;
-    text.remove_prefix(std::min(digits.size() + 1, text.size()));
   }
   return true;
 }

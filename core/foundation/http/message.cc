@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "core/foundation/base/split.h"
 #include "core/foundation/base/utf8.h"
 
 namespace ottla {
@@ -12,13 +13,6 @@ namespace {
 std::optional<std::string_view> find_field(const std::vector<HttpField>& fields, std::string_view name) {
   const auto found = std::ranges::find(fields, name, &HttpField::name);
   return found == fields.end() ? std::nullopt : std::optional<std::string_view>(found->value);
-}
-
-// Removes the text up to the first separator, and returns it.
-std::string_view take_until(std::string_view& text, char separator) {
-  const std::string_view taken = text.substr(0, text.find(separator));
-  text.remove_prefix(std::min(text.size(), taken.size() + 1));
-  return taken;
 }
 
 std::optional<std::string> percent_decode(std::string_view text, bool is_plus_a_space) {
@@ -44,14 +38,14 @@ std::optional<std::string_view> HttpRequest::header(std::string_view name) const
 std::optional<HttpTarget> HttpTarget::parse(std::string_view target) {
   if (!target.starts_with('/')) return std::nullopt;
   HttpTarget parsed;
-  for (std::string_view path = take_until(target, '?'); !path.empty();) {
-    auto segment = percent_decode(take_until(path, '/'), false);
+  for (std::string_view path = take_token(target, '?'); !path.empty();) {
+    auto segment = percent_decode(take_token(path, '/'), false);
     if (!segment) return std::nullopt;
     if (!segment->empty()) parsed.path.push_back(std::move(*segment));
   }
   while (!target.empty()) {
-    std::string_view pair = take_until(target, '&');
-    auto name = percent_decode(take_until(pair, '='), true);
+    std::string_view pair = take_token(target, '&');
+    auto name = percent_decode(take_token(pair, '='), true);
     auto value = percent_decode(pair, true);
     if (!name || !value) return std::nullopt;
     parsed.query.push_back({std::move(*name), std::move(*value)});

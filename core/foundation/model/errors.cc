@@ -54,10 +54,6 @@ static_assert(
     }(),
     "errors.inc: numbers must follow each other without a gap");
 
-bool same_letters(std::string_view a, std::string_view b) {
-  return std::equal(a.begin(), a.end(), b.begin(), b.end(), [](char x, char y) { return to_upper(x) == to_upper(y); });
-}
-
 }  // namespace
 
 std::span<const ErrorInfo> errors() { return kErrors; }
@@ -70,7 +66,7 @@ ErrorCode error_from_wire(int16_t number) {
 
 const ErrorInfo* find_error(std::string_view name) {
   const auto* found = std::find_if(std::begin(kErrors), std::end(kErrors),
-                                   [&](const ErrorInfo& row) { return same_letters(row.name, name); });
+                                   [&](const ErrorInfo& row) { return equals_ignore_case(row.name, name); });
   return found == std::end(kErrors) ? nullptr : found;
 }
 

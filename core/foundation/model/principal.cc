@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/foundation/base/split.h"
 #include "core/foundation/model/limits.h"
 
 namespace ottla {
@@ -17,9 +18,8 @@ std::optional<Principal> Principal::parse(std::string_view text) {
 bool Principal::matches(const Principal& other) const {
   if (other.type != "Group") return *this == other;
   for (std::string_view rest = groups; !rest.empty();) {
-    const std::string_view group = rest.substr(0, rest.find('\n'));
+    const std::string_view group = take_token(rest, '\n');
     if (group == other.name) return true;
-    rest.remove_prefix(std::min(group.size() + 1, rest.size()));
   }
   return *this == other;
 }

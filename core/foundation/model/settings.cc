@@ -6,7 +6,9 @@
 
 #include "core/foundation/base/ascii.h"
 #include "core/foundation/base/assert.h"
+#include "core/foundation/base/parse_integer.h"
 #include "core/foundation/base/real_chars.h"
+#include "core/foundation/base/split.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/quoted.h"
 
@@ -14,16 +16,12 @@ namespace ottla {
 namespace {
 
 constexpr bool is_whitespace_character(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n' || c == '\f'; }
-bool equals_ignore_case(std::string_view a, std::string_view b) {
-  return std::equal(a.begin(), a.end(), b.begin(), b.end(), [](char x, char y) { return to_lower(x) == to_lower(y); });
-}
 
 // Whether `value` is one of `words`, which are separated by spaces.
 bool is_one_of(std::string_view value, std::string_view words, bool ignore_case) {
   while (!words.empty()) {
-    const std::string_view word = words.substr(0, words.find(' '));
+    const std::string_view word = take_token(words, ' ');
     if (ignore_case ? equals_ignore_case(word, value) : word == value) return true;
-    words.remove_prefix(std::min(words.size(), word.size() + 1));
   }
   return false;
 }
@@ -136,10 +134,7 @@ std::optional<bool> parse_boolean(std::string_view text) {
 std::optional<int64_t> read_integer(std::string_view text) {
   text = trim_whitespace(text);
   if (text.size() > 1 && text[0] == '+' && text[1] != '-') text.remove_prefix(1);
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
+  return parse_integer<int64_t>(text);
 }
 
 std::optional<double> parse_double(std::string_view text) {

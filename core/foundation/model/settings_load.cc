@@ -233,9 +233,7 @@ void check_listener_prefixes(const SettingValues& node, std::vector<SettingError
 
 }  // namespace
 
-bool same_listener(std::string_view a, std::string_view b) {
-  return std::equal(a.begin(), a.end(), b.begin(), b.end(), [](char x, char y) { return to_upper(x) == to_upper(y); });
-}
+bool same_listener(std::string_view a, std::string_view b) { return equals_ignore_case(a, b); }
 
 std::string_view listener_protocol(const SettingValues& node, std::string_view listener) {
   SettingList map = node.get(settings::kListenerSecurityProtocolMap);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/foundation/base/ascii.h"
+#include "core/foundation/base/split.h"
 
 namespace ottla {
 namespace {
@@ -22,11 +23,7 @@ int64_t converted(int64_t number, int64_t factor) { return number < 0 ? number :
 class NameList {  // separated by spaces
  public:
   explicit NameList(std::string_view names) : rest_(names) {}
-  std::string_view next() {
-    const std::string_view name = rest_.substr(0, rest_.find(' '));
-    rest_.remove_prefix(std::min(rest_.size(), name.size() + 1));
-    return name;
-  }
+  std::string_view next() { return take_token(rest_, ' '); }
 
  private:
   std::string_view rest_;

@@ -1,9 +1,9 @@
 #include "core/replication/controller/config_changes.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "core/access/dead_letter_owner.h"
+#include "core/foundation/base/parse_integer.h"
 #include "core/foundation/model/quoted.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/topic_name.h"
@@ -14,13 +14,6 @@
 namespace ottla {
 
 namespace {
-
-std::optional<int32_t> parse_broker_id(std::string_view text) {
-  int32_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
 
 // The origin of values that are set for the resource.
 ConfigSource config_source_of(const ConfigResource& resource) {
@@ -269,7 +262,7 @@ ApiError check_resource(const MetadataImage& image, int8_t type, std::string_vie
       return {};
     case ConfigResource::Type::broker: {
       if (name.empty()) return {};
-      const auto number = parse_broker_id(name);
+      const auto number = parse_integer<int32_t>(name);
       if (!number) return invalid("The name of a broker must be its number.");
       if (*number < 0) return invalid("The number of a broker cannot be negative.");
       if (image.find_broker(BrokerId(*number)) == nullptr) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/foundation/base/ascii.h"
 #include "core/sim/lab/stored_log.h"
 
 namespace ottla::sim {

@@ -1,14 +1,11 @@
 #include "core/sim/lab/step.h"
 
 #include <algorithm>
-#include <charconv>
+
+#include "core/foundation/base/parse_integer.h"
+#include "core/foundation/base/split.h"
 
 namespace ottla::sim {
-
-std::string capitalized(std::string text) {
-  if (!text.empty() && text[0] >= 'a' && text[0] <= 'z') text[0] = static_cast<char>(text[0] - 'a' + 'A');
-  return text;
-}
 
 std::string join_list(const std::vector<std::string>& items, const char* last) {
   std::string text;
@@ -21,17 +18,15 @@ std::string join_list(const std::vector<std::string>& items, const char* last) {
 
 Step::Step(std::string_view line) : line_(line) {
   while (!line.empty()) {
-    const size_t end = std::min(line.find(' '), line.size());
-    const std::string_view part = line.substr(0, end);
-    line.remove_prefix(std::min(end + 1, line.size()));
+    const std::string_view part = take_token(line, ' ');
     if (part.empty()) continue;
-    const size_t equals = part.find('=');
+    const auto named = split_once(part, '=');
     if (command_.empty()) {
       command_ = part;
-    } else if (equals == std::string_view::npos) {
+    } else if (!named) {
       words_.emplace_back(part);
-    } else if (!named_.emplace(part.substr(0, equals), part.substr(equals + 1)).second) {
-      reject(std::string(part.substr(0, equals)) + " is given twice");
+    } else if (!named_.emplace(named->first, named->second).second) {
+      reject(std::string(named->first) + " is given twice");
     }
   }
 }
@@ -70,10 +65,7 @@ std::optional<std::string> Step::take(const char* name) {
 int64_t Step::integer(const char* name, int64_t default_value, int64_t min, int64_t max) {
   const auto given = take(name);
   if (!given) return default_value;
-  int64_t value = 0;
-  const char* const end = given->data() + given->size();
-  const auto [rest, error] = std::from_chars(given->data(), end, value);
-  if (error == std::errc() && rest == end && value >= min && value <= max) return value;
+  if (const auto value = parse_integer<int64_t>(*given); value && *value >= min && *value <= max) return *value;
   const std::string bound = max == INT64_MAX ? " on" : " to " + std::to_string(max);
   reject(std::string(name) + " expects a whole number from " + std::to_string(min) + bound + ", not " + *given);
   return default_value;

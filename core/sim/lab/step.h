@@ -73,7 +73,6 @@ class Step {
   std::optional<LabError> error_;
 };
 
-std::string capitalized(std::string text);
 // "1, 2 and 3"
 std::string join_list(const std::vector<std::string>& items, const char* last = "and");
 

@@ -8,6 +8,7 @@
 #include "cluster/transport/net/tls.h"
 #include "core/foundation/base/hex.h"
 #include "core/foundation/base/sha2.h"
+#include "core/foundation/base/split.h"
 #include "core/foundation/json/json.h"
 #include "core/foundation/model/settings.h"
 #include "core/foundation/model/settings_load.h"
@@ -38,12 +39,10 @@ std::map<std::string, std::string> read_profile(const std::string& variable, con
   std::map<std::string, std::string> values;
   bool is_wanted = false;
   for (std::string_view rest = text.ok() ? std::string_view(*text) : ""; !rest.empty();) {
-    const size_t size = std::min(rest.find('\n'), rest.size() - 1) + 1;
-    const std::string_view line = trim_whitespace(rest.substr(0, size));
-    rest.remove_prefix(size);
+    const std::string_view line = trim_whitespace(take_token(rest, '\n'));
     if (line.starts_with('[')) is_wanted = line == "[" + profile + "]" || line == "[profile " + profile + "]";
-    if (const size_t equals = line.find('='); is_wanted && equals != std::string_view::npos)
-      values[std::string(trim_whitespace(line.substr(0, equals)))] = trim_whitespace(line.substr(equals + 1));
+    if (const auto pair = split_once(line, '='); is_wanted && pair)
+      values[std::string(trim_whitespace(pair->first))] = trim_whitespace(pair->second);
   }
   return values;
 }

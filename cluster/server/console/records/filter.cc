@@ -7,6 +7,8 @@
 #include <compare>
 #include <cstring>
 
+#include "core/foundation/base/split.h"
+
 namespace ottla::console {
 namespace {
 
@@ -21,10 +23,10 @@ std::string_view without_quotes(std::string_view text) {
 }
 
 bool has_header(const RecordView& record, std::string_view wanted) {
-  const size_t equals = wanted.find('=');
+  const auto pair = split_once(wanted, '=');
   for (const HeaderView header : record.headers()) {
-    if (header.key.text() != wanted.substr(0, equals)) continue;
-    if (equals == wanted.npos || (header.value && header.value->text() == wanted.substr(equals + 1))) return true;
+    if (header.key.text() != (pair ? pair->first : wanted)) continue;
+    if (!pair || (header.value && header.value->text() == pair->second)) return true;
   }
   return false;
 }

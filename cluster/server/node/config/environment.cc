@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cctype>
 
+#include "core/foundation/base/split.h"
 #include "core/foundation/model/quoted.h"
 #include "core/foundation/model/settings.h"
 #include "core/foundation/model/settings_handles.h"
@@ -63,9 +64,7 @@ bool is_about_security(std::string_view setting) {
 std::map<std::string, std::string> environment_of_process() {
   std::map<std::string, std::string> variables;
   for (char** entry = os::environment(); *entry != nullptr; ++entry) {
-    const std::string_view text = *entry;
-    if (const size_t equals = text.find('='); equals != std::string_view::npos)
-      variables.emplace(text.substr(0, equals), text.substr(equals + 1));
+    if (const auto pair = split_once(*entry, '=')) variables.emplace(pair->first, pair->second);
   }
   return variables;
 }

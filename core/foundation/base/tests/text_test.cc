@@ -1,4 +1,4 @@
-// Bytes as text and text as bytes: UTF-8, base64, hexadecimal.
+// Reading and writing text: UTF-8, base64, hexadecimal, integers and separators.
 #include <gtest/gtest.h>
 #include <rapidcheck.h>
 
@@ -8,6 +8,8 @@
 
 #include "core/foundation/base/base64.h"
 #include "core/foundation/base/hex.h"
+#include "core/foundation/base/parse_integer.h"
+#include "core/foundation/base/split.h"
 #include "core/foundation/base/utf8.h"
 
 namespace ottla {
@@ -98,6 +100,18 @@ TEST(Base64, round_trip) {
     RC_ASSERT(back.has_value());
     RC_ASSERT(back->view() == BytesView(bytes));
   }));
+}
+
+TEST(Split, splits_at_the_first_separator) {
+  EXPECT_EQ(split_once("a=b=", '='), std::pair(std::string_view("a"), std::string_view("b=")));
+  EXPECT_FALSE(split_once("a", '=').has_value());
+  std::string_view rest = "a,,b";
+  for (const std::string_view expected : {"a", "", "b", ""}) EXPECT_EQ(take_token(rest, ','), expected);
+}
+
+TEST(ParseInteger, accepts_only_a_whole_number_in_range) {
+  EXPECT_EQ(parse_integer<int8_t>("-128"), -128);
+  for (const char* text : {"", "128", "1 ", " 1", "+1", "1.0"}) EXPECT_FALSE(parse_integer<int8_t>(text)) << text;
 }
 
 TEST(Hex, round_trip) {

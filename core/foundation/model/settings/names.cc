@@ -4,6 +4,7 @@
 #include <span>
 
 #include "core/foundation/base/assert.h"
+#include "core/foundation/base/split.h"
 #include "core/foundation/model/edit_distance.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/quoted.h"
@@ -65,12 +66,6 @@ bool is_same_word(std::string_view a, std::string_view b) {
   return a == b || (shorter > kPrefixMin && edit_distance(a, b, 2) < 2);
 }
 
-std::string_view take_word(std::string_view& rest) {
-  const std::string_view word = rest.substr(0, rest.find('.'));
-  rest.remove_prefix(std::min(word.size() + 1, rest.size()));
-  return word;
-}
-
 struct WordOverlap {
   size_t shared = 0;
   size_t words = 0;  // in both names
@@ -82,12 +77,12 @@ struct WordOverlap {
 
 WordOverlap word_overlap(std::string_view a, std::string_view b) {
   WordOverlap found;
-  for (std::string_view rest = b; !rest.empty(); take_word(rest)) ++found.words;
+  for (std::string_view rest = b; !rest.empty(); take_token(rest, '.')) ++found.words;
   while (!a.empty()) {
-    const std::string_view word = take_word(a);
+    const std::string_view word = take_token(a, '.');
     ++found.words;
     bool is_shared = false;
-    for (std::string_view rest = b; !rest.empty() && !is_shared;) is_shared = is_same_word(word, take_word(rest));
+    for (std::string_view rest = b; !rest.empty() && !is_shared;) is_shared = is_same_word(word, take_token(rest, '.'));
     found.shared += is_shared ? 1 : 0;
   }
   return found;

@@ -1,24 +1,17 @@
 #include "core/foundation/model/settings/rules.h"
 
 #include <algorithm>
-#include <charconv>
 #include <vector>
 
+#include "core/foundation/base/parse_integer.h"
 #include "core/foundation/base/pattern.h"
+#include "core/foundation/base/split.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/settings_load.h"
 #include "core/foundation/model/topic_name.h"
 
 namespace ottla {
 namespace {
-
-template <class Number>
-std::optional<Number> number_of(std::string_view text) {
-  Number n{};
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), n);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return n;
-}
 
 template <class Holds>
 bool each(std::string_view value, Holds is_valid) {
@@ -55,7 +48,7 @@ std::optional<Duration> parse_iso_duration(std::string_view text) {
   Duration sum;
   const auto take = [&](char unit, int64_t unit_s) {
     const auto amount = take_amount(text, unit);
-    if (amount) sum = sum + Duration::from_s(unit_s) * number_of<int64_t>(*amount).value_or(INT64_MAX);
+    if (amount) sum = sum + Duration::from_s(unit_s) * parse_integer<int64_t>(*amount).value_or(INT64_MAX);
     return amount.has_value();
   };
   if (!text.starts_with('P')) return std::nullopt;
@@ -89,7 +82,7 @@ bool is_listener_name(std::string_view name) {
 std::optional<ParsedEndpoint> read_endpoint(std::string_view text) {
   const size_t colon = text.rfind(':');
   if (colon == std::string_view::npos) return std::nullopt;
-  const auto port = number_of<uint16_t>(text.substr(colon + 1));
+  const auto port = parse_integer<uint16_t>(text.substr(colon + 1));
   if (!port) return std::nullopt;
   std::string_view host = text.substr(0, colon);
   if (host.starts_with('[') && host.ends_with(']') && host.size() > 2) {
@@ -112,7 +105,7 @@ std::optional<ParsedListener> read_listener(std::string_view text) {
 std::optional<ParsedVoter> read_voter(std::string_view text) {
   const size_t at = text.find('@');
   if (at == std::string_view::npos) return std::nullopt;
-  const auto id = number_of<int32_t>(text.substr(0, at));
+  const auto id = parse_integer<int32_t>(text.substr(0, at));
   const auto endpoint = read_endpoint(text.substr(at + 1));
   if (!id || *id < 0 || !endpoint || endpoint->host.empty() || endpoint->port == 0) return std::nullopt;
   return ParsedVoter{*id, *endpoint};
@@ -128,9 +121,8 @@ bool are_listener_names(std::string_view value) { return each(value, is_listener
 
 bool are_protocols_of_listeners(std::string_view value) {
   return each(value, [](std::string_view part) {
-    const size_t colon = part.find(':');
-    return colon != std::string_view::npos && is_listener_name(part.substr(0, colon)) &&
-           is_protocol(part.substr(colon + 1));
+    const auto pair = split_once(part, ':');
+    return pair && is_listener_name(pair->first) && is_protocol(pair->second);
   });
 }
 
@@ -152,10 +144,8 @@ bool are_voters(std::string_view value) {
 bool are_throttled_replicas(std::string_view value) {
   if (trim_whitespace(value) == "*") return true;
   return each(value, [](std::string_view part) {
-    const size_t colon = part.find(':');
-    if (colon == std::string_view::npos) return false;
-    const auto partition = number_of<int32_t>(part.substr(0, colon));
-    const auto broker = number_of<int32_t>(part.substr(colon + 1));
+    const auto partition = parse_integer<int32_t>(take_token(part, ':'));
+    const auto broker = parse_integer<int32_t>(part);
     return partition && broker && *partition >= 0 && *broker >= 0;
   });
 }
@@ -164,7 +154,7 @@ bool are_counts_of_addresses(std::string_view value) {
   return each(value, [](std::string_view part) {
     const size_t colon = part.rfind(':');
     if (colon == std::string_view::npos || colon == 0) return false;
-    const auto count = number_of<int32_t>(part.substr(colon + 1));
+    const auto count = parse_integer<int32_t>(part.substr(colon + 1));
     return count && *count >= 0;
   });
 }
@@ -179,9 +169,8 @@ bool are_client_selectors(std::string_view value) {
                                           "client_source_port"};
     constexpr Pattern::Bounds kBounds{limits::kPatternSizeMax, limits::kPatternProgramMax, limits::kPatternDepthMax};
     if (std::ranges::count(part, '=') != 1 || part.ends_with('=')) return false;
-    const size_t equals = part.find('=');
-    return std::ranges::count(kKeys, trim_whitespace(part.substr(0, equals))) == 1 &&
-           Pattern::compile(trim_whitespace(part.substr(equals + 1)), kBounds).ok();
+    const std::string_view key = trim_whitespace(take_token(part, '='));
+    return std::ranges::count(kKeys, key) == 1 && Pattern::compile(trim_whitespace(part), kBounds).ok();
   });
 }
 
