@@ -13,7 +13,8 @@ import urllib.parse
 import confluent_kafka
 import ottla
 import pytest
-from consoles import OTTLA, ROOT, Api, Refused, eventually
+from consoles import OTTLA, ROOT, Api, Refused
+from harness.waiting import eventually
 
 
 @pytest.fixture
@@ -125,7 +126,7 @@ def test_pages_of_records_leave_none_out_and_repeat_none(cluster, api, topic, se
         commits = dice.random() < 0.7
         producer.commit_transaction(60) if commits else producer.abort_transaction(60)
         kept += [f"n{serial}." for serial in numbers if commits]
-    assert eventually(
+    eventually(
         lambda: all(
             partition["lastStableOffset"] == partition["highWatermark"]
             for partition in api.view_topic(topic=topic)["shown"]
@@ -243,7 +244,7 @@ def test_a_search_comes_back_to_a_partition_that_was_offline_when_it_began():
         )
         api, given = Api(cluster.console().url), {"topic": "orders", "from": "-1h"}
         (node := cluster.leader("orders", 1)).kill()
-        assert eventually(lambda: api.view_topic(topic="orders")["offlinePartitions"] == 1)
+        eventually(lambda: api.view_topic(topic="orders")["offlinePartitions"] == 1)
         first = api.read_records(**given)
         assert (sorted(values(first["records"])), first["unavailable"]) == (["0 0", "2 0"], [1])
         node.restart(), cluster.wait()
@@ -358,11 +359,11 @@ def test_the_activity_has_what_happened_before_anybody_looked():
         def count(kind):
             return sum(event["partitions"] or 1 for event in api.describe_activity()["events"] if event["kind"] == kind)
 
-        assert eventually(lambda: (count("nodeDown"), count("isrShrink"), count("election")) == (1, 6, 2))
+        eventually(lambda: (count("nodeDown"), count("isrShrink"), count("election")) == (1, 6, 2))
         events = {event["kind"]: event for event in cluster.admin.run("describe_activity")["events"]}
         assert (events["isrShrink"]["node"], events["isrShrink"]["topic"]) == (dead.number, "orders")
         assert abs(events["nodeDown"]["timestamp"] / 1000 - time.time()) < 120
-        assert eventually(
+        eventually(
             lambda: (
                 write(cluster, "orders", [{"value": "x"}])
                 or any(sample["bytesIn"] for sample in api.describe_activity()["history"])
@@ -382,7 +383,7 @@ def test_a_node_that_is_cut_off_does_not_bring_its_old_metadata_into_a_page(node
         assert leaders() == {1, 2, 3}
         api.call("fault/cut", {"node": node})
         others = {1, 2, 3} - {node}
-        assert eventually(
+        eventually(
             lambda: all(
                 node not in cluster.admin.run("metadata", {"node": other})["topics"][0]["partitions"][0]["isr"]
                 for other in others

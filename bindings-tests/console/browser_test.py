@@ -17,7 +17,8 @@ import threading
 import confluent_kafka
 import ottla
 import pytest
-from consoles import NARROW, OTTLA, ROOT, WIDE, Api, eventually, fetched, real_nodes, running, tools
+from consoles import NARROW, OTTLA, ROOT, WIDE, Api, fetched, real_nodes, running, tools
+from harness.waiting import eventually
 from shop_cluster import LATER_ORDER, ORDER, PAGES, shop
 
 pytestmark = pytest.mark.slow
@@ -42,7 +43,7 @@ def rows(tab):
 
 
 def await_rows(tab, expected):
-    assert eventually(lambda: rows(tab) == expected), rows(tab)
+    eventually(lambda: rows(tab) == expected, lambda: rows(tab))
 
 
 def download(tab, kind):
@@ -105,7 +106,7 @@ def test_a_topic_is_created_changed_and_deleted(nodes, tab):
     tab.go("/topics/life").click("Delete").fill(confirm="lif")
     assert tab.page.locator("dialog footer button:last-child").is_disabled()
     tab.fill(confirm="life").submit("ottla topic delete life", "life is deleted")
-    assert eventually(lambda: "life" not in nodes.kafka.topics())
+    eventually(lambda: "life" not in nodes.kafka.topics())
 
 
 def test_the_command_that_a_dialog_shows_does_the_same(nodes, tab):
@@ -124,7 +125,7 @@ def test_a_name_that_begins_with_a_dash_is_no_option_in_a_command(nodes, tab):
     tab.go("/topics").click("Create topic").fill(topic="-h", partitions=2)
     command = tab.sees("-- -h", within="dialog .command").page.locator("dialog .command code").inner_text()
     subprocess.run(command.replace("ottla", str(OTTLA), 1), shell=True, check=True)
-    assert eventually(lambda: nodes.api.status("view_topic", {"topic": "-h"}) == 200)
+    eventually(lambda: nodes.api.status("view_topic", {"topic": "-h"}) == 200)
     assert nodes.api.view_topic(topic="-h")["partitions"] == 2
 
 
@@ -255,9 +256,7 @@ def test_a_streams_group_shows_its_tasks(nodes, tab):
     join = {"groupId": "counter", "memberId": "m", "processId": "p", "rebalanceTimeoutMs": 60_000}
     join |= dict.fromkeys(("activeTasks", "standbyTasks", "warmupTasks"), [])
     join["topology"] = {"subtopologies": [{"subtopologyId": "0", "sourceTopics": ["words"]}]}
-    assert eventually(
-        lambda: nodes.kafka.admin.send_request("StreamsGroupHeartbeat", join, to="group counter")["activeTasks"]
-    )
+    eventually(lambda: nodes.kafka.admin.send_request("StreamsGroupHeartbeat", join, to="group counter")["activeTasks"])
     tab.go("/groups/counter").sees("streams group", "words-1", "Standby tasks", "0_0, 0_1").audit()
 
 
@@ -351,7 +350,7 @@ def test_replicas_are_moved_drained_and_balanced_after_a_plan(tmp_path, open_tab
         ).lacks("cordoned")
         nodes.run("config", "set", "node", "all", "ottla.replication.catch.up.bytes.per.second=100000000")
         tab.click("Balance").sees("to move").submit("ottla balance", "started")
-        assert eventually(lambda: [node["replicaCount"] for node in api.view_cluster()["nodes"]] == [4, 4, 4])
+        eventually(lambda: [node["replicaCount"] for node in api.view_cluster()["nodes"]] == [4, 4, 4])
         tab.click("Resume automatic moves").submit("ottla balance --resume", "are on")
 
 

@@ -14,11 +14,11 @@ import urllib.parse
 import pytest
 from harness import fetched
 from harness.fleet import Fleet
-from harness.node_program import OTTLA, eventually, stable_port
+from harness.node_program import OTTLA, stable_port
 
 ROOT = pathlib.Path(__file__).parents[2]
 
-__all__ = ["OTTLA", "eventually", "stable_port"]
+__all__ = ["OTTLA", "stable_port"]
 
 WIDE, NARROW = {"width": 1360, "height": 860}, {"width": 400, "height": 800}
 # Any other name does not resolve. A page at rebound.example is what an attacker's DNS would make of it.

@@ -16,10 +16,11 @@ import time
 
 import confluent_kafka
 import pytest
-from consoles import ROOT, eventually, running, stable_port
+from consoles import ROOT, running, stable_port
 
 # isort: split
 from harness import hostile_console as hostile
+from harness.waiting import eventually
 
 pytestmark = [pytest.mark.slow, pytest.mark.not_sanitized("it measures memory and processor time")]
 
@@ -145,7 +146,7 @@ class Target:
                     connection.sock.sendall(request)
             # Others are still served. This waits behind the flood, too.
             path = {self.console: "/api/v1/list_users", self.registry: "/subjects", self.metrics: "/metrics"}[url]
-            assert eventually(lambda: self.ask(url, "GET", path)[0] == 200), name
+            eventually(lambda: self.ask(url, "GET", path)[0] == 200, lambda: name)
 
     def raw(self, url, method, path, body=""):
         headers = {"Host": "localhost", "Content-Length": len(body), **self.headers(url)}
@@ -349,7 +350,7 @@ def test_the_console_counts_the_memory_of_parsed_schemas(target):
     values = [patterns(f"s{at}", 1) for at in range(5)]
     for topic, part in {"first": values[:1], "others": values[1:]}.items():
         target.write(topic, part)
-        assert eventually(lambda topic=topic: not target.call("read_records", topic=topic)["registryError"])
+        eventually(lambda topic=topic: not target.call("read_records", topic=topic)["registryError"])
     for query in ("", "?permanent=true"):
         assert target.ask(target.registry, "DELETE", f"/subjects/s0{query}")[0] == 200
     assert target.call("read_records", topic="first")["records"][0]["value"]["format"] == "hex"
@@ -383,7 +384,7 @@ def test_one_user_cannot_hold_the_console_or_keep_the_node_from_stopping(target)
 
     with target.measure("searches that nobody waits for", loop_s=5, process_s=12):
         with searches():
-            assert eventually(lambda: hostile.call(url, ann, "list_topics", {})[0] == 200)
+            eventually(lambda: hostile.call(url, ann, "list_topics", {})[0] == 200)
         target.call("list_topics")
     with searches():
         target.process.terminate()

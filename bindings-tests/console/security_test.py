@@ -10,7 +10,8 @@ import urllib.request
 
 import ottla
 import pytest
-from consoles import OTTLA, Api, Refused, eventually, real_nodes, running, stable_port
+from consoles import OTTLA, Api, Refused, real_nodes, running, stable_port
+from harness.waiting import eventually
 
 PASSWORD = 'a "pass" \\ word; password=x'
 SCHEMA = json.dumps({"type": "record", "name": "R", "fields": []})
@@ -234,7 +235,7 @@ def test_in_a_secure_embedded_cluster_faults_need_the_right_to_alter_it():
         acl = {"user": "guest", "operation": "alter", "type": "cluster"}
         for change, status in (("create_acl", 409), ("delete_acl", 403)):  # a permission counts from now on
             cluster.admin.run(change, acl)
-            assert eventually(lambda: guest.status("fault/resume", {"node": 1}) == status)
+            eventually(lambda: guest.status("fault/resume", {"node": 1}) == status)
 
 
 # --- Where a node has its console
@@ -294,4 +295,4 @@ def test_a_console_has_no_thread_and_no_connection_while_no_page_is_open(tmp_pat
         assert (connections, requests, "ottla-console\n" in names) == (0, 0, False)
         Api(process.url).view_cluster()
         assert cost() > (threads, 0, 0) and cost()[1] > 0
-        assert eventually(lambda: cost() == (threads, 0, 1))
+        eventually(lambda: cost() == (threads, 0, 1))

@@ -5,8 +5,9 @@ import subprocess
 import time
 
 import pytest
-from consoles import OTTLA, Api, eventually, real_nodes
+from consoles import OTTLA, Api, real_nodes
 from harness.fleet import get, samples
+from harness.waiting import eventually
 
 RECORDS = 10_000_000
 
@@ -68,7 +69,7 @@ def test_a_page_shows_within_half_a_second_with_30_000_partitions(tmp_path, open
         api, times = Api(nodes[1].console), {}
         for number, partitions in enumerate([10_000] + [100] * 200):
             api.create_topic(topic=f"topic-{number:03}", partitions=partitions, replicationFactor=1)
-        assert eventually(lambda: api.status("read_records", {"topic": "topic-200"}) == 200)
+        eventually(lambda: api.status("read_records", {"topic": "topic-200"}) == 200)
         subprocess.run("sync")
         tab = open_tab(nodes[1].console + "/#/access").sees("no authorizer")
         for path, text in {

@@ -6,13 +6,13 @@ import os
 import re
 import subprocess
 import sys
-import time
 import urllib.request
 
 from harness import protocol
 from harness.clients import CLIENTS
 from harness.fetched import OLD_RELEASES
 from harness.node import PROGRAM, Node, Nodes
+from harness.waiting import eventually
 from pages import ROOT
 
 METRICS = """\
@@ -127,16 +127,17 @@ def metrics(folder):
         subprocess.run([PROGRAM, "group", "reset", "billing", "orders", "--to", "earliest", *address], check=True)
         assert subprocess.run([PROGRAM, "topic", "create", "orders", *address], capture_output=True).returncode == 1
         subprocess.run([PROGRAM, "topic", "create", "copy", "--set", "ottla.mirror.source=a", *address], check=True)
-        deadline, found = time.monotonic() + 60, {}
-        while True:  # until every metric has shown its labels, and one node is the controller
-            pages = [scrape(nodes[id]) for id in (1, 2, 3)]
-            found |= {name: facts for page in pages for name, facts in page.items() if facts[2] is not None}
+        found, pages = {}, []
+
+        def is_complete():
+            """Every metric has shown its labels, and one node is the controller."""
+            pages[:] = [scrape(nodes[id]) for id in (1, 2, 3)]
+            found.update({name: facts for page in pages for name, facts in page.items() if facts[2] is not None})
             for name in (name for name in pages[0] if name.startswith(OF_SECURE_LISTENERS)):
                 found[name] = (*pages[0][name][:2], ["listener"])
-            if all(page.keys() <= found.keys() for page in pages) and len({len(page) for page in pages}) > 1:
-                break
-            assert time.monotonic() < deadline, pages
-            time.sleep(0.1)
+            return all(page.keys() <= found.keys() for page in pages) and len({len(page) for page in pages}) > 1
+
+        eventually(is_complete, lambda: pages)
     sections, order = collections.defaultdict(str), list(max(pages, key=len))
     for name, (kind, description, labels) in sorted(found.items(), key=lambda item: order.index(item[0])):
         title = next(title for title, pattern in METRIC_SECTIONS.items() if re.match(pattern, name))

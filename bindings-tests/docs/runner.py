@@ -15,6 +15,7 @@ import time
 import pytest
 import suite
 from harness import fetched
+from harness.waiting import eventually
 from pages import ROOT, SHELLS, PageError, check_excerpt, matches
 
 LONGEST_SECONDS = 180  # a JVM starts slowly on a busy machine
@@ -192,11 +193,13 @@ class Machine:
         out.touch()
         pid = self.shell.request(f"{re.sub(r' +#.*', '', command)} > {out} 2> {path} < /dev/null & echo $!")
         self.nodes.append((pid, path))
-        end = time.monotonic() + LONGEST_SECONDS
-        while "ready after" not in out.read_text():
-            if time.monotonic() > end or self.run(f"kill -0 {pid}")[0] != 0:
-                return 1, out.read_text() + path.read_text()
-            time.sleep(0.02)
+
+        def is_ready():
+            return "ready after" in out.read_text()
+
+        eventually(lambda: is_ready() or self.run(f"kill -0 {pid}")[0] != 0, path.read_text, LONGEST_SECONDS)
+        if not is_ready():
+            return 1, out.read_text() + path.read_text()
         return 0, out.read_text()
 
     def run_python(self, text):

@@ -3,9 +3,9 @@
 import contextlib
 import socket
 import subprocess
-import time
 
 from harness.node import reserved_port
+from harness.waiting import eventually
 
 READY_SECONDS = 120
 JAVA = [
@@ -69,12 +69,12 @@ class ApacheKafka:
             self.process = subprocess.Popen(
                 [*self.command, "kafka.Kafka", properties], stdin=subprocess.DEVNULL, stdout=out, stderr=out
             )
-        end = time.monotonic() + READY_SECONDS
-        while not is_up(self.address):
-            if self.process.poll() is not None or time.monotonic() > end:
-                self.__exit__()
-                raise AssertionError(f"Apache Kafka does not start:\n{log.read_text()[-3000:]}")
-            time.sleep(0.1)
+        try:
+            eventually(lambda: is_up(self.address) or self.process.poll() is not None)
+            assert self.process.poll() is None
+        except AssertionError:
+            self.__exit__()
+            raise AssertionError(f"Apache Kafka does not start:\n{log.read_text()[-3000:]}") from None
         return self.address
 
     def __exit__(self, *_):

@@ -10,7 +10,8 @@ import subprocess
 import urllib.error
 import urllib.request
 
-from harness.node_program import OTTLA, eventually, stable_port
+from harness.node_program import OTTLA, stable_port
+from harness.waiting import eventually
 
 # The same program, with a higher level of ottla.version.
 NEXT_RELEASE = str(pathlib.Path(OTTLA).parents[1] / "test/ottla_next")
@@ -104,7 +105,7 @@ class Member:
         return self.probe("ready")[0] == 200
 
     def await_ready(self):
-        assert eventually(self.is_ready), (self.probe("ready"), self.log())
+        eventually(self.is_ready, lambda: (self.probe("ready"), self.log()))
 
     def metrics(self):
         status, page = get(f"http://{self.host}:{self.probe_port}/metrics")

@@ -4,10 +4,10 @@ import contextlib
 import json
 import os
 import subprocess
-import time
 import urllib.request
 
 from harness.node import reserved_port
+from harness.waiting import eventually
 
 READY_SECONDS = 180
 QUICK_START = (
@@ -76,13 +76,17 @@ class LocalFlink:
             self.process = subprocess.Popen(
                 self.command, stdin=subprocess.DEVNULL, stdout=out, stderr=out, env=environment
             )
-        end = time.monotonic() + READY_SECONDS
-        while self.process.poll() is None and time.monotonic() < end:
-            with contextlib.suppress(OSError), urllib.request.urlopen(f"{self.gateway}/v1/info", timeout=READY_SECONDS):
-                return self
-            time.sleep(0.2)
-        self.__exit__()
-        raise AssertionError(f"Flink does not start:\n{self.log.read_text()[-3000:]}")
+        try:
+            eventually(self.is_up, lambda: self.log.read_text()[-3000:], READY_SECONDS)
+        except AssertionError:
+            self.__exit__()
+            raise
+        return self
+
+    def is_up(self):
+        assert self.process.poll() is None, f"Flink does not start:\n{self.log.read_text()[-3000:]}"
+        with contextlib.suppress(OSError), urllib.request.urlopen(f"{self.gateway}/v1/info", timeout=READY_SECONDS):
+            return True
 
     def __exit__(self, *_):
         self.process.kill()  # its files go, so it need not end well

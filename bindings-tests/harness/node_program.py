@@ -9,7 +9,6 @@ import re
 import signal
 import socket
 import subprocess
-import time
 
 from harness.raw_client import RawClient
 
@@ -29,13 +28,6 @@ def output_of(*arguments):
     assert done.returncode == 0 and done.stderr == "", done.stderr
     assert all(len(line) <= 80 for line in done.stdout.splitlines()) or "--json" in arguments, done.stdout
     return done.stdout
-
-
-def eventually(holds):
-    end = time.monotonic() + 60
-    while not (found := holds()) and time.monotonic() < end:
-        time.sleep(0.1)
-    return found
 
 
 PORT_LOCKS = collections.deque(maxlen=100)

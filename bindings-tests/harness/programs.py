@@ -2,9 +2,9 @@
 
 import signal
 import subprocess
-import time
 
 from harness import fetched
+from harness.waiting import eventually
 
 LONGEST_SECONDS = 120  # a JVM starts slowly on a busy machine
 
@@ -40,10 +40,11 @@ class Program:
         self.start()
 
     def wait_until(self, what, done):
-        """Waits until `done` returns something, and returns that."""
-        deadline = time.monotonic() + LONGEST_SECONDS
-        while not (result := done()):
-            assert self.process.poll() is None, f"it ended before {what}:\n{self.output()}"
-            assert time.monotonic() < deadline, f"{what} takes more than {LONGEST_SECONDS} s:\n{self.output()}"
-            time.sleep(0.05)
-        return result
+        """Like eventually(), but fails at once if the program ends."""
+
+        def result():
+            found = done()
+            assert found or self.process.poll() is None, f"it ended before {what}:\n{self.output()}"
+            return found
+
+        return eventually(result, lambda: f"{what}:\n{self.output()}")

@@ -3,7 +3,8 @@
 import functools
 import socket
 import struct
-import time
+
+from harness.waiting import eventually
 
 
 def crc_entry(n):
@@ -133,14 +134,15 @@ class RawClient:
 
         The coordinator's responses come from the only node.
         """
-        for _ in range(200):  # until there is a coordinator
+
+        def init_producer():
             response = self.request(22, 1, string(id) + struct.pack(">i", 60_000))
-            error, producer, epoch = struct.unpack_from(">hqh", response, 4)
+            error, *producer_and_epoch = struct.unpack_from(">hqh", response, 4)
             if error == 0:
-                break
-            self.request(10, 1, string(id) + b"\1")
-            time.sleep(0.1)
-        assert error == 0, error
+                return producer_and_epoch
+            self.request(10, 1, string(id) + b"\1")  # FindCoordinator creates the coordinator's topic
+
+        producer, epoch = eventually(init_producer, "there is no coordinator", 20)
         response = self.request(
             24,
             1,

@@ -6,9 +6,9 @@ import pathlib
 import re
 import subprocess
 import tempfile
-import time
 
 from harness.node import PROGRAM, Node
+from harness.waiting import eventually
 
 TIMEOUT_SECONDS = 30
 
@@ -110,8 +110,9 @@ class SecuredNode(Node):
 
     def wait_for_line(self, *parts, since=0):
         """Returns the first line of the log that has all the parts."""
-        deadline = time.monotonic() + TIMEOUT_SECONDS
-        while not (found := [line for line in self.output[since:] if all(part in line for part in parts)]):
-            assert time.monotonic() < deadline, "".join(self.output)
-            time.sleep(0.05)
-        return found[0]
+        lines = eventually(
+            lambda: [line for line in self.output[since:] if all(part in line for part in parts)],
+            lambda: "".join(self.output),
+            TIMEOUT_SECONDS,
+        )
+        return lines[0]

@@ -12,6 +12,7 @@ import pytest
 
 from harness import fetched
 from harness.programs import Program
+from harness.waiting import eventually
 
 TIMEOUT_SECONDS = 120
 FAST_RECONNECT = {
@@ -37,14 +38,6 @@ FAST_FAILOVER = {
     "topic.metadata.refresh.fast.interval.ms": 50,
     "topic.metadata.refresh.interval.ms": 500,
 }
-
-
-def await_true(what, condition):
-    deadline = time.monotonic() + TIMEOUT_SECONDS
-    while not (result := condition()):
-        assert time.monotonic() < deadline, what
-        time.sleep(0.1)
-    return result
 
 
 def describe_difference(found, expected):
@@ -73,8 +66,8 @@ class Topic:
 
     def await_isr(self):
         """The leader, as soon as Metadata shows full ISRs for all topics."""
-        deadline = time.monotonic() + TIMEOUT_SECONDS
-        while True:
+
+        def leader():
             with contextlib.suppress(Exception):  # nodes may be down, and the client may not know it yet
                 topics = self.admin.list_topics(timeout=1).topics
                 if all(
@@ -83,8 +76,8 @@ class Topic:
                     for partition in topic.partitions.values()
                 ):
                     return topics["t"].partitions[0].leader
-            assert time.monotonic() < deadline, "a replica does not rejoin the ISR"
-            time.sleep(0.05)
+
+        return eventually(leader, "a replica does not rejoin the ISR")
 
 
 class Writer(threading.Thread):
@@ -200,10 +193,8 @@ class Ticker(Writer):
         self.producer.flush(TIMEOUT_SECONDS)  # or the last record's time would be that of a later poll
 
     def await_more(self, count):
-        wanted, deadline = self.sent + count, time.monotonic() + TIMEOUT_SECONDS
-        while len(self.times) < wanted:
-            assert time.monotonic() < deadline, "nothing is acknowledged any more"
-            time.sleep(0.05)
+        wanted = self.sent + count
+        eventually(lambda: len(self.times) >= wanted, "nothing is acknowledged any more")
 
     def longest_pause_ms(self):
         assert self.producer.flush(TIMEOUT_SECONDS) == 0 and not self.failures

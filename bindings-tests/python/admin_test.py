@@ -1,6 +1,7 @@
 """Admin operations: partitions, groups and their members, and the health of a cluster."""
 
 import asyncio
+import contextlib
 import json
 import os
 import re
@@ -10,7 +11,7 @@ import time
 
 import ottla
 import pytest
-from helpers import GROUP_PROTOCOLS, ROOT
+from helpers import GROUP_PROTOCOLS, ROOT, eventually
 
 
 def test_a_topic_describes_its_partitions(kafka, name):
@@ -105,20 +106,15 @@ def test_all_groups_are_listed_when_other_nodes_have_taken_those_of_a_dead_one()
 
 
 def test_a_cluster_tells_its_problems_and_which_nodes_can_stop():
-    def wait_until(holds):
-        deadline = time.monotonic() + 60
-        while not holds():
-            assert time.monotonic() < deadline
-            time.sleep(0.02)
 
     with ottla.Cluster(nodes=3) as cluster:
         cluster.create_topic("orders", 3, replication_factor=3, settings={"min.insync.replicas": 2})
-        wait_until(lambda: cluster.admin.describe_cluster()["problems"] == [] and cluster.admin.can_stop(3))
+        eventually(lambda: cluster.admin.describe_cluster()["problems"] == [] and cluster.admin.can_stop(3), seconds=60)
         assert not cluster.admin.can_stop(2, 3)
         with pytest.raises(ottla.Error, match="INVALID_ARGUMENT: the cluster has no node 7, only nodes 1, 2 and 3"):
             cluster.admin.can_stop(7)
         cluster.nodes[2].kill()
-        wait_until(lambda: cluster.admin.describe_cluster()["health"] == "degraded")
+        eventually(lambda: cluster.admin.describe_cluster()["health"] == "degraded", seconds=60)
         assert not cluster.admin.can_stop(2)
         reasons = " ".join(problem["problem"] for problem in cluster.admin.run("can_stop", {"nodes": [2]})["problems"])
         assert "would lose its majority" in reasons and "would refuse writes" in reasons
@@ -161,14 +157,12 @@ def test_a_producer_looks_for_a_partition_that_it_does_not_know(kafka, name):
     kafka.create_topic(name, partitions=1)
     kafka.topic(name).send(b"x").result()
     kafka.alter_topic(name, partitions=2)
-    deadline = time.monotonic() + 30  # far below metadata.max.age.ms
-    while True:
-        try:
-            assert kafka.topic(name).send(b"y", partition=1).result().partition == 1
-            break
-        except ottla.UnknownTopicError:
-            assert time.monotonic() < deadline
-            time.sleep(0.02)
+
+    def send():
+        with contextlib.suppress(ottla.UnknownTopicError):
+            return kafka.topic(name).send(b"y", partition=1).result()
+
+    assert eventually(send).partition == 1  # its limit is far below metadata.max.age.ms
 
 
 def test_admin_operations_run_on_an_event_loop(servers, name):

@@ -2,12 +2,11 @@
 
 import datetime
 import threading
-import time
 
 import ottla
 import pytest
 import suite
-from helpers import GROUP_PROTOCOLS, SECONDS
+from helpers import GROUP_PROTOCOLS, SECONDS, eventually
 
 SIZE = suite.count(20, 2000)
 DAY_MS = 86_400_000
@@ -70,13 +69,6 @@ def transaction_state(cluster):
     response = cluster.admin.send_request("DescribeTransactions", {"transactionalIds": ["x"]}, to="transaction x")
     [state] = response["transactionStates"]
     return state["transactionState"] or ottla.ErrorCode(state["errorCode"]).name
-
-
-def eventually(condition):
-    deadline = time.monotonic() + SECONDS
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.01)
 
 
 def test_retention_has_run_on_every_replica_and_later_records_are_new(cluster):

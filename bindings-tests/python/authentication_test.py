@@ -9,6 +9,7 @@ import time
 
 import ottla
 import pytest
+from helpers import eventually
 from ottla._client.settings import read_properties
 
 
@@ -77,9 +78,7 @@ def test_an_outage_is_not_blamed_on_a_password_that_was_wrong_earlier():
         kafka.topics()
         cluster.nodes[0].kill()
         with pytest.raises(ottla.NotConnectedError):
-            for _ in range(3000):  # until the client has noticed
-                kafka._client.connect(0)
-                time.sleep(0.01)
+            eventually(lambda: kafka._client.connect(0) and False, "the client does not notice")
 
 
 def test_a_new_controller_does_not_bring_the_first_password_back(tmp_path):

@@ -1,25 +1,26 @@
 """Chaos repeats its faults, keeps to its limits, and explains a failure. recipes_test.py runs applications under it."""
 
 import re
-import time
 
 import ottla
 import pytest
-from helpers import SECONDS
+from helpers import eventually
 
 KILLS_NODE_2 = 5  # a seed that does so in its first round
 
 
 def wait_for(cluster, chaos, text, count=1):
     """The descriptions of its faults, up to the one with which `text` has occurred so often."""
-    deadline = time.monotonic() + SECONDS
-    while True:
-        faults = [fault["description"] for fault in cluster._fault("history", after=chaos.id)]
+
+    def history():
+        return [fault["description"] for fault in cluster._fault("history", after=chaos.id)]
+
+    def up_to_text():
+        faults = history()
         found = [at for at, description in enumerate(faults) if text in description]
-        if len(found) >= count:
-            return faults[: found[count - 1] + 1]
-        assert time.monotonic() < deadline, faults
-        time.sleep(0.01)
+        return len(found) >= count and faults[: found[count - 1] + 1]
+
+    return eventually(up_to_text, history)
 
 
 @pytest.fixture

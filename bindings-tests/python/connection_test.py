@@ -8,6 +8,7 @@ import time
 
 import ottla
 import pytest
+from helpers import eventually
 
 SECONDS = 30
 
@@ -114,10 +115,12 @@ def test_a_range_ends_although_its_last_offsets_were_compacted_away():
         prices.send(1, key="tea")
         prices.send(2, key="milk")
         early = prices.read()
-        end = time.monotonic() + SECONDS
-        while values(early) == [1, 2] and time.monotonic() < end:
+
+        def is_compacted():
             prices.send(3, key="milk").result()
-            time.sleep(0.02)
+            return values(early) != [1, 2]
+
+        eventually(is_compacted)
         assert values(early) == [1]
 
 

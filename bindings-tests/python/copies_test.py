@@ -19,20 +19,13 @@ import http_proxy
 import ottla
 import pytest
 from harness.raw_client import crc32c
+from helpers import eventually
 from ottla._commands.program import PATH
 
 
 @dataclasses.dataclass
 class Order:
     id: int
-
-
-def until(holds):
-    end = time.monotonic() + 30
-    while not (found := holds()):
-        assert time.monotonic() < end
-        time.sleep(0.02)
-    return found
 
 
 def fill(cluster):
@@ -88,7 +81,7 @@ def test_a_mirror_between_secure_clusters_copies_all_and_shows_no_secret(tmp_pat
         with mirror.start() as copier:
             seen = pathlib.Path(f"/proc/{copier._process.pid}/cmdline")
             assert not seen.exists() or not any(secret in seen.read_text() for secret in secrets)
-            until(lambda: [(each["state"], each["lag"]) for each in mirror.status()] == [("mirroring", 0)] * 2)
+            eventually(lambda: [(each["state"], each["lag"]) for each in mirror.status()] == [("mirroring", 0)] * 2)
             with pytest.raises(ottla.Error, match="is a read-only mirror"):
                 target.topic("paid").send(b"early").result()
             assert mirror.promote()["topics"] == ["orders", "paid"]
@@ -143,16 +136,16 @@ def test_a_mirror_follows_new_topics_partitions_and_settings(source, target):
         source.alter_topic("orders", partitions=3)
         source.admin.change_settings("topic", "orders", {"retention.ms": 5_000_000})
         source.topic("late").send(b"tea").result()
-        until(lambda: target.topics() == ["late", "orders"] and len(target.topic("late").read()) == 1)
-        until(lambda: len(target.topic("orders").partitions()) == 3)
-        until(lambda: "5000000" in [each["value"] for each in target.admin.describe_settings("topic", "orders")])
+        eventually(lambda: target.topics() == ["late", "orders"] and len(target.topic("late").read()) == 1)
+        eventually(lambda: len(target.topic("orders").partitions()) == 3)
+        eventually(lambda: "5000000" in [each["value"] for each in target.admin.describe_settings("topic", "orders")])
 
 
 def test_a_failover_needs_no_source_and_aborts_what_is_open(source, target):
     mirror = ottla.Mirror(source, target)
     with source.transactional("open") as till, mirror.start(), till.transaction() as transaction:
         transaction.send("paid", b"open").result()
-        until(lambda: any(each["partitionsWithOpenTransactions"] for each in mirror.status()))
+        eventually(lambda: any(each["partitionsWithOpenTransactions"] for each in mirror.status()))
         with pytest.raises(ottla.TimedOutError, match="paid-0 has an open transaction"):
             mirror.promote(timeout=1)
         assert ottla.Mirror("127.0.0.1:1", target).failover()["abortedTransactions"] == {"paid": 1}
@@ -242,7 +235,7 @@ def test_schemas_that_cannot_be_copied_show_in_the_status(source, target):
     target.subject("other-value").register('"string"')
     mirror = ottla.Mirror(source, target)
     with mirror.start():
-        until(lambda: "cannot copy schemas" in (mirror.status()[0]["problem"] or ""))
+        eventually(lambda: "cannot copy schemas" in (mirror.status()[0]["problem"] or ""))
 
 
 def test_a_deleted_topic_is_restored_into_its_cluster_whose_registry_stays_as_it_is(source, tmp_path):
@@ -283,7 +276,7 @@ def test_each_side_of_a_move_has_its_own_schema_ids(source, target):
 def test_clusters_that_mirror_each_other_keep_their_own_schema_ids(source, target):
     target.topic("back").send(b"tea").result()
     with ottla.Mirror(source, target, topics="orders").start():
-        until(lambda: "orders-value" in target.subjects())
+        eventually(lambda: "orders-value" in target.subjects())
     with ottla.Mirror(target, source, topics="back").start():
         first = target.subject("first").register(record_schema("first"))
         ottla.Mirror(target, source, topics="back").promote()
@@ -429,7 +422,7 @@ def test_a_copier_ends_with_its_parent(script, source, tmp_path):
         os._exit(0)
     """)
     pid = child.process.stdout.readline().strip()
-    until(lambda: subprocess.run(["ps", "-ostat=", "-p", pid], capture_output=True).stdout[:1] in (b"", b"Z"))
+    eventually(lambda: subprocess.run(["ps", "-ostat=", "-p", pid], capture_output=True).stdout[:1] in (b"", b"Z"))
     child.process.communicate()
 
 

@@ -2,11 +2,10 @@
 
 import os
 import pickle
-import time
 
 import ottla
 import pytest
-from helpers import needs_threads_in_a_fork
+from helpers import eventually, needs_threads_in_a_fork
 
 SECONDS = 30
 
@@ -198,8 +197,6 @@ def test_a_failure_is_logged_although_nobody_waits(caplog):
         orders.send(b"1").result(SECONDS)
     with caplog.at_level("ERROR", "ottla"):
         orders.send(b"2")
-        end = time.monotonic() + SECONDS
-        while not caplog.records and time.monotonic() < end:
-            time.sleep(0.05)
+        eventually(lambda: caplog.records)
     assert "a record for topic orders was not stored: TIMED_OUT" in caplog.text
     connection._release()

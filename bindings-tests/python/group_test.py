@@ -7,7 +7,7 @@ import time
 
 import ottla
 import pytest
-from helpers import GROUP_PROTOCOLS
+from helpers import GROUP_PROTOCOLS, eventually
 
 SECONDS = 30
 
@@ -105,12 +105,10 @@ def test_a_slow_handler_is_named_and_the_loop_joins_again(servers, name, caplog)
         topic.send_many(range(3))
         seen = []
         with topic.consume(name, follow=False) as records:
-            end = time.monotonic() + SECONDS
             for record in records:
                 seen.append(record.value)
-                while len(seen) == 2 and not caplog.records:
-                    assert time.monotonic() < end
-                    time.sleep(0.01)
+                if len(seen) == 2:
+                    eventually(lambda: caplog.records)
     assert "did not poll for max.poll.interval.ms, so it leaves the group" in caplog.text
     assert f"group={name} topic={name} partition=0 offset=1" in caplog.text
     assert seen in ([0, 1, 1, 2], [0, 1, 0, 1, 2]), "what was not committed comes again"

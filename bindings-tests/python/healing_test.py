@@ -9,6 +9,7 @@ import time
 import ottla
 import pytest
 import suite
+from helpers import eventually
 from ottla.faults._isolation import Isolation
 
 ROUNDS = suite.count(0, 20)
@@ -28,10 +29,11 @@ def kill(*numbers):
 
 def cut_until_fenced(cluster):
     cluster.cut(1)
-    while any(
-        1 in partition["isr"] for partition in cluster.admin.run("metadata", {"node": 2})["topics"][0]["partitions"]
-    ):
-        time.sleep(0.1)
+
+    def partitions():
+        return cluster.admin.run("metadata", {"node": 2})["topics"][0]["partitions"]
+
+    eventually(lambda: all(1 not in partition["isr"] for partition in partitions()))
 
 
 BREAKS = {

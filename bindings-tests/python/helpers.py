@@ -1,14 +1,15 @@
 """What the tests of the Python package share, beside the fixtures."""
 
+import functools
 import pathlib
 import signal
 import socket
 import subprocess
 import sys
-import time
 
 import pytest
 import suite
+from harness import waiting
 
 ROOT = pathlib.Path(__file__).parents[2]
 API_VERSIONS_REQUEST = bytes.fromhex("0000000a001200000000004dffff")  # ApiVersions 0, correlation 77
@@ -25,12 +26,8 @@ GROUP_PROTOCOLS = {
 }
 
 
-def eventually(condition):
-    deadline = time.monotonic() + SECONDS
-    while not (result := condition()):
-        assert time.monotonic() < deadline
-        time.sleep(0.02)
-    return result
+# This limit is below a group's session timeout, so that a member that only times out fails a test.
+eventually = functools.partial(waiting.eventually, seconds=SECONDS)
 
 
 def responds(servers):

@@ -2,12 +2,12 @@
 
 import re
 import socket
-import time
 from concurrent.futures import ThreadPoolExecutor
 
 import confluent_kafka
 import ottla
 import pytest
+from helpers import eventually
 
 
 @pytest.fixture
@@ -74,8 +74,7 @@ def test_a_stop_can_be_interrupted(tmp_path, interruption):
         node = next(node for node in cluster.nodes if node != cluster.controller)
         cluster.cut(node)  # so that it waits for the controller
         stop = threads.submit(node.stop)
-        while not stopped_so_far(cluster) and not stop.done():
-            time.sleep(0.001)
+        eventually(lambda: stopped_so_far(cluster) or stop.done())
         getattr(cluster, interruption)()
         with pytest.raises(ottla.Error, match="while it was stopping|was closed"):
             stop.result()

@@ -176,10 +176,7 @@ def test_offsets_that_compaction_has_removed_take_no_place_of_a_worker(caplog):
             jobs.send(-1, key="replaced").result()
         cluster.nodes[0].kill()
         cluster.nodes[0].restart()  # this syncs the closed segments, for which the compaction waits
-        deadline = time.monotonic() + SECONDS
-        while any(record.value == 11 for record in jobs.read()):
-            assert time.monotonic() < deadline
-            time.sleep(0.05)
+        eventually(lambda: all(record.value != 11 for record in jobs.read()))
         for prefetch in (1, 3, 100):
             queue = jobs.queue(f"workers-{prefetch}", follow=False, prefetch=prefetch)
             assert [(job.value, job.attempt) for job in queue if job.value >= 0] == [(0, 1), (4, 1), (8, 1)]

@@ -5,7 +5,7 @@ import time
 
 import ottla
 import pytest
-from helpers import GROUP_PROTOCOLS, SECONDS
+from helpers import GROUP_PROTOCOLS, SECONDS, eventually
 
 WORKER = """
 import ottla
@@ -32,10 +32,10 @@ def transactional_worker(servers, name, protocol):
 
 
 def members_when(kafka, group, condition):
-    deadline = time.monotonic() + SECONDS
-    while not condition(members := kafka.group(group).members()):
-        assert time.monotonic() < deadline, members
-        time.sleep(0.02)
+    def matching():
+        return condition(members := kafka.group(group).members()) and [members]  # an empty list may match
+
+    [members] = eventually(matching, kafka.group(group).members)
     return members
 
 

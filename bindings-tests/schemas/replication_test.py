@@ -6,11 +6,11 @@ import http.client
 import itertools
 import signal
 import threading
-import time
 
 import ottla
 import pytest
 from harness.node import Nodes
+from harness.waiting import eventually
 from rest import TIMEOUT_SECONDS, Rest, record, url_of
 
 TOPIC = "__schemas"
@@ -21,17 +21,12 @@ def topics_of(kafka):
     return {topic["name"]: topic for topic in kafka.admin.send_request("Metadata", {"topics": None})["topics"]}
 
 
-def until(condition):
-    deadline = time.monotonic() + TIMEOUT_SECONDS
-    while not (result := condition()):
-        assert time.monotonic() < deadline
-        time.sleep(0.02)
-    return result
-
-
 def answered(call):
     """Repeats a request as clients do, while it gets a status of 500 or more."""
-    return until(lambda: (response := call()).status < 500 and "Ottla-Stale" not in response.headers and response)
+    return eventually(
+        lambda: (response := call()).status < 500 and "Ottla-Stale" not in response.headers and response,
+        seconds=TIMEOUT_SECONDS,
+    )
 
 
 def test_only_a_write_that_succeeds_creates_the_topic():
@@ -100,7 +95,9 @@ def nodes(tmp_path):
 
 
 def leader_of(nodes):
-    return until(lambda: [id for id in (1, 2, 3) if nodes[id].metrics()["ottla_registry_leads"]])[0]
+    return eventually(
+        lambda: [id for id in (1, 2, 3) if nodes[id].metrics()["ottla_registry_leads"]], seconds=TIMEOUT_SECONDS
+    )[0]
 
 
 def test_three_nodes_lose_their_leader_during_concurrent_registrations(nodes):
@@ -115,7 +112,7 @@ def test_three_nodes_lose_their_leader_during_concurrent_registrations(nodes):
                 response = call(registries[next(turns)])
                 return response.status < 500 and response
 
-        return until(attempt).value  # so a 404 fails
+        return eventually(attempt, seconds=TIMEOUT_SECONDS).value  # so a 404 fails
 
     def work(writer):
         for number in itertools.takewhile(lambda _: not stop.is_set(), itertools.count()):
@@ -129,7 +126,9 @@ def test_three_nodes_lose_their_leader_during_concurrent_registrations(nodes):
 
     def wait_for_progress():
         goal = len(acknowledged) + 40
-        until(lambda: len(acknowledged) >= goal or any(writer.done() for writer in writers))
+        eventually(
+            lambda: len(acknowledged) >= goal or any(writer.done() for writer in writers), seconds=TIMEOUT_SECONDS
+        )
 
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
         writers = [pool.submit(work, writer) for writer in range(4)]

@@ -7,8 +7,9 @@ import http.client
 import json
 import re
 import ssl
-import time
 import urllib.parse
+
+from harness.waiting import eventually
 
 TIMEOUT_SECONDS = 30
 
@@ -21,10 +22,7 @@ def record(name, *fields):
 
 def url_of(node):
     """Of a node that runs as a process."""
-    deadline = time.monotonic() + TIMEOUT_SECONDS
-    while not (found := re.search(r"schema registry at (\S+)", "".join(node.output[::-1]))):
-        assert time.monotonic() < deadline, "".join(node.output)
-        time.sleep(0.01)
+    found = eventually(lambda: re.search(r"schema registry at (\S+)", "".join(node.output[::-1])), lambda: node.output)
     return found[1]
 
 

@@ -12,7 +12,6 @@ import multiprocessing
 import os
 import pickle
 import threading
-import time
 import urllib.error
 import urllib.request
 from decimal import Decimal
@@ -21,6 +20,7 @@ from typing import Annotated, Optional, TypedDict, Union
 import ottla
 import pydantic
 import pytest
+from harness.waiting import eventually
 from typed_classes import (
     BILL,
     BILL_AS_DICT,
@@ -182,10 +182,7 @@ def test_records_outlive_their_connection_which_leaves_no_thread(shared_cluster,
     with ottla.connect(shared_cluster.bootstrap_servers) as other:
         [record] = other.topic(name, value=Order).read()
     assert record.value == pickle.loads(pickle.dumps(record)).value == Order(1, "tea")
-    deadline = time.monotonic() + 30
-    while set(os.listdir("/proc/self/task")) - threads:
-        assert time.monotonic() < deadline
-        time.sleep(0.01)
+    eventually(lambda: set(os.listdir("/proc/self/task")) <= threads, seconds=30)
 
 
 @pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")

@@ -8,10 +8,11 @@ import time
 import ottla
 import pytest
 import suite
+from harness.waiting import eventually
 from ottla.sql.runtime import feed, snapshot, task
 from ottla.sql.runtime.pipeline import Pipeline
 from ottla.sql.runtime.worker import LocalWorker
-from shop import SECONDS, Shop, definition_of, state_keys, stream, table, until
+from shop import SECONDS, Shop, definition_of, state_keys, stream, table
 
 pytestmark = pytest.mark.thorough
 
@@ -70,7 +71,7 @@ def add_partitions(kafka, topic, count):
         "CreatePartitions", {"topics": [{"name": topic, "count": count, "assignments": None}]}
     )
     assert response["results"][0]["errorCode"] == 0
-    until(lambda: len(kafka.topic(topic).partitions()) == count, "the partitions exist")
+    eventually(lambda: len(kafka.topic(topic).partitions()) == count, "the partitions exist")
 
 
 def numbers(kafka, partitions=1):
@@ -93,7 +94,7 @@ def test_a_failure_at_each_point_loses_and_doubles_nothing(kafka, monkeypatch):
     faults.strike(shop, "_commit", "_replay")
     snapshot_each_step(monkeypatch)
     faults.armed.update((name, "_cut") for name in shop.queries)
-    until(lambda: not faults.armed, "each query has a snapshot")
+    eventually(lambda: not faults.armed, "each query has a snapshot")
     never_snapshot(monkeypatch)
     shop.send()
     shop.wait()
@@ -126,7 +127,7 @@ def test_a_snapshot_that_is_not_whole_is_ignored(kafka, monkeypatch):
     assert sum(key.startswith("file/") for key in state_keys(kafka, "seconds")) == 2
     monkeypatch.setattr(snapshot, "_TRANSACTION_PIECES_MAX", 100)
     snapshot_each_step(monkeypatch)
-    until(lambda: "step" not in state_keys(kafka, "seconds"), "a snapshot is whole")
+    eventually(lambda: "step" not in state_keys(kafka, "seconds"), "a snapshot is whole")
     never_snapshot(monkeypatch)
     kafka.sql("PAUSE seconds")
     kafka.sql("RESUME seconds")
@@ -204,7 +205,7 @@ def test_the_state_topic_of_a_query_without_state_does_not_grow(kafka, monkeypat
     for n in range(5):
         source.send({"n": n})
         query.wait()
-    until(lambda: state_keys(kafka, "copied") == ["snapshot"], "the older records are deleted")
+    eventually(lambda: state_keys(kafka, "copied") == ["snapshot"], "the older records are deleted")
     assert kafka.group("_ottla_sql_copied").offsets() == {("numbers", 0): 5}
 
 
@@ -223,7 +224,7 @@ def test_a_truncated_source_pauses_a_query():
                 kafka.unclean_election(source, to=3)
             with ottla.connect(kafka.bootstrap_servers) as other:
                 other.topic("numbers", value="json").send_many([{"n": 3}, {"n": 4}])
-            until(lambda: fault.hits, "the query has found the new leader")
+            eventually(lambda: fault.hits, "the query has found the new leader")
         with pytest.raises(ottla.Error, match="query total is paused: .*truncated to offset 1"):
             query.wait()
 
@@ -238,7 +239,7 @@ def test_lost_records_pause_a_query(kafka, monkeypatch, loss):
     query.wait()
     if loss == "unread":
         snapshot_each_step(monkeypatch)
-        until(lambda: "step" not in state_keys(kafka, "total"), "it has a snapshot")
+        eventually(lambda: "step" not in state_keys(kafka, "total"), "it has a snapshot")
     kafka.sql("PAUSE total")
     if loss == "created again":
         kafka.delete_topic("numbers")
@@ -275,7 +276,7 @@ def test_an_output_that_is_too_large_pauses_until_the_topic_takes_it(kafka):
     kafka.admin.send_request(
         "IncrementalAlterConfigs", {"resources": [{"resourceType": 2, "resourceName": "texts", "configs": [change]}]}
     )
-    until(lambda: feed.topic_settings(kafka, "texts")["max.message.bytes"] == "2000000", "the limit is raised")
+    eventually(lambda: feed.topic_settings(kafka, "texts")["max.message.bytes"] == "2000000", "the limit is raised")
     kafka.sql("RESUME texts")
     query.wait()
     assert [len(row["text"]) for row in stream(kafka, "texts")] == [500] * 20 + [1, 1_500_000]
@@ -401,7 +402,7 @@ def test_a_query_outlasts_an_outage_and_does_not_delay_the_close():
         kafka.close()
         assert time.monotonic() - started < 15  # less than any timeout of a transaction
         node.restart()
-        until(
+        eventually(
             lambda: not any(thread.name.startswith("ottla-sql") for thread in threading.enumerate()), "all threads end"
         )
 

@@ -30,16 +30,6 @@ QUERIES = {
 }
 
 
-def until(condition, what, seconds=SECONDS):
-    """Returns the first true result."""
-    deadline, interval = time.monotonic() + seconds, 0.01
-    while not (result := condition()):
-        assert time.monotonic() < deadline, f"this has not happened: {what}"
-        time.sleep(interval)
-        interval = min(1.2 * interval, 0.2)
-    return result
-
-
 def stream(kafka, topic):
     return [record.value for record in kafka.topic(topic, value="json").read()]
 

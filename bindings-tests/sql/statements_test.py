@@ -11,9 +11,9 @@ import warnings
 
 import ottla
 import pytest
+from harness.waiting import eventually
 from ottla.sql.runtime import worker
 from ottla.sql.runtime.catalog import Catalog
-from shop import until
 
 ORDERS = """
     CREATE STREAM orders (id BIGINT, customer VARCHAR, amount INT) WITH (partitions = 2);
@@ -222,7 +222,7 @@ def test_a_program_runs_no_other_definition_than_its_own(kafka, other):
     own, catalog = query._definition, Catalog(other)
     source = dataclasses.replace(own.sources[0], topic="secret")
     catalog.put(dataclasses.replace(own, select=dataclasses.replace(own.select, sql="SELECT -id AS id FROM orders")))
-    until(lambda: query.status().state == "stopped", "the program has left the query")
+    eventually(lambda: query.status().state == "stopped", "the program has left the query")
     catalog.put(dataclasses.replace(own, sources=(source,), id="0123abcd"))
     with pytest.warns(RuntimeWarning, match="exists with a different definition, so this program does not run it"):
         assert kafka.sql(text).status().state == "stopped"

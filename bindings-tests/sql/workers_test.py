@@ -16,10 +16,11 @@ import ottla
 import pytest
 import suite
 from harness.node import PROGRAM, Nodes
+from harness.waiting import eventually
 from ottla.sql.runtime import snapshot
 from ottla.sql.runtime.catalog import Catalog
 from ottla.sql.runtime.worker import Worker
-from shop import SECONDS, Shop, state_keys, stream, until
+from shop import SECONDS, Shop, state_keys, stream
 
 pytestmark = pytest.mark.thorough
 
@@ -69,7 +70,7 @@ def owners(catalog, states=("running",)):
 
 def await_owners(catalog, *processes):
     pids = {process.pid for process in processes}
-    until(lambda: set(owners(catalog).values()) <= pids, f"only {pids} run tasks")
+    eventually(lambda: set(owners(catalog).values()) <= pids, f"only {pids} run tasks")
 
 
 @contextlib.contextmanager
@@ -121,7 +122,7 @@ def test_killed_workers_and_leaders_lose_and_double_nothing(tmp_path, spawn):
         worker_kills, leader_kills, seconds = 0, 0, {False: [], True: []}
         with flowing(shop):
             while worker_kills + leader_kills < KILLS:
-                until(is_in_sync, "all replicas are in sync")
+                eventually(is_in_sync, "all replicas are in sync")
                 leader = choice.choice(kafka.topic(choice.choice(topics)).partitions()).leader
                 found = kafka.admin.send_request(
                     "FindCoordinator", {"keyType": 0, "coordinatorKeys": ["_ottla_sql_workers"]}
@@ -142,7 +143,7 @@ def test_killed_workers_and_leaders_lose_and_double_nothing(tmp_path, spawn):
                 worker_kills, leader_kills = worker_kills + len(victims), leader_kills + 1
                 if leader_kills % 4 == 0 and worker_kills + leader_kills < KILLS:  # the next round hits the recoveries
                     pids = {worker.pid for worker in workers}
-                    until(lambda pids=pids: set(owners(catalog, ANY_STATE).values()) <= pids, "all tasks start")
+                    eventually(lambda pids=pids: set(owners(catalog, ANY_STATE).values()) <= pids, "all tasks start")
                 else:
                     await_owners(catalog, *workers)
                     seconds[is_coordinator].append(round(time.monotonic() - killed, 1))
@@ -178,7 +179,7 @@ def test_a_source_is_compacted_while_the_worker_is_down(kafka, servers, spawn):
         left = read & {(record.partition, record.offset) for record in kafka.topic("customers").read()}
         return len(left) < len(read) / 4
 
-    until(is_compacted, "most of what the query has read is removed")
+    eventually(is_compacted, "most of what the query has read is removed")
     spawn(servers, *SHORT_SESSION)
     shop.check()
 
@@ -197,7 +198,7 @@ def test_a_paused_worker_wakes_up(kafka, servers, spawn):
         shop.wait()
         zombie.send_signal(signal.SIGCONT)
         group = kafka.group("_ottla_sql_workers")
-        until(lambda: sum(bool(member.partitions) for member in group.members()) == 2, "both have slots")
+        eventually(lambda: sum(bool(member.partitions) for member in group.members()) == 2, "both have slots")
         shop.wait()
         successor.terminate()
         assert successor.wait(SECONDS) == 0
@@ -219,9 +220,9 @@ def test_a_query_of_a_program_goes_to_the_workers_when_the_program_ends(kafka, s
     kafka.sql("CREATE STREAM numbers (n BIGINT)")
     catalog = Catalog(kafka)
     worker = spawn(servers, *SHORT_SESSION)
-    until(lambda: any(member.partitions for member in kafka.group("_ottla_sql_workers").members()), "it has slots")
+    eventually(lambda: any(member.partitions for member in kafka.group("_ottla_sql_workers").members()), "it has slots")
     program = spawn(servers, program=OWNER)
-    until(lambda: owners(catalog) == {("copied", 0): program.pid}, "the program runs its query")
+    eventually(lambda: owners(catalog) == {("copied", 0): program.pid}, "the program runs its query")
     query = kafka.sql("CREATE OR REPLACE STREAM copied AS SELECT n FROM numbers", run=False)
     for n in range(5):
         kafka.topic("numbers", value="json").send({"n": n})

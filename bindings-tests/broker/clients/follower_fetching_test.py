@@ -5,6 +5,7 @@ import time
 
 import pytest
 from harness.node import Nodes
+from harness.waiting import eventually
 
 TIMEOUT_SECONDS = 60
 SELECTOR = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
@@ -28,10 +29,7 @@ def partition(admin):
 
 
 def await_isr(admin, ids):
-    deadline = time.monotonic() + TIMEOUT_SECONDS
-    while sorted(partition(admin).isrs) != sorted(ids):
-        assert time.monotonic() < deadline, partition(admin).isrs
-        time.sleep(0.05)
+    eventually(lambda: sorted(partition(admin).isrs) == sorted(ids), lambda: partition(admin).isrs, TIMEOUT_SECONDS)
 
 
 def produce(confluent, nodes, first, end):

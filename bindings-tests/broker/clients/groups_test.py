@@ -4,6 +4,7 @@ import time
 
 from harness.clients import Record
 from harness.matrix import each, needs
+from harness.waiting import eventually
 
 PARTITIONS = 6
 RECORDS = 60  # records written at each step
@@ -25,14 +26,12 @@ class Group:
         self.read += self.client.call("leave", member=member)["read"]
 
     def wait(self, what, done):
-        deadline = time.monotonic() + SECONDS
-        while True:
-            members = self.client.call("describe_members")["members"]
-            assert all(m["error"] is None for m in members.values()), members
-            if done(members):
-                return
-            assert time.monotonic() < deadline, f"{what}: {members}"
-            time.sleep(0.05)
+        def members():
+            found = self.client.call("describe_members")["members"]
+            assert all(m["error"] is None for m in found.values()), found
+            return found
+
+        eventually(lambda: done(members()), lambda: f"{what}: {members()}", SECONDS)
 
     def settle(self):
         """Every member has partitions, and together they have all."""

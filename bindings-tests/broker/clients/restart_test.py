@@ -4,7 +4,6 @@ import contextlib
 import dataclasses
 import signal
 import threading
-import time
 
 import pytest
 import suite
@@ -12,6 +11,7 @@ from harness.clients import REFEREE, Record, Refused, drivers_of, there
 from harness.matrix import needs
 from harness.node import Node
 from harness.secured import SecuredNode
+from harness.waiting import eventually
 
 AT_ONCE = 20  # records per command
 SETTLED = 3  # fully acknowledged commands between two restarts
@@ -50,12 +50,6 @@ class Workload:
         except BaseException as problem:  # the test of this client reports it
             self.error = repr(problem)
 
-    def makes_progress(self, from_whole, deadline):
-        """Waits for more fully acknowledged commands. Returns False if none come."""
-        while self.whole < from_whole + SETTLED and time.monotonic() < deadline and not self.error:
-            time.sleep(0.01)
-        return self.whole >= from_whole + SETTLED
-
 
 @pytest.fixture(scope="module")
 def standalone(tmp_path_factory):
@@ -91,11 +85,16 @@ def run(workloads, standalone):
         thread.start()
     try:
         for by in (signal.SIGKILL, signal.SIGTERM, None):
-            before = {name: workload.whole for name, workload in workloads.items()}
-            deadline = time.monotonic() + LONGEST_SECONDS
-            for name, workload in workloads.items():
-                if not workload.makes_progress(before[name], deadline):
-                    workload.error = workload.error or f"nothing was acknowledged for {LONGEST_SECONDS} s"
+            wanted = {name: workload.whole + SETTLED for name, workload in workloads.items()}
+
+            def stalled():
+                return [each for name, each in workloads.items() if each.whole < wanted[name] and not each.error]
+
+            try:
+                eventually(lambda: not stalled(), seconds=LONGEST_SECONDS)
+            except AssertionError:  # only the tests of these clients fail
+                for workload in stalled():
+                    workload.error = f"nothing was acknowledged for {LONGEST_SECONDS} s"
             if by is not None:
                 standalone.restart(by)
     finally:

@@ -7,6 +7,7 @@ import time
 import pytest
 from harness.clients import STARTED, Record, record_of
 from harness.matrix import needs
+from harness.waiting import eventually
 
 ACCEPT, RELEASE, REJECT, RENEW = 1, 2, 3, 4
 SECONDS = 60
@@ -25,10 +26,7 @@ class Member:
         return [Job(record["offset"], record["attempt"], record_of(record, record["partition"])) for record in records]
 
     def take(self):
-        deadline = time.monotonic() + SECONDS
-        while not (jobs := self.poll()):
-            assert time.monotonic() < deadline, "no record arrives"
-        return jobs
+        return eventually(self.poll, "no record arrives", SECONDS)
 
     def acknowledge(self, types):
         self.driver.call("share_acknowledge", member=self.name, types=list(types))

@@ -28,7 +28,8 @@ from confluent_kafka.serialization import SerializationContext
 from harness.fleet import Fleet
 from harness.node import PROGRAM
 from harness.programs import Program
-from harness.writers import TIMEOUT_SECONDS, await_true
+from harness.waiting import eventually
+from harness.writers import TIMEOUT_SECONDS
 from migration_test import fetch
 
 NODES = suite.stress(1, 3)
@@ -92,9 +93,9 @@ class Cluster(Fleet):
         stack.callback(self.close)
         self.start()
         self.folder, self.admin_file = folder, self[1].data / "ottla.secure/admin.properties"
-        self.registry_url = await_true("a registry", lambda: re.search(r"registry at (\S+)\n", self[1].log()))[1]
+        self.registry_url = eventually(lambda: re.search(r"registry at (\S+)\n", self[1].log()), "a registry")[1]
         self.kafka = stack.enter_context(ottla.connect(config=self.admin_file, timeout=TIMEOUT_SECONDS))
-        await_true("all nodes have joined", lambda: len(self.kafka.admin.describe_cluster()["nodes"]) == NODES)
+        eventually(lambda: len(self.kafka.admin.describe_cluster()["nodes"]) == NODES, "all nodes have joined")
 
     def admin(self, *words):
         return run(*words, "--command-config", self.admin_file)
@@ -175,11 +176,14 @@ class Application:
         return collections.Counter(record.value for record in self.cluster.read(self.output))
 
     def await_results(self, inputs):
-        deadline = time.monotonic() + TIMEOUT_SECONDS
-        while missing := self.expected(inputs) - self.results():
-            is_waiting = self.program.process.poll() is None and time.monotonic() < deadline
-            assert is_waiting, f"{self.output} lacks {missing.most_common(20)}:\n{self.program.output()[-5000:]}"
-            time.sleep(0.2)
+        def missing():
+            return self.expected(inputs) - self.results()
+
+        def report():
+            return f"{self.output} lacks {missing().most_common(20)}:\n{self.program.output()[-5000:]}"
+
+        eventually(lambda: not missing() or self.program.process.poll() is not None, report)
+        assert not missing(), report()
 
 
 class Streams(Application):
@@ -375,7 +379,7 @@ def test_applications_move_one_at_a_time_and_miss_nothing(stack, source, applica
         target.add_user(each.name)
         each.program.end()  # before its producer, so that it leaves work for the target
         count = len(each.acknowledged)
-        await_true("more input", lambda: len(each.acknowledged) > count + 5)
+        eventually(lambda: len(each.acknowledged) > count + 5, "more input")
         each.stop_writing()
         run("mirror", "promote", "--acls", *both, *(word for topic in each.topics for word in ("--topics", topic)))
         each.start(target)

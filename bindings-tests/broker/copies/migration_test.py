@@ -18,7 +18,7 @@ from harness import fetched
 from harness.apache import ApacheKafka
 from harness.node import PROGRAM, Nodes, reserved_port
 from harness.programs import Program
-from harness.writers import await_true
+from harness.waiting import eventually
 
 KILLS = suite.count(8, 100)
 CERTIFICATE = pathlib.Path(__file__).parents[3] / "cluster/transport/net/tests/testdata/localhost.pem"
@@ -102,17 +102,17 @@ def test_a_group_and_a_streams_application_move_from_kafka(confluent, tmp_path, 
         copier = stack.enter_context(subprocess.Popen([PROGRAM, "mirror", *map(str, both)]))
         stack.callback(copier.kill)
         consumed = consume_in_java(source, 100)
-        await_true("compaction", lambda: min(each.offset for each in kafka.topic("keyed").read()) > 0)
+        eventually(lambda: min(each.offset for each in kafka.topic("keyed").read()) > 0, "compaction")
         write_lines(kafka)
         streams.end()  # in the middle of its work
         write_lines(kafka)
         admin = kafka.admin
-        await_true(
-            "the abort",
+        eventually(
             lambda: all(
                 each["transactionalId"] == "till" or each["state"] != "ongoing"
                 for each in admin.list_transactions()["transactions"]
             ),
+            "the abort",
         )
 
         load.stop()
@@ -162,7 +162,7 @@ def test_kills_of_two_copiers_and_of_leaders_lose_and_double_nothing(confluent, 
                 continue
             cluster = source if number % 4 == 1 else target
             with ottla.connect(cluster.address) as connection:
-                await_true("a healthy cluster", lambda: connection.admin.describe_cluster()["health"] == "healthy")
+                eventually(lambda: connection.admin.describe_cluster()["health"] == "healthy", "a healthy cluster")
                 partitions = connection.topic(chance.choice(list(TOPICS))).partitions()
             leader = chance.choice(partitions).leader
             cluster.kill(leader)

@@ -13,7 +13,7 @@ import pytest
 import suite
 from copy_load import PARTITIONS, Load, create_topics, read_all
 from harness.node import PROGRAM, Nodes, reserved_port
-from harness.writers import await_true
+from harness.waiting import eventually
 
 SERVERS = suite.ROOT / "build/s3-servers/bin"
 KEY, SECRET = "operator", "a-secret-key"
@@ -60,7 +60,7 @@ def archive(request, tmp_path, monkeypatch):
         # SeaweedFS has buckets long before it has volumes, which only a large object needs.
         (tmp_path / "first").write_bytes(os.urandom(10_000_000))
         for words in ([url], [f"{url}/first", f"-T{tmp_path}/first"]):
-            await_true("the store", lambda: subprocess.run([*put, *words], capture_output=True).returncode == 0)
+            eventually(lambda: subprocess.run([*put, *words], capture_output=True).returncode == 0, "the store")
         yield "s3://backups/prod"
     finally:
         server.kill()

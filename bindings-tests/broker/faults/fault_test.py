@@ -16,6 +16,7 @@ import pytest
 import suite
 from harness.machines import machines
 from harness.node import Nodes
+from harness.waiting import eventually
 from harness.writers import FAST_RECONNECT, TIMEOUT_SECONDS, Counter, JavaCounter, Ticker, Topic, Transactor, others
 
 FAULT_SECONDS = suite.stress(3, 30)  # twice a broker's session timeout
@@ -31,13 +32,10 @@ def nodes(tmp_path):
 
 
 def await_writes(writers):
-    deadline = time.monotonic() + TIMEOUT_SECONDS
     for writer in writers:
-        stored = writer.stored
-        while writer.stored == stored:
-            assert not writer.failures[:5]
-            assert time.monotonic() < deadline, f"nothing of {type(writer).__name__} is acknowledged any more"
-            time.sleep(0.01)
+        stored, name = writer.stored, type(writer).__name__
+        eventually(lambda: writer.stored > stored or writer.failures, f"nothing of {name} is acknowledged any more")
+        assert not writer.failures[:5]
 
 
 def write_through(confluent, nodes, folder, faults):

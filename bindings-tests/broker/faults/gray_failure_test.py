@@ -24,9 +24,9 @@ from harness.fleet import Fleet, hanging_syncs, shifted_clock, with_environment
 from harness.loop_disks import loop_disks
 from harness.machines import machines
 from harness.node import PROGRAM, Nodes
-from harness.node_program import eventually
 from harness.protocol import Connection
-from harness.writers import Counter, await_true, others
+from harness.waiting import eventually
+from harness.writers import Counter, others
 
 SETTINGS = {"min.insync.replicas": 2, "offsets.topic.num.partitions": 3}
 PAUSE_MAX_SECONDS = suite.stress(25, 10)
@@ -83,7 +83,7 @@ def make_leader(address, id, topic, partition=0):
         ottla(address, "topic", "elect", topic)
         return of_partitions(address, "leader").get((topic, partition)) == id
 
-    await_true(f"node {id} leads {topic}", elect)
+    eventually(elect, f"node {id} leads {topic}")
 
 
 def place_controller(nodes, id, is_controller):
@@ -102,7 +102,7 @@ def place_controller(nodes, id, is_controller):
         time.sleep(1)
 
     if is_controller is not None:
-        await_true("the controller is the right node", is_placed)
+        eventually(is_placed, "the controller is the right node")
 
 
 # --- A node that has forgotten
@@ -169,7 +169,7 @@ def test_a_node_that_has_forgotten_loses_no_record(fault, tmp_path):
             assert nodes.run("consume", "t") == numbers(0, 3300), (id, order)
             assert nodes.total("ottla_loss_reports") == 0
             logs = [node.data / "t-0/00000000000000000000.log" for node in nodes]
-            assert eventually(lambda: len({log.exists() and log.read_bytes() for log in logs}) == 1)
+            eventually(lambda: len({log.exists() and log.read_bytes() for log in logs}) == 1)
             assert ("older copy" in ottla(nodes.address, "cluster")) == (fault is restore)
             assert report in logged_reports(nodes[id])
             assert ("ottla_directories_restored" in counted_reports(nodes[id])) == (fault is restore)
@@ -187,7 +187,7 @@ def test_a_voter_keeps_the_metadata_that_a_majority_has_forgotten(tmp_path):
         shutil.rmtree(nodes[1].data)
         (tmp_path / "copy").rename(nodes[1].data)
         nodes[1].start(), nodes[3].start()
-        assert eventually(lambda: "is the controller" in ottla(nodes[3].address, "cluster"))
+        eventually(lambda: "is the controller" in ottla(nodes[3].address, "cluster"))
         assert nodes[2].start().process.wait(60) != 0
         assert f"`ottla quorum recover --data {nodes[2].data}`" in nodes[2].log()
         assert "lacks records that were committed here" in logged_reports(nodes[2])
@@ -232,7 +232,7 @@ def test_kills_and_pauses_cause_no_report_of_a_forgetful_node(tmp_path, confluen
         stack.enter_context(echoes(nodes, 1, tmp_path, ["librdkafka"]))  # its group writes to a compacted log
         writer = Counter(confluent, nodes.address, 0, rest_seconds=0.2)
         stack.callback(writer.stop)
-        await_true("a record is acknowledged", lambda: writer.stored)
+        eventually(lambda: writer.stored, "a record is acknowledged")
 
         made, fault, end = collections.Counter(), "power cuts", time.monotonic() + suite.count(5, 3600)
         while time.monotonic() < end:
@@ -286,7 +286,7 @@ class Echo:
 
     def await_more(self):
         count = len(self.read)
-        await_true(f"{self.name} reads again", lambda: len(self.read) > count + 10)
+        eventually(lambda: len(self.read) > count + 10, f"{self.name} reads again")
 
     def longest_pause(self):
         times, values = zip(*self.read)
@@ -297,7 +297,7 @@ class Echo:
         """It writes a number when the one before is acknowledged. So the topic must have all up to its next one."""
         self.await_more()
         written = set(numbers(0, max(value for _, value in self.read) + 1).split())
-        await_true("no record is lost", lambda: written <= set(ottla(self.address, "consume", self.name).split()))
+        eventually(lambda: written <= set(ottla(self.address, "consume", self.name).split()), "no record is lost")
 
     def close(self):
         self.process.kill()
@@ -321,11 +321,11 @@ def expect_failover(nodes, id, is_controller, folder, fault, diagnosis, names=CL
             time.sleep(1)
             for client in clients:
                 client.await_more()
-            await_true(diagnosis, lambda: diagnosis in ottla(nodes[others(id)[0]].address, "cluster"))
+            eventually(lambda: diagnosis in ottla(nodes[others(id)[0]].address, "cluster"), diagnosis)
             pauses = {client.name: round(client.longest_pause(), 1) for client in clients}
         print("longest pauses in seconds:", pauses)
         if awaits_return:
-            await_true("the node is back", lambda: ottla(nodes.address, "cluster").endswith("Nothing is wrong."))
+            eventually(lambda: ottla(nodes.address, "cluster").endswith("Nothing is wrong."), "the node is back")
         for client in clients:
             if awaits_return and suite.stress(False, True):  # the records are then read from the node that was faulty
                 make_leader(nodes.address, id, client.name)
@@ -359,7 +359,7 @@ def test_clients_leave_a_leader_whose_second_directory_hangs(tmp_path, id, is_co
     def is_created_in_second(topic):
         nodes.run("topic", "create", topic, "--partitions", "1")
         places = second / f"{topic}-0", nodes[id].folder / f"data/{topic}-0"
-        assert eventually(lambda: any(place.exists() for place in places))
+        eventually(lambda: any(place.exists() for place in places))
         return places[0].exists()
 
     def fenced_count():
@@ -403,7 +403,7 @@ def test_storage_that_is_slow_for_all_nodes_causes_at_most_one_election(tmp_path
         writers = [Counter(confluent, nodes.address, partition, rest_seconds=0.2) for partition in range(3)]
         for writer in writers:
             stack.callback(writer.stop)
-        await_true("records are acknowledged", lambda: all(writer.stored for writer in writers))
+        eventually(lambda: all(writer.stored for writer in writers), "records are acknowledged")
         epochs, stored = of_partitions(nodes.address, "leaderEpoch"), sum(writer.stored for writer in writers)
 
         with existing(flag):
@@ -460,7 +460,7 @@ def test_a_node_whose_clock_is_ahead_deletes_nothing(tmp_path, id, is_controller
         place_controller(nodes, id, is_controller)
         for topic, partition in of_partitions(nodes.address, "leader"):  # those of the group's offsets, too
             make_leader(nodes.address, id, topic, partition)
-        assert eventually(lambda: f"The clock of node {id} is 8 days ahead" in ottla(nodes.address, "cluster"))
+        eventually(lambda: f"The clock of node {id} is 8 days ahead" in ottla(nodes.address, "cluster"))
         time.sleep(1)
         assert nodes.run("consume", "t") == numbers(0, 300)
         assert '"lag":0' in nodes.run("group", "describe", "billing", "--json")
@@ -480,7 +480,7 @@ def test_a_node_bootstraps_no_second_cluster_on_an_empty_volume(tmp_path, id, is
             node.stop()
         nodes[id].data, logged = tmp_path / "unmounted", len(nodes[id].log())
         nodes[id].start()
-        assert eventually(lambda: "waits for a node of the cluster" in nodes[id].log()[logged:])
+        eventually(lambda: "waits for a node of the cluster" in nodes[id].log()[logged:])
         assert not nodes[id].is_ready()
         for other in others(id):
             nodes[other].start()
@@ -495,4 +495,4 @@ def test_the_diagnosis_names_another_cluster_at_the_address_of_a_node(tmp_path):
         nodes[1].data = tmp_path / "unmounted"
         nodes[1].settings["node.id"] = 9  # with its old id, it would stop as soon as another node connects to it
         nodes[1].start().await_ready()
-        assert eventually(lambda: "runs at the address of node 1" in ottla(nodes[2].address, "cluster"))
+        eventually(lambda: "runs at the address of node 1" in ottla(nodes[2].address, "cluster"))

@@ -1,11 +1,12 @@
 """Faults on requests and the request log, as they look on the wire. inject_clients_test.py has real clients."""
 
 import contextlib
+import functools
 import pickle
 import time
 
 import pytest
-from harness import protocol
+from harness import protocol, waiting
 from harness.protocol import ERRORS, SERVED, Connection, batch, decode, encode
 
 ottla = pytest.importorskip("ottla", reason="there is no Python package: the package registry does not answer")
@@ -38,12 +39,8 @@ def ids(wire):
     return {topic["name"]: topic["topic_id"] for topic in wire.call("Metadata", 12, topics=None)["topics"]}
 
 
-def eventually(condition):
-    deadline = time.monotonic() + 30
-    while not (result := condition()):
-        assert time.monotonic() < deadline
-        time.sleep(0.01)
-    return result
+# This limit is below the clients' own timeouts, which would hide a missing response.
+eventually = functools.partial(waiting.eventually, seconds=30)
 
 
 def values(message, suffix):

@@ -13,7 +13,8 @@ import pytest
 from fault_test import PAUSE_MAX_MS, ROUNDS
 from harness import protocol
 from harness.node import Nodes
-from harness.writers import FAST_FAILOVER, TIMEOUT_SECONDS, Counter, Topic, Writer, await_true, others
+from harness.waiting import eventually
+from harness.writers import FAST_FAILOVER, TIMEOUT_SECONDS, Counter, Topic, Writer, others
 
 GROUP = "workers"
 Event = collections.namedtuple("Event", "offset attempt time")
@@ -67,8 +68,8 @@ def ask(node, api, version, **body):
 
 
 def coordinator(nodes):
-    return await_true(
-        "the group has no coordinator", lambda: max(0, ask(nodes[1], "FindCoordinator", 3, key=GROUP)["node_id"])
+    return eventually(
+        lambda: max(0, ask(nodes[1], "FindCoordinator", 3, key=GROUP)["node_id"]), "the group has no coordinator"
     )
 
 
@@ -92,7 +93,7 @@ def await_progress(workers):
         return sum(len(worker.confirmed) for worker in workers)
 
     wanted = confirmed() + 2000
-    await_true("no job is confirmed any more", lambda: confirmed() >= wanted)
+    eventually(lambda: confirmed() >= wanted, "no job is confirmed any more")
 
 
 def longest_pause_ms(workers, since):
@@ -105,9 +106,9 @@ def test_no_job_is_lost_and_no_confirmed_job_returns(confluent, nodes):
     topic = Topic(confluent, nodes, leader=others(first)[0])
     topic.await_isr()
     start = {"group_id": GROUP, "topics": [{"topic_name": "t", "partitions": [{"partition_index": 0}]}]}
-    await_true(
-        "the group is not created",
+    eventually(
         lambda: ask(nodes[first], "AlterShareGroupOffsets", 0, **start) and start_offset(nodes[first]) == 0,
+        "the group is not created",
     )
     pauses = []
     with contextlib.ExitStack() as stack:
@@ -118,7 +119,7 @@ def test_no_job_is_lost_and_no_confirmed_job_returns(confluent, nodes):
         for thread in (counter, *workers):
             stack.callback(thread.stop)
         for role in ["coordinator", "leader"] * ROUNDS:
-            roles = await_true("one node keeps both roles", lambda: separate_roles(nodes, topic))
+            roles = eventually(lambda: separate_roles(nodes, topic), "one node keeps both roles")
             await_progress(workers)
             victim, began = roles[role], time.monotonic()
             nodes.kill(victim)
@@ -129,7 +130,7 @@ def test_no_job_is_lost_and_no_confirmed_job_returns(confluent, nodes):
             print(f"{role} killed: pause {pauses[-1]:.0f} ms")
         counter.stop()
         counter.check()
-        await_true("the group does not finish", lambda: start_offset(nodes[coordinator(nodes)]) == counter.sent)
+        eventually(lambda: start_offset(nodes[coordinator(nodes)]) == counter.sent, "the group does not finish")
 
     assert not [failure for worker in workers for failure in worker.failures]
     assert set().union(*(worker.accepted for worker in workers)) == set(range(counter.sent)), "a job is lost"

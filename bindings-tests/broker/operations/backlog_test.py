@@ -12,7 +12,8 @@ import suite
 from harness.apache import ApacheKafka
 from harness.fleet import Fleet
 from harness.protocol import ERRORS, Connection, encode, send_from_new_producers
-from harness.writers import TIMEOUT_SECONDS, await_true
+from harness.waiting import eventually
+from harness.writers import TIMEOUT_SECONDS
 
 MIB = 1 << 20
 GROUP, TRANSACTION = 0, 1
@@ -52,9 +53,11 @@ def seconds_until_clean(data, count):
             return segment.stat().st_size > 5000
         return True
 
-    while dirty := list(filter(is_dirty, dirty)):
-        assert time.monotonic() - began < suite.stress(60, 600), f"{len(dirty)} partitions are not compacted"
-        time.sleep(0.2)
+    def are_clean():
+        dirty[:] = filter(is_dirty, dirty)
+        return not dirty
+
+    eventually(are_clean, lambda: f"{len(dirty)} partitions are not compacted", suite.stress(60, 600))
     return time.monotonic() - began
 
 
@@ -63,7 +66,7 @@ def test_many_small_partitions_are_compacted_and_stay_clean_after_a_kill(conflue
     with running(tmp_path, settings | suite.stress({"log.cleaner.backoff.ms": 2000}, {})) as nodes:
         write_duplicates(confluent, nodes.address, count)
         seconds = seconds_until_clean(nodes[1].data, count)
-        await_true("the cleaner ends", lambda: nodes.total("ottla_cleaner_backlog_logs") == 0)
+        eventually(lambda: nodes.total("ottla_cleaner_backlog_logs") == 0, "the cleaner ends")
         nodes.run("produce", "t", "--key-separator", ":", input="synced:journal")
         nodes[1].stop(signal.SIGKILL)
         nodes[1].start().await_ready()
@@ -105,7 +108,7 @@ def test_thousands_of_segments_delay_neither_the_cleaner_nor_retention_nor_a_sto
         for topic, setting in (("compacted", "cleanup.policy=compact"), ("expired", "retention.ms=1000")):
             with timed(topic):
                 nodes.run("config", "set", "topic", topic, setting)
-                await_true(f"the segments are {topic}", lambda: segments(topic) < 10)
+                eventually(lambda: segments(topic) < 10, f"the segments are {topic}")
         with timed("next stop"):
             assert nodes[1].stop() == 0
         print(f"seconds for {count} segments: {seconds}")
@@ -123,7 +126,7 @@ def at_coordinators(nodes, kind, names, api, version, body_of):
             found = connection.call("FindCoordinator", 4, key_type=kind, coordinator_keys=names)["coordinators"]
         return all(each["error_code"] == 0 and nodes[each["node_id"]] in nodes.running() for each in found) and found
 
-    responses, coordinators = {}, await_true("all have coordinators", find)
+    responses, coordinators = {}, eventually(find, "all have coordinators")
     for id in {each["node_id"] for each in coordinators}:
         own = [each["key"] for each in coordinators if each["node_id"] == id]
         with contextlib.closing(Connection(nodes[id].address)) as connection:
@@ -158,7 +161,7 @@ def names(prefix, round, count):
 def test_existing_groups_take_members_after_a_failover_of_full_coordinators(tmp_path):
     with running(tmp_path, {"ottla.memory.budget.bytes": suite.stress(128, 1024) * MIB}, 3) as nodes:
         nodes.run("topic", "create", "t", "--partitions", "50")
-        await_true("the coordinators load", lambda: commit(nodes, names("old", 0, 200), 50) == {"NONE"})
+        eventually(lambda: commit(nodes, names("old", 0, 200), 50) == {"NONE"}, "the coordinators load")
         rounds = next(round for round in itertools.count(1) if commit(nodes, names("old", round, 200), 50) != {"NONE"})
         print(f"new groups are refused after {200 * rounds}")
         nodes[1].stop()
@@ -172,7 +175,7 @@ def test_existing_groups_take_members_after_a_failover_of_full_coordinators(tmp_
             responses = at_coordinators(nodes, GROUP, names("old", 0, 100), "JoinGroup", 3, join).values()
             return {ERRORS[each["error_code"]] for each in responses}
 
-        await_true("the coordinators load", lambda: commit(nodes, names("old", 0, 200), 50) == {"NONE"})
+        eventually(lambda: commit(nodes, names("old", 0, 200), 50) == {"NONE"}, "the coordinators load")
         assert join_errors() == {"NONE"}
         assert "The groups of anonymous clients hold most" in diagnosis(nodes)
 
@@ -180,13 +183,13 @@ def test_existing_groups_take_members_after_a_failover_of_full_coordinators(tmp_
 def test_a_flood_of_transactional_ids_leaves_room_for_groups(tmp_path):
     with running(tmp_path, {"ottla.memory.budget.bytes": suite.stress(128, 1024) * MIB}) as nodes:
         nodes.run("topic", "create", "t", "--partitions", "1")
-        await_true("the coordinators load", lambda: init_transactions(nodes, names("id", 0, 2000)) == {"NONE"})
+        eventually(lambda: init_transactions(nodes, names("id", 0, 2000)) == {"NONE"}, "the coordinators load")
         rounds = next(
             round for round in itertools.count(1) if init_transactions(nodes, names("id", round, 2000)) != {"NONE"}
         )
         print(f"new transactional ids are refused after {2000 * rounds}")
         assert init_transactions(nodes, names("id", 0, 100)) == {"NONE"}
-        await_true("new groups commit", lambda: commit(nodes, names("new", 0, 100), 1) == {"NONE"})
+        eventually(lambda: commit(nodes, names("new", 0, 100), 1) == {"NONE"}, "new groups commit")
         assert "The transactional ids of anonymous clients hold most" in diagnosis(nodes)
 
 
@@ -198,18 +201,18 @@ def test_a_follower_that_catches_up_forgets_old_producers_at_once(tmp_path):
         for node in nodes.running():  # each takes the records of the partitions that it leads
             send_from_new_producers(node.address, "t", range(50), 0, 2500)
         half = nodes[1].metrics()["ottla_memory_producers_max"] / 2
-        await_true("the leader forgets some", lambda: nodes[1].metrics()["ottla_memory_producers"] < 1.1 * half)
+        eventually(lambda: nodes[1].metrics()["ottla_memory_producers"] < 1.1 * half, "the leader forgets some")
         nodes[2].settings["ottla.producer.retry.window.ms"] = 3_600_000
         nodes[2].start().await_ready()
-        await_true("it catches up", lambda: nodes.total("ottla_partitions_under_replicated") == 0)
-        await_true("it forgets them", lambda: 0.5 * half < nodes[2].metrics()["ottla_memory_producers"] < 1.1 * half)
+        eventually(lambda: nodes.total("ottla_partitions_under_replicated") == 0, "it catches up")
+        eventually(lambda: 0.5 * half < nodes[2].metrics()["ottla_memory_producers"] < 1.1 * half, "it forgets them")
 
 
 def test_short_lived_producers_stay_within_the_budget(tmp_path):
     budget, count, partitions = 128 * MIB, suite.stress(4000, 30_000), range(50)
     with running(tmp_path, {"ottla.memory.budget.bytes": budget}) as nodes:
         nodes.run("topic", "create", "t", "--partitions", "50")
-        await_true("t has leaders", lambda: send_from_new_producers(nodes.address, "t", partitions, 0, 1) == {0: 50})
+        eventually(lambda: send_from_new_producers(nodes.address, "t", partitions, 0, 1) == {0: 50}, "t has leaders")
         errors = send_from_new_producers(nodes.address, "t", partitions, 1, count)
         metrics = nodes[1].metrics()
         print(f"{metrics['process_resident_memory_bytes'] / MIB:.0f} MiB after {count} producers: {dict(errors)}")
@@ -227,8 +230,8 @@ def test_short_lived_producers_stay_within_the_budget(tmp_path):
         nodes[1].start().await_ready()
         nodes.run("consume", "t")  # loads the logs
         for first in range(count + 1, 2 * count, 1000):
-            await_true(
-                "old producers are forgotten",
+            eventually(
                 lambda: nodes.total("ottla_memory_producers") < 0.6 * metrics["ottla_memory_producers_max"],
+                "old producers are forgotten",
             )
             assert send_from_new_producers(nodes.address, "t", partitions, first, 1000) == {0: 50_000}

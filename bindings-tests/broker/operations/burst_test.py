@@ -8,7 +8,8 @@ import signal
 
 import pytest
 from harness.node import Node
-from harness.writers import TIMEOUT_SECONDS, await_true
+from harness.waiting import eventually
+from harness.writers import TIMEOUT_SECONDS
 
 PARTITIONS = 5
 
@@ -31,14 +32,14 @@ def send_at_once(confluent, node, acks, producer_count, count, size):
         for producer in producers:
             for at in range(1, count):
                 producer.produce("t", value, partition=at % PARTITIONS, on_delivery=lambda e, _: errors.append(str(e)))
-        await_true("the producers send nothing", lambda: sockets_with_unread_bytes(node) == producer_count)
+        eventually(lambda: sockets_with_unread_bytes(node) == producer_count, "the producers send nothing")
     finally:
         node.process.send_signal(signal.SIGCONT)
     for producer in producers:
         producer.flush()
     assert collections.Counter(errors) == {"None": producer_count * count}
     stored = 'ottla_topic_records_in_total{topic="t"}'  # with acks=0 they may still be in the sockets
-    await_true("records are lost", lambda: node.metrics()[stored] == producer_count * count)
+    eventually(lambda: node.metrics()[stored] == producer_count * count, "records are lost")
 
 
 @pytest.mark.parametrize(("acks", "producers", "count", "size"), [("all", 60, 50, 90_000), ("0", 100, 8, 400_000)])

@@ -5,7 +5,8 @@ import signal
 import subprocess
 
 from harness.node import PROGRAM, Node, reserved_port
-from harness.writers import FAST_RECONNECT, TIMEOUT_SECONDS, Counter, Transactor, await_true
+from harness.waiting import eventually
+from harness.writers import FAST_RECONNECT, TIMEOUT_SECONDS, Counter, Transactor
 
 TOPICS = ("t", "__consumer_offsets", "__transaction_state")
 REFUSED = 'ottla_topic_failed_produces_total{topic="t"}'
@@ -29,7 +30,7 @@ def test_all_topics_get_three_replicas_and_no_write_is_refused(confluent, tmp_pa
         writers = [Counter(confluent, first.address, 0), Transactor(confluent, first.address, 1)]
         for writer in writers:
             stack.callback(writer.stopping.set)
-        await_true("nothing is written", lambda: all(writer.stored for writer in writers))
+        eventually(lambda: all(writer.stored for writer in writers), "nothing is written")
 
         def isr_sizes():
             topics = admin.list_topics(timeout=TIMEOUT_SECONDS).topics
@@ -43,7 +44,7 @@ def test_all_topics_get_three_replicas_and_no_write_is_refused(confluent, tmp_pa
             joiner = subprocess.Popen([PROGRAM, "node", "--join", first.address, *settings], stdout=subprocess.DEVNULL)
             stack.callback(joiner.wait)
             stack.callback(joiner.kill)
-        await_true("replicas are missing", lambda: isr_sizes() == {3})
+        eventually(lambda: isr_sizes() == {3}, "replicas are missing")
         assert first.metrics()[REFUSED] == refused_before
 
         def all_vote():
@@ -53,14 +54,14 @@ def test_all_topics_get_three_replicas_and_no_write_is_refused(confluent, tmp_pa
                 and result["ottla_quorum_committed_offset"] == result["ottla_quorum_log_end_offset"]
             )
 
-        await_true("the new nodes do not vote", all_vote)
+        eventually(all_vote, "the new nodes do not vote")
         for client in (*(writer.producer for writer in writers), writers[1].group):
             # The nodes may have joined since its last refresh.
             assert len(client.list_topics(timeout=TIMEOUT_SECONDS).brokers) == 3
         first.stop(signal.SIGKILL)
         for writer in writers:
             stored = writer.stored
-            await_true("nothing is acknowledged any more", lambda: writer.stored > stored + 1)
+            eventually(lambda: writer.stored > stored + 1, "nothing is acknowledged any more")
             writer.stop()
             writer.settings["bootstrap.servers"] = f"127.0.0.1:{ports[0]}"
             writer.check()

@@ -11,6 +11,7 @@ from broker.tools.tools_test import CONFIGS, TOOLS, run
 from harness import fetched
 from harness.node import Node
 from harness.protocol import Connection, batch
+from harness.waiting import eventually
 
 IS_BENCHMARK = suite.options.stress
 SECONDS = suite.stress(6, 60)
@@ -37,15 +38,15 @@ def commands(address, records):
 
 def moved_bytes(node, names):
     """The time, and what each client has moved, at a moment when none has anything left in its bucket."""
-    deadline = time.monotonic() + START_SECONDS
-    while (now := time.monotonic()) < deadline:
-        page = node.metrics()
+
+    def sample():
+        now, page = time.monotonic(), node.metrics()
         if page["ottla_quota_throttled_connections"] == len(names) and time.monotonic() - now < 0.05:
             return now, {
                 name: page[f'ottla_topic_bytes_{name.split("-")[1]}_total{{topic="{name}"}}'] for name in names
             }
-        time.sleep(0.2)
-    pytest.fail("the clients are never all throttled")
+
+    return eventually(sample, "the clients are never all throttled", START_SECONDS)
 
 
 def median_latency(connection, seconds):

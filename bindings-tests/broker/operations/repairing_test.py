@@ -7,12 +7,12 @@ import subprocess
 import sys
 
 import pytest
+from harness.waiting import eventually
 from harness.writers import Load, SyncFloor, Topic
 from pauses import ROUNDS, check_pauses
 
 sys.path.append(str(pathlib.Path(__file__).parents[3] / "cluster/cli/tests"))
 from harness.fleet import Fleet
-from harness.node_program import eventually
 from moves_test import partitions, replicas  # noqa: E402
 from repair_test import damage, is_in_sync, small_disk  # noqa: E402
 
@@ -25,7 +25,7 @@ def two_replicas_are_damaged(nodes, _):
     yield
     damage(nodes[1], "t", 100), damage(nodes[2], "t", 3000)
     nodes.run("scrub", "t", check=False)
-    assert eventually(lambda: nodes.total("ottla_replicas_repaired_total") == 2)
+    eventually(lambda: nodes.total("ottla_replicas_repaired_total") == 2)
 
 
 def the_leaders_disk_is_full(nodes, cleanup):
@@ -33,9 +33,9 @@ def the_leaders_disk_is_full(nodes, cleanup):
     yield
     with contextlib.suppress(OSError):  # the node may take the rest meanwhile, and then the disk is full, too
         disk.ballast.write_bytes(bytes(disk.available() - (256 << 10)))
-    assert eventually(lambda: all(partition["leader"] != 1 for partition in partitions(nodes, "t")))
+    eventually(lambda: all(partition["leader"] != 1 for partition in partitions(nodes, "t")))
     disk.empty()
-    assert eventually(lambda: all(partition["leader"] == 1 for partition in partitions(nodes, "t")))
+    eventually(lambda: all(partition["leader"] == 1 for partition in partitions(nodes, "t")))
 
 
 def one_of_the_leaders_disks_fails(nodes, _):
@@ -44,8 +44,8 @@ def one_of_the_leaders_disks_fails(nodes, _):
     nodes[1].settings["log.flush.offset.checkpoint.interval.ms"] = 100
     yield
     assert any(second.glob("t-*"))
-    assert eventually(lambda: subprocess.run(["rm", "-rf", second], capture_output=True).returncode == 0)
-    assert eventually(lambda: len(list(nodes[1].folder.glob("data/t-*"))) == 3)
+    eventually(lambda: subprocess.run(["rm", "-rf", second], capture_output=True).returncode == 0)
+    eventually(lambda: len(list(nodes[1].folder.glob("data/t-*"))) == 3)
 
 
 def a_node_joins_and_another_stays_dead(nodes, _):
@@ -56,10 +56,10 @@ def a_node_joins_and_another_stays_dead(nodes, _):
     nodes.run("topic", "alter", "t", "--replication-factor", "3")
     nodes.run("balance", "--resume")
     nodes[4].start().await_ready()
-    assert eventually(lambda: any(4 in ids for ids in replicas(nodes, "t")) and is_in_sync(nodes, "t"))
+    eventually(lambda: any(4 in ids for ids in replicas(nodes, "t")) and is_in_sync(nodes, "t"))
     dead = partitions(nodes, "t")[0]["leader"]
     nodes[dead].stop(signal.SIGKILL)
-    assert eventually(lambda: all(len(ids) == 3 and dead not in ids for ids in replicas(nodes, "t")))
+    eventually(lambda: all(len(ids) == 3 and dead not in ids for ids in replicas(nodes, "t")))
 
 
 @pytest.mark.parametrize(
@@ -86,7 +86,7 @@ def test_nothing_is_lost_or_doubled_and_writes_go_on(confluent, tmp_path, case, 
             cleanup.callback(floor.stop)
             with Load(confluent, ",".join(node.address for node in nodes.running())) as load:
                 next(steps, None)
-                assert eventually(lambda nodes=nodes: is_in_sync(nodes, "t"))
+                eventually(lambda nodes=nodes: is_in_sync(nodes, "t"))
             pauses.append(load.pause_ms), syncs.append(1000 * max(floor.latencies))
     print("\nthe longest bare sync of the same disk meanwhile, in ms:", *(f"{ms:.0f}" for ms in syncs))
     check_pauses(case.__name__, pauses, pause_max_ms)

@@ -10,7 +10,7 @@ import itertools
 import threading
 import time
 
-from harness.writers import await_true
+from harness.waiting import eventually
 
 # librdkafka leaves the retries of admin requests to its caller. Kafka declares these errors as retriable.
 RETRIABLE = {
@@ -48,7 +48,7 @@ class Application:
         self.stops_writing.set()
         for each in self.writers:
             each.result()
-        await_true("all records arrive", lambda: self.check() and len(self.received) == self.sent)
+        eventually(lambda: self.check() and len(self.received) == self.sent, "all records arrive")
         self.close()
         self.check()
         return f"librdkafka: {self.sent} records, {dict(self.counts)}"

@@ -18,7 +18,8 @@ from harness.fleet import Fleet, Member
 from harness.machines import machines
 from harness.programs import Program
 from harness.protocol import Connection
-from harness.writers import TIMEOUT_SECONDS, await_true
+from harness.waiting import eventually
+from harness.writers import TIMEOUT_SECONDS
 from routine_application import Application
 
 BURST_BYTES = 12_000_000
@@ -68,14 +69,14 @@ class Cluster(Fleet):
         return done.stdout
 
     def await_full_isrs(self):
-        await_true("all ISRs are full", lambda: self.total("ottla_partitions_under_replicated") == 0)
+        eventually(lambda: self.total("ottla_partitions_under_replicated") == 0, "all ISRs are full")
 
 
 def age(confluent, cluster):
     """Leaves finished groups, unused transactional ids and dirty compacted partitions."""
     write_duplicates(confluent, cluster.address, 50)
-    await_true("groups commit", lambda: commit(cluster, names("old", 0, suite.stress(200, 5000)), 50) == {"NONE"})
-    await_true("ids exist", lambda: init_transactions(cluster, names("old", 0, suite.stress(200, 5000))) == {"NONE"})
+    eventually(lambda: commit(cluster, names("old", 0, suite.stress(200, 5000)), 50) == {"NONE"}, "groups commit")
+    eventually(lambda: init_transactions(cluster, names("old", 0, suite.stress(200, 5000))) == {"NONE"}, "ids exist")
     for topic in ("java-in", "java-out", "c-in", "c-out", "burst"):
         retention_ms = 30_000 if topic == "burst" else 180_000
         settings = ["--set", f"retention.ms={retention_ms}", "--set", "segment.ms=10000"]
@@ -99,7 +100,7 @@ def grow_and_shrink(_, cluster):
     with contextlib.closing(Connection(node.address)) as connection:
         assert connection.call("Metadata", 9, topics=[])["controller_id"] != node.id
     assert node.stop() == 0
-    await_true("the node is removed", lambda: cluster.brokers[0].run("cluster", "remove", str(node.id)).returncode == 0)
+    eventually(lambda: cluster.brokers[0].run("cluster", "remove", str(node.id)).returncode == 0, "the node is removed")
     del cluster.nodes[node.id]
 
 
@@ -175,7 +176,7 @@ def test_no_call_fails_and_nothing_is_lost(confluent, jars, tmp_path, has_contro
         print(f"{round} rounds. {application.finish()}")
         assert java.process.wait(TIMEOUT_SECONDS) == 0, java.output()[-3000:]
         print(re.search("^Java: .*", java.output(), re.M)[0])
-        await_true("the backlog of compaction drains", lambda: cluster.total("ottla_cleaner_backlog_logs") == 0)
+        eventually(lambda: cluster.total("ottla_cleaner_backlog_logs") == 0, "the backlog of compaction drains")
         cluster.await_full_isrs()
         assert not [line for node in cluster for line in node.log().splitlines() if "level=error" in line]
         for name in samples[0] if len(samples) >= 6 else ():

@@ -4,22 +4,14 @@ A super user makes each on first use, and watches what becomes of it.
 """
 
 import itertools
-import time
 from functools import cached_property
 
 from harness.protocol import ERRORS, batch, decode, encode, salted
+from harness.waiting import eventually
 
 PREFIX = "in."  # every ACL is for this prefix
 TOPIC, GROUP, BROKER = 2, 32, 4  # resource types that have settings
 NUMBERS = itertools.count(1)
-
-
-def until(attempt):
-    end = time.monotonic() + 30
-    while not (result := attempt()):
-        assert time.monotonic() < end
-        time.sleep(0.002)
-    return result
 
 
 def find(message, *names):
@@ -116,7 +108,7 @@ class Admin:
 
     def do(self, api, version, **body):
         """Repeats the request until it succeeds."""
-        return until(
+        return eventually(
             lambda: not any(find(response := self.connection.call(api, version, **body), "error_code")) and response
         )
 
@@ -138,7 +130,7 @@ class Admin:
         mark = str(10**9 + next(NUMBERS))
         self.do("IncrementalAlterConfigs", 1, resources=[setting(TOPIC, "clock", "retention.ms", mark)])
         request = dict(resource_type=TOPIC, resource_name="clock", configuration_keys=["retention.ms"])
-        until(lambda: find(self.do("DescribeConfigs", 4, resources=[request]), "value") == [mark])
+        eventually(lambda: find(self.do("DescribeConfigs", 4, resources=[request]), "value") == [mark])
 
 
 class Fixture:
@@ -168,7 +160,7 @@ class Fixture:
             state = {fact: read(*probe) for fact, probe in self.probes.items()}
             return "Prepare" not in str(state.get("transaction")) and [state]
 
-        return until(settled)[0]
+        return eventually(settled)[0]
 
     def topics(self, own=False, watch=""):
         """Names with ids. A request that spoils its topic needs its `own`."""
@@ -253,7 +245,7 @@ class Fixture:
                 response = self.do(f"{kind}GroupHeartbeat", version, **join(group, topics))
                 return kind != "Share" or len(find(response, "topic_id")) == len(topics)
 
-            until(is_assigned)  # Kafka first initializes the partitions of a share group
+            eventually(is_assigned)  # Kafka first initializes the partitions of a share group
         self.watch("members", "member_id", f"{kind}GroupDescribe", version, group_ids=[group])
         return group
 

@@ -20,6 +20,7 @@ import pytest
 from harness import fetched, languages
 from harness.keys import AUDIENCE, ISSUER, TokenKey
 from harness.node import reserved_port
+from harness.waiting import eventually
 
 CLIENT_ID, CLIENT_SECRET = "robot", "a-client-secret"
 HANDLER = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler"
@@ -129,16 +130,19 @@ class Keycloak(Issuer):
             self.process = subprocess.Popen(
                 command, env=os.environ | admin, stdout=log, stderr=log, start_new_session=True
             )
-        deadline = time.monotonic() + 900
-        while self.process.poll() is None and time.monotonic() < deadline:
+        login = f"grant_type=client_credentials&client_id={CLIENT_ID}&client_secret={CLIENT_SECRET}"
+
+        def issues_tokens():
+            assert self.process.poll() is None
             with contextlib.suppress(OSError):
-                self.post(
-                    self.token_url, f"grant_type=client_credentials&client_id={CLIENT_ID}&client_secret={CLIENT_SECRET}"
-                )
-                return
-            time.sleep(1)
-        self.close()
-        pytest.fail((folder / "keycloak.log").read_text())
+                self.post(self.token_url, login)
+                return True
+
+        try:
+            eventually(issues_tokens, seconds=900)
+        except AssertionError:
+            self.close()
+            pytest.fail((folder / "keycloak.log").read_text())
 
     def post(self, url, body, headers=None):
         with urllib.request.urlopen(urllib.request.Request(url, body.encode(), headers or {}), timeout=60) as response:

@@ -17,7 +17,7 @@ from harness.keys import Certificate, TokenKey
 from harness.node import PROGRAM, Node, Nodes
 from harness.protocol import Connection, decode, encode
 from harness.secured import SecuredNode, refused_start, topics_seen
-from harness.writers import await_true
+from harness.waiting import eventually
 from issuers import CLIENT_SECRET, FakeIssuer, OidcProvider
 
 AUTHENTICATION_FAILED, TOPIC_AUTHORIZATION_FAILED = 58, 29
@@ -105,7 +105,7 @@ def write_through_rotations(folder, kind, confluent, seconds, lifetimes):
         with open(folder / "java.log", "w") as log:
             java = stack.enter_context(subprocess.Popen(command, stdout=log, stderr=log))
         stack.callback(java.kill)
-        await_true("Java writes", lambda: "producer_send_success" in (folder / "java.log").read_text())
+        eventually(lambda: "producer_send_success" in (folder / "java.log").read_text(), "Java writes")
 
         errors, disconnects, count = [], [], 0
         librdkafka = confluent.Producer(issuer.librdkafka_settings(node) | {"error_cb": disconnects.append})
@@ -170,10 +170,10 @@ def test_a_mirror_and_a_worker_of_sql_outlive_their_tokens(tmp_path, issuer):
                 [record.value["amount"] for record in copy.topic("doubled", value="json").read()] if has_topic else []
             )
 
-        await_true("the first record", lambda: copied() == [2])
+        eventually(lambda: copied() == [2], "the first record")
         time.sleep(issuer.seconds + 2 + 1)
         orders.send({"amount": 2}).result()
-        await_true("the second record", lambda: copied() == [2, 4])
+        eventually(lambda: copied() == [2, 4], "the second record")
 
 
 # --- Sessions
@@ -312,7 +312,7 @@ def test_an_issuer_that_hangs_delays_only_the_clients_of_an_unknown_key(secure, 
     issuer.rotate()
     with concurrent.futures.ThreadPoolExecutor() as pool:
         waiting = pool.submit(log_in, secure, issuer.token())
-        await_true("a request for the keys", lambda: len(issuer.requests["keys"]) > before)
+        eventually(lambda: len(issuer.requests["keys"]) > before, "a request for the keys")
         assert log_in(secure, known) == 0
         assert not waiting.done()
         assert waiting.result() is None
@@ -323,7 +323,7 @@ def test_a_node_starts_and_stops_while_its_issuer_hangs(tmp_path, issuer):
     issuer.faults["keys"] = issuer.hang
     with trusting(tmp_path, issuer) as node:
         assert metrics(node)['ottla_jwks_fetched_timestamp_seconds{listener="SASL_SSL"}'] == 0
-        await_true("a request for the keys", lambda: issuer.requests["keys"])
+        eventually(lambda: issuer.requests["keys"], "a request for the keys")
         issuer.faults.clear()
         node.restart()
         assert log_in(node, issuer.token()) == 0
@@ -417,7 +417,7 @@ def test_our_client_replaces_a_token_that_the_node_refuses(tmp_path, issuer):
             issuer.rotate()
             del issuer.keys[0]
             node.wait_for_line("authentication failed", "not signed by a known key")
-            await_true("a request for another token", lambda: len(issuer.requests["token"]) > 1)
+            eventually(lambda: len(issuer.requests["token"]) > 1, "a request for another token")
             kafka.topic("orders").send(b"after").result(timeout=30)
 
 
@@ -427,7 +427,7 @@ def test_our_client_uses_its_token_to_the_end_and_outlasts_an_outage_of_the_prov
     with ottla.connect(settings) as kafka:
         topic = kafka.topic("orders")
         issuer.faults["token"] = lambda request: request.reply(503, b"")
-        await_true("a request for the next token", lambda: len(issuer.requests["token"]) > 1)
+        eventually(lambda: len(issuer.requests["token"]) > 1, "a request for the next token")
         topic.send(b"before").result(timeout=30)
         time.sleep(max(0, issuer.requests["token"][0] + issuer.seconds - time.monotonic()))
         during = topic.send(b"during")

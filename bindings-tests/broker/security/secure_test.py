@@ -7,13 +7,13 @@ import re
 import signal
 import socket
 import subprocess
-import time
 
 import pytest
 from broker.tools.tools_test import TOOLS, TOPICS
 from harness import fetched
 from harness.node import PROGRAM, Node
 from harness.secured import SecuredNode
+from harness.waiting import eventually
 
 PEM = pathlib.Path(__file__).parents[3] / "cluster/transport/net/tests/testdata/localhost.pem"
 TIMEOUT_SECONDS = 30
@@ -114,9 +114,7 @@ def test_a_client_without_valid_credentials_is_refused(confluent, secure, alice)
     def failure(**others):
         errors = []
         client = confluent.Producer({**librdkafka(alice), **others, "error_cb": lambda error: errors.append(error)})
-        deadline = time.monotonic() + TIMEOUT_SECONDS
-        while not errors and time.monotonic() < deadline:
-            client.poll(0.1)
+        eventually(lambda: (client.poll(0.1), errors)[1], seconds=TIMEOUT_SECONDS)
         return errors[0].name()
 
     assert failure(**{"sasl.password": "guess"}) == "_AUTHENTICATION"
@@ -135,15 +133,10 @@ def test_a_changed_acl_applies_to_open_connections(confluent, secure, alice):
 
     assert send() is None
     secure.ottla("acl", "deny", "alice", "write", "topic", "orders.eu")
-    deadline = time.monotonic() + TIMEOUT_SECONDS
-    while send() is None:
-        assert time.monotonic() < deadline
-    assert result[-1] == "TOPIC_AUTHORIZATION_FAILED"
+    assert eventually(send, seconds=TIMEOUT_SECONDS) == "TOPIC_AUTHORIZATION_FAILED"
     assert "alice may not write topic orders.eu" in secure.ottla("acl", "why", "alice", "write", "topic", "orders.eu")
     secure.ottla("acl", "remove", "alice", "write", "topic", "orders.eu")  # the one that denies; orders.* is another
-    deadline = time.monotonic() + TIMEOUT_SECONDS
-    while produce(confluent, librdkafka(alice), "orders.eu") is not None:
-        assert time.monotonic() < deadline
+    eventually(lambda: produce(confluent, librdkafka(alice), "orders.eu") is None, seconds=TIMEOUT_SECONDS)
 
 
 def test_kafkas_tools_authenticate_with_the_file_of_ottla_user(jars, secure, alice):

@@ -12,7 +12,7 @@ from harness import fetched
 from harness.clients import Record, Refused
 from harness.node import PROGRAM, Nodes
 from harness.programs import Program
-from harness.writers import await_true
+from harness.waiting import eventually
 from tools_test import run
 
 PARTITIONS = 2
@@ -174,9 +174,9 @@ class TestStreamsGroup:
             instance.end(signal.SIGKILL)
         assert "word-count" in run(nodes, TOOL, "--list").split()
         empty = 'ottla_streams_groups{state="Empty"}'
-        await_true("the sessions end", lambda: sum(node.metrics()[empty] for node in nodes.nodes.values()) == 1)
+        eventually(lambda: sum(node.metrics()[empty] for node in nodes.nodes.values()) == 1, "the sessions end")
         reset = run(nodes, TOOL, "--reset-offsets", *group, "--input-topic", "lines", "--to-offset", "3", "--execute")
         assert re.search(r"word-count +lines +1 +3\b", reset), reset
         assert "word-count-counted-changelog" in ottla(nodes, "topic", "list")
         assert "successful" in run(nodes, TOOL, "--delete", *group, "--delete-all-internal-topics")
-        await_true("its topics are deleted", lambda: "word-count" not in ottla(nodes, "topic", "list"))
+        eventually(lambda: "word-count" not in ottla(nodes, "topic", "list"), "its topics are deleted")

@@ -8,7 +8,8 @@ import subprocess
 import pytest
 from harness import fetched
 from harness.node import Nodes
-from harness.writers import Topic, await_true
+from harness.waiting import eventually
+from harness.writers import Topic
 
 TOOLS = "org.apache.kafka.tools"
 TOPICS = f"{TOOLS}.TopicCommand"
@@ -283,8 +284,8 @@ def test_partitions_are_reassigned_and_a_preferred_leader_is_elected(confluent, 
         plan.write_text(json.dumps({"version": 1, "partitions": reassignments}))
         reassign = (f"{TOOLS}.reassign.ReassignPartitionsCommand", "--reassignment-json-file", plan)
         assert "Successfully started partition reassignments" in run(nodes, *reassign, "--execute")
-        await_true(
-            "the reassignments do not complete", lambda: run(nodes, *reassign, "--verify").count("is completed") == 2
+        eventually(
+            lambda: run(nodes, *reassign, "--verify").count("is completed") == 2, "the reassignments do not complete"
         )
         output = run(nodes, f"{TOOLS}.LeaderElectionCommand", "--election-type", "preferred", "--all-topic-partitions")
         assert "Successfully completed leader election (PREFERRED)" in output and "t-1" in output

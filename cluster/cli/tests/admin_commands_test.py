@@ -7,9 +7,10 @@ import struct
 import subprocess
 
 import pytest
-from harness.node_program import OTTLA, Node, eventually
+from harness.node_program import OTTLA, Node
 from harness.node_program import ottla as run
 from harness.raw_client import RawClient, batch, crc32c
+from harness.waiting import eventually
 
 
 class ExternalNode:
@@ -183,7 +184,7 @@ def test_settings_of_a_topic(ottla):
         "retention.ms of topic set is 60000 now.\ncleanup.policy of topic set is compact,delete now.\n"
     )
     own = {"topic": "set", "name": "retention.ms", "value": "60000", "source": "topic"}
-    assert eventually(lambda: own in objects(ottla("config", "show", "topic", "set", "--json")))
+    eventually(lambda: own in objects(ottla("config", "show", "topic", "set", "--json")))
     assert ["retention.ms", "topic", "60000"] in [
         line.split() for line in ottla("config", "show", "topic", "set").splitlines()
     ]
@@ -195,7 +196,7 @@ def test_settings_of_a_topic(ottla):
     assert (
         ottla("config", "unset", "topic", "set", "retention.ms") == "retention.ms of topic set is not set any more.\n"
     )
-    assert eventually(lambda: own not in objects(ottla("config", "show", "topic", "set", "--json")))
+    eventually(lambda: own not in objects(ottla("config", "show", "topic", "set", "--json")))
 
 
 def test_settings_of_nodes(ottla):
@@ -203,7 +204,7 @@ def test_settings_of_nodes(ottla):
         ottla("config", "show", "node", "1", "--json")
     )
     ottla("config", "set", "node", "all", "log.retention.ms=7200000")
-    assert eventually(
+    eventually(
         lambda: (
             {"node": "all", "name": "log.retention.ms", "value": "7200000", "source": "all nodes"}
             in objects(ottla("config", "show", "node", "all", "--json"))
@@ -213,7 +214,7 @@ def test_settings_of_nodes(ottla):
 
 def test_settings_of_groups(ottla):
     ottla("config", "set", "group", "g", "consumer.session.timeout.ms=50000")
-    assert eventually(lambda: "50000" in ottla("config", "show", "group", "g"))
+    eventually(lambda: "50000" in ottla("config", "show", "group", "g"))
 
 
 def test_config_errors(ottla):

@@ -13,7 +13,8 @@ import uuid
 
 import pytest
 from harness import protocol
-from harness.node_program import eventually, ottla, stable_port
+from harness.node_program import ottla, stable_port
+from harness.waiting import eventually
 from secure_cluster_test import Cluster
 
 ROOT = pathlib.Path(__file__).parents[3]
@@ -103,7 +104,7 @@ class Audited(Cluster):
         ]
         self.grow(*settings, *ports)
         self.grow(*settings)
-        assert eventually(lambda: self.admin("cluster").count("broker, voter") == 2)
+        eventually(lambda: self.admin("cluster").count("broker, voter") == 2)
         self.admin("user", "add", "mallory", "--file", self.folder / "mallory.properties")
         files = {"admin": self.first_node.admin_config, "mallory": self.folder / "mallory.properties"}
         self.passwords = {user: re.search('password="(.*)"', file.read_text())[1] for user, file in files.items()}
@@ -130,7 +131,7 @@ class Audited(Cluster):
             printed[:] = self.admin("audit", at=at).splitlines()
             return sum(mark in line and '"clientId":"mark"' in line for line in printed) == 2 * len(running)
 
-        assert eventually(has_marks), printed
+        eventually(has_marks, lambda: printed)
         assert not any(secret in line for line in printed for secret in ("hunter", *self.passwords.values()))
         entries = [entry for entry in map(json.loads, printed) if entry.get("clientId") != "mark"]
         return [entry for entry in entries if wanted.items() <= entry.items()]
@@ -185,7 +186,7 @@ def test_each_change_has_exactly_one_entry_whether_it_is_made_or_denied(secure):
     for group in ("g", "doomed"):
         commit = {"group_id": group, "topics": [{"name": "t", "partitions": PARTITIONS}]}
         partitions = lambda: prepare(coordinator, "OffsetCommit", 8, commit)["topics"][0]["partitions"]  # noqa: B023, E731
-        assert eventually(lambda: partitions()[0]["error_code"] == 0)  # noqa: B023
+        eventually(lambda: partitions()[0]["error_code"] == 0)  # noqa: B023
     prepare(coordinator, "AlterShareGroupOffsets", 0, CHANGES["AlterShareGroupOffsets"][2] | {"group_id": "s2"})
 
     expected = []
@@ -236,7 +237,7 @@ def test_each_route_of_the_registry_that_writes_has_exactly_one_entry(secure):
 @pytest.mark.linux("other addresses of loopback")
 def test_a_change_in_the_console_has_one_entry_and_another_tells_the_address_of_the_browser(secure, monkeypatch):
     secure.admin("config", "set", "node", "all", "ottla.audit.include=logins")
-    assert eventually(lambda: secure.entries(event="login", node=2))
+    eventually(lambda: secure.entries(event="login", node=2))
     connect = socket.create_connection
     with monkeypatch.context() as patch:
         patch.setattr(socket, "create_connection", lambda to, *_: connect(to, 60, ("127.0.0.9", 0)))
@@ -269,7 +270,7 @@ def test_a_change_in_the_console_has_one_entry_and_another_tells_the_address_of_
 def test_denials_and_offsets_are_there_on_request_and_only_readers_of_the_topic_see_the_log(secure):
     secure.admin("topic", "create", "reset")
     secure.admin("config", "set", "node", "all", "ottla.audit.include=denials,offsets")
-    assert eventually(lambda: len({entry["node"] for entry in secure.entries(event="denial")}) == 3)
+    eventually(lambda: len({entry["node"] for entry in secure.entries(event="denial")}) == 3)
     done = ottla("audit", "--command-config", secure.folder / "mallory.properties")
     assert (done.returncode, done.stdout) == (1, "")
     secure.admin("group", "reset", "readers", "reset", "--to", "earliest")
@@ -288,7 +289,7 @@ def test_nodes_that_come_and_go_have_entries_and_the_log_outlives_its_leader(tmp
         cluster.new().start(*words, "--set=ottla.audit.enable=true").stop()
         assert "used already" in cluster.new().refused(*words)
         cluster.nodes.pop()
-        assert eventually(lambda: "unregistered node 4" in cluster.admin("cluster", "remove", "4"))
+        eventually(lambda: "unregistered node 4" in cluster.admin("cluster", "remove", "4"))
         links = cluster.entries(via="link")
         assert columns(links, "operation", "principal", "outcome") == [
             *(
@@ -306,7 +307,7 @@ def test_nodes_that_come_and_go_have_entries_and_the_log_outlives_its_leader(tmp
         # The topic began on node 1 alone, and has grown with the cluster.
         describe = {"topics": [{"name": "__audit_log"}]}
         partitions = lambda: cluster.call(2, "admin", "Metadata", 9, describe)["topics"][0]["partitions"]  # noqa: E731
-        assert eventually(lambda: [len(each["isr_nodes"]) for each in partitions()] == [3, 3])
+        eventually(lambda: [len(each["isr_nodes"]) for each in partitions()] == [3, 3])
         assert partitions()[0]["leader_id"] == 1
         cluster.first_node.process.send_signal(signal.SIGSTOP)
         # A broker changes its log level itself, so this entry goes to the leader that is paused.
@@ -328,6 +329,6 @@ def test_the_command_says_how_to_turn_the_log_on_and_selects_entries(node):
         return columns(map(json.loads, ottla("audit", *words, *at).stdout.splitlines()), "operation", "outcome")
 
     changes = [("IncrementalAlterConfigs", "success"), ("CreateTopics", "success")]
-    assert eventually(lambda: outcomes() == [*changes, ("DeleteTopics", "failure")])
+    eventually(lambda: outcomes() == [*changes, ("DeleteTopics", "failure")])
     assert outcomes("--changes") == changes
     assert outcomes("--changes", "--last", "1") == changes[1:]

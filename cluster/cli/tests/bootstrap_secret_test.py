@@ -10,7 +10,7 @@ import time
 
 import pytest
 from harness.fleet import get, samples
-from harness.node_program import eventually
+from harness.waiting import eventually
 
 PASSWORD = "the admin's password"
 
@@ -39,7 +39,7 @@ def cluster_id(node):
 
 
 def keeps_waiting(node, reason):
-    assert eventually(lambda: reason in node.log() or node.is_ready()), node.log()
+    eventually(lambda: reason in node.log() or node.is_ready(), node.log)
     time.sleep(1)
     assert not node.is_ready() and not (node.data / "meta.properties").exists(), "the attack succeeded"
     assert node.probe("live")[0] == 200
@@ -48,7 +48,7 @@ def keeps_waiting(node, reason):
 def test_nodes_form_one_cluster_and_come_back_together(secure):
     nodes = secure(count=4).start()
     assert len({cluster_id(node) for node in nodes}) == 1
-    assert eventually(lambda: has_three_voters(nodes))
+    eventually(lambda: has_three_voters(nodes))
     admin(nodes, "produce", "orders", input="tea\n")
     assert PASSWORD in (nodes[1].folder / "admin.properties").read_text()
     for node in nodes:
@@ -59,7 +59,7 @@ def test_nodes_form_one_cluster_and_come_back_together(secure):
 
 def test_the_first_node_with_an_empty_disk_bootstraps_no_second_cluster(secure):
     nodes = secure().start()
-    assert eventually(lambda: has_three_voters(nodes))
+    eventually(lambda: has_three_voters(nodes))
     admin(nodes, "produce", "orders", input="tea\n")
     before = cluster_id(nodes[1])
     nodes[1].wipe()
@@ -77,7 +77,7 @@ def test_the_first_node_with_an_empty_disk_bootstraps_no_second_cluster(secure):
 
 def test_the_first_node_rejoins_with_an_empty_disk_and_votes_again(secure):
     nodes = secure().start()
-    assert eventually(lambda: has_three_voters(nodes))
+    eventually(lambda: has_three_voters(nodes))
     admin(nodes, "produce", "orders", input="tea\n")
     nodes[1].wipe()
     nodes[1].start().await_ready()

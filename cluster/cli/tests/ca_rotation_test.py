@@ -13,8 +13,9 @@ import threading
 import confluent_kafka
 import pytest
 from harness.fleet import get, samples
-from harness.node_program import OTTLA, eventually, ottla
+from harness.node_program import OTTLA, ottla
 from harness.secure_program import SecureNode
+from harness.waiting import eventually
 
 PASSWORD = "the admin's password"
 ATTACK = "the attack succeeded"
@@ -176,7 +177,7 @@ class Load:
 @pytest.mark.slow
 def test_three_nodes_replace_both_cas_under_load_and_failures(secure, tmp_path):
     nodes = secure({"min.insync.replicas": 2}).start()
-    assert eventually(lambda: all((secrets(node) / "authority.pem").exists() for node in nodes))
+    eventually(lambda: all((secrets(node) / "authority.pem").exists() for node in nodes))
     admin(nodes, "topic", "create", "orders", "--partitions", "3")
     old = {name: (secrets(nodes[2]) / name).read_text() for name in ("authority.pem", "nodes-authority.pem")}
     thief = Thief(nodes[2], tmp_path)
@@ -238,7 +239,7 @@ def test_three_nodes_replace_both_cas_under_load_and_failures(secure, tmp_path):
             assert (secrets(node) / name).read_text() == (secrets(nodes[1]) / name).read_text()
             assert (secrets(node) / name).read_text().count("BEGIN PRIVATE KEY") == 1
             assert (secrets(node) / name).read_text() not in old.values()
-    assert eventually(lambda: "failed in the last five minutes: 127.0.0.1" in ca(nodes[1]))
+    eventually(lambda: "failed in the last five minutes: 127.0.0.1" in ca(nodes[1]))
 
 
 @pytest.mark.slow
@@ -269,7 +270,7 @@ def test_nodes_join_in_each_stage_and_earlier_invitations_end(secure, invited, t
     assert "The bootstrap secret admits no node" in ca(first, "rotate")
 
     late.start()
-    assert eventually(lambda: "admits no node by the bootstrap secret" in first.log() or late.is_ready())
+    eventually(lambda: "admits no node by the bootstrap secret" in first.log() or late.is_ready())
     assert not secrets(late).exists(), ATTACK
     (tmp_path / "secret").write_text("b" * 32)
     late.await_ready()
@@ -350,4 +351,4 @@ def test_a_rotation_needs_a_secure_node_and_a_finalized_upgrade(invited, tmp_pat
     audit = ["audit", "--changes", "--command-config", node.admin_config]
     steps = [("Node:1", stage) for stage in "123"]
     entry = r'"RotateCa","outcome":"success","principal":"([^"]+)".*"stage":"(.)"'
-    assert eventually(lambda: re.findall(entry, ottla(*audit).stdout) == steps)
+    eventually(lambda: re.findall(entry, ottla(*audit).stdout) == steps)

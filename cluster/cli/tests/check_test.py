@@ -6,7 +6,8 @@ import time
 
 import pytest
 from fake_node import FakeNode, cluster_state, replica
-from harness.node_program import OTTLA, eventually, ottla, output_of, stable_port
+from harness.node_program import OTTLA, ottla, output_of, stable_port
+from harness.waiting import eventually
 
 THREE = [replica(1), replica(2), replica(3)]
 SILENT = [replica(1), replica(2), replica(3, last_fetch=9_000)]
@@ -143,7 +144,7 @@ def test_three_controllers_and_three_brokers_pass(tmp_path):
     nodes = [start(id) for id in ports]
     try:
         at = ["--bootstrap-server", f"127.0.0.1:{ports[4]}"]
-        assert eventually(lambda: len(json.loads(output_of("cluster", "--wait", "--json", *at))["nodes"]) == 6)
+        eventually(lambda: len(json.loads(output_of("cluster", "--wait", "--json", *at))["nodes"]) == 6)
         assert output_of("cluster", "--wait", *at).endswith("Nothing is wrong.\n")
         output_of("cluster", "can-stop", "1", "4", "--wait", *at)
         assert ottla("cluster", "can-stop", "1", "2", *at).returncode == 3

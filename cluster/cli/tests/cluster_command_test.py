@@ -9,7 +9,8 @@ import urllib.request
 
 import pytest
 from fake_node import NOW, FakeNode, cluster_state, quorum, replica
-from harness.node_program import eventually, ottla, output_of, stable_port
+from harness.node_program import ottla, output_of, stable_port
+from harness.waiting import eventually
 
 
 def problems(*arguments):
@@ -24,7 +25,7 @@ def test_three_nodes_and_the_loss_of_one_after_the_other(three):
     at = ["--bootstrap-server", f"localhost:{three[0].port}"]
     with three[0].client() as client:
         assert client.create_topic("orders", partitions=6) == 0
-    assert eventually(lambda: "Nothing is wrong." in output_of("cluster", *at))
+    eventually(lambda: "Nothing is wrong." in output_of("cluster", *at))
     assert "3 nodes, 1 topic, 6 partitions" in output_of("cluster", *at)
     shown = json.loads(output_of("cluster", *at, "--json"))
     assert [node["state"] for node in shown["nodes"]] == ["up"] * 3
@@ -40,9 +41,9 @@ def test_three_nodes_and_the_loss_of_one_after_the_other(three):
     gone = three.index(first) + 1
     at = ["--bootstrap-server", f"127.0.0.1:{three[leader - 1].port}"]
     first.process.kill()
-    assert eventually(lambda: "is down" in problems("cluster", *at))
+    eventually(lambda: "is down" in problems("cluster", *at))
     assert f"are offline, because only node {gone} has the records" in problems("cluster", *at)
-    assert eventually(lambda: f"Node {gone} is a voter, and does not fetch from the leader" in problems("quorum", *at))
+    eventually(lambda: f"Node {gone} is a voter, and does not fetch from the leader" in problems("quorum", *at))
 
     assert output_of("quorum", "remove", str(gone), *at) == f"Node {gone} is no longer a voter.\n"
     roles = {node["id"]: node["role"] for node in json.loads(output_of("quorum", *at, "--json"))["nodes"]}
@@ -72,7 +73,7 @@ def test_metrics_of_the_quorum_and_of_links(three):
     def leaders():
         return {page["ottla_quorum_leader_id"] for page in map(metrics, three)}
 
-    assert eventually(lambda: len(leaders()) == 1 and "-1" not in leaders())
+    eventually(lambda: len(leaders()) == 1 and "-1" not in leaders())
     pages = [metrics(node) for node in three]
     [leader] = [id for id, page in enumerate(pages, 1) if page["ottla_quorum_leads"] == "1"]
     assert {page["ottla_quorum_voters"] for page in pages} == {"3"}
@@ -101,12 +102,12 @@ def test_a_voter_is_removed_and_added_again(three):
 
 def test_a_node_without_replicas_can_be_unregistered(three):
     at = ["--bootstrap-server", f"127.0.0.1:{three[0].port}"]
-    assert eventually(lambda: "Nothing is wrong." in output_of("cluster", *at))
+    eventually(lambda: "Nothing is wrong." in output_of("cluster", *at))
     assert "node 3 is up. Stop it first" in ottla("cluster", "remove", "3", *at).stderr
     assert "the cluster has no node 7" in ottla("cluster", "remove", "7", *at).stderr
     output_of("quorum", "remove", "3", *at)
     three[2].process.kill()
-    assert eventually(lambda: "`ottla cluster remove 3` unregisters it" in " ".join(output_of("cluster", *at).split()))
+    eventually(lambda: "`ottla cluster remove 3` unregisters it" in " ".join(output_of("cluster", *at).split()))
     assert output_of("cluster", "remove", "3", *at) == "The cluster has unregistered node 3.\n"
     assert "down" not in {node["state"] for node in json.loads(output_of("cluster", *at, "--json"))["nodes"]}
 

@@ -15,6 +15,7 @@ import time
 
 import pytest
 from harness.raw_client import batch
+from harness.waiting import eventually
 
 SIZE = 16 << 20
 KAFKA_STORAGE_ERROR = 56
@@ -182,10 +183,12 @@ def test_topics_can_be_created_again_when_there_is_space(node, disk):
         writer.expect_all(client)
         assert it.alive()
         disk.empty()
-        deadline = time.monotonic() + RETURNS_WITHIN
-        while (error := client.create_topic("after")) != 0:
-            assert error == KAFKA_STORAGE_ERROR and time.monotonic() < deadline, error
-            time.sleep(0.05)
+
+        def is_created():
+            assert (error := client.create_topic("after")) in (0, KAFKA_STORAGE_ERROR)
+            return error == 0
+
+        eventually(is_created, seconds=RETURNS_WITHIN)
         after = Writer("after")
         after.until(client, 0, RETURNS_WITHIN)
         writer.until(client, 0, RETURNS_WITHIN)

@@ -4,11 +4,11 @@ import re
 import signal
 import socket
 import subprocess
-import time
 
 import pytest
 from harness.node_program import OTTLA, READY
 from harness.raw_client import RawClient, batch
+from harness.waiting import eventually
 
 
 class Shell:
@@ -42,10 +42,8 @@ def log_of(process):
 
 
 def await_log(process, pattern):
-    end = time.monotonic() + 30
-    while not re.search(pattern, log_of(process)):
-        assert time.monotonic() < end and process.poll() is None, log_of(process)
-        time.sleep(0.02)
+    eventually(lambda: re.search(pattern, log_of(process)) or process.poll() is not None, lambda: log_of(process), 30)
+    assert re.search(pattern, log_of(process)), log_of(process)
 
 
 @pytest.fixture

@@ -12,8 +12,9 @@ import time
 
 import pytest
 from fake_node import FakeNode, cluster_state, replica
-from harness.node_program import OTTLA, eventually, ottla, output_of
+from harness.node_program import OTTLA, ottla, output_of
 from harness.raw_client import varint
+from harness.waiting import eventually
 
 pytestmark = pytest.mark.thorough
 
@@ -33,7 +34,7 @@ def test_a_hundred_nodes_run_in_one_process(tmp_path):
         output_of("topic", "create", "t", "--partitions", "100", *at)
         output_of("topic", "create", "wide", "--partitions", "1", "--replication-factor", "100", *at)
         # All nodes have just synced on one disk. A sync of a second is reported for some seconds, with its long path.
-        assert eventually(lambda: ottla("cluster", *at).stdout.endswith("Nothing is wrong.\n"))
+        eventually(lambda: ottla("cluster", *at).stdout.endswith("Nothing is wrong.\n"))
         text = output_of("cluster", *at)
         assert "Nodes: 100 up." in text and "... 20 of 100 nodes" in text and text.endswith("Nothing is wrong.\n")
         assert len(re.findall("voter |controller ", output_of("cluster", "--all", *at))) == 5

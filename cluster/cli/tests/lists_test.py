@@ -7,9 +7,10 @@ import signal
 import struct
 
 import pytest
-from harness.node_program import eventually, ottla, output_of
+from harness.node_program import ottla, output_of
 from harness.raw_client import string
 from harness.secure_program import SecureNode
+from harness.waiting import eventually
 
 # No other node takes the groups and transactions of one that is away: they have one replica, and a paused node keeps
 # its session.
@@ -47,7 +48,7 @@ def has_producer(node, transactional_id):
 @pytest.mark.slow
 def test_the_rest_is_listed_while_a_node_is_away(three, fault, reason):
     at = ["--bootstrap-server", f"127.0.0.1:{three[0].port}"]
-    assert eventually(lambda: "Nothing is wrong." in output_of("cluster", *at))
+    eventually(lambda: "Nothing is wrong." in output_of("cluster", *at))
     output_of("topic", "create", "orders", "--partitions", "1", *at)
     for name in NAMES:
         output_of("group", "reset", name, "orders", "--to", "earliest", *at)
@@ -56,7 +57,7 @@ def test_the_rest_is_listed_while_a_node_is_away(three, fault, reason):
     }
     assert sorted(coordinators.values()) == [1, 2, 3]
     for name in NAMES:
-        assert eventually(lambda: any(has_producer(node, name) for node in three))
+        eventually(lambda: any(has_producer(node, name) for node in three))
     assert len(objects(output_of("transaction", "list", "--json", *at))) == len(NAMES)
 
     controller = json.loads(output_of("cluster", "--json", *at))["controllerId"]
@@ -64,7 +65,7 @@ def test_the_rest_is_listed_while_a_node_is_away(three, fault, reason):
     at = ["--bootstrap-server", f"127.0.0.1:{three[controller - 1].port}"]
     three[away - 1].process.send_signal(fault)
     if fault == signal.SIGKILL:
-        assert eventually(lambda: "is down" in output_of("cluster", *at))
+        eventually(lambda: "is down" in output_of("cluster", *at))
     groups, transactions = (ottla(subcommand, "list", "--json", *at) for subcommand in ("group", "transaction"))
     assert {group["group"] for group in objects(groups.stdout)} == {
         name for name, node in coordinators.items() if node != away
@@ -78,14 +79,14 @@ def test_the_rest_is_listed_while_a_node_is_away(three, fault, reason):
 
 def test_everything_is_listed_when_other_nodes_have_taken_the_place_of_a_dead_one(three):
     at = ["--bootstrap-server", f"127.0.0.1:{three[0].port}"]
-    assert eventually(lambda: "Nothing is wrong." in output_of("cluster", *at))
+    eventually(lambda: "Nothing is wrong." in output_of("cluster", *at))
     output_of("topic", "create", "orders", "--partitions", "1", *at)
     for name in NAMES:
         output_of("group", "reset", name, "orders", "--to", "earliest", *at)
-        assert eventually(lambda: any(has_producer(node, name) for node in three))
-    assert eventually(lambda: "Nothing is wrong." in output_of("cluster", *at))
+        eventually(lambda: any(has_producer(node, name) for node in three))
+    eventually(lambda: "Nothing is wrong." in output_of("cluster", *at))
     three[2].process.kill()
-    assert eventually(lambda: "is down" in ottla("cluster", *at).stdout)
+    eventually(lambda: "is down" in ottla("cluster", *at).stdout)
     for subcommand in ("group", "transaction"):
         done = ottla(subcommand, "list", "--json", *at)
         assert (done.returncode, done.stderr, len(objects(done.stdout))) == (0, "ottla: node 3 is down\n", len(NAMES))
@@ -93,11 +94,11 @@ def test_everything_is_listed_when_other_nodes_have_taken_the_place_of_a_dead_on
 
 def test_json_is_one_object_on_each_line(three):
     at = ["--bootstrap-server", f"127.0.0.1:{three[0].port}", "--json"]
-    assert eventually(lambda: "Nothing is wrong." in output_of("cluster", *at[:2]))
+    eventually(lambda: "Nothing is wrong." in output_of("cluster", *at[:2]))
     for command in ("cluster", "quorum", "quorum remove 3"):
         assert len(objects(output_of(*command.split(), *at))) == 1, command
     three[2].process.kill()
-    assert eventually(lambda: "Node 3 is down" in ottla("cluster", *at).stdout)
+    eventually(lambda: "Node 3 is down" in ottla("cluster", *at).stdout)
     for command in (
         "cluster remove 3",
         "topic create orders",

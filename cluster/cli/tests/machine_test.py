@@ -11,8 +11,9 @@ import subprocess
 import urllib.request
 
 import pytest
-from harness.node_program import OTTLA, eventually, ottla, output_of, stable_port
+from harness.node_program import OTTLA, ottla, output_of, stable_port
 from harness.raw_client import RawClient, batch
+from harness.waiting import eventually
 
 READY = re.compile(r"ottla \S+: (\d+) nodes? listens? at (.+), data in \S+, ready after \d+ ms\n")
 
@@ -167,7 +168,7 @@ def test_a_cluster_of_three_machines_survives_the_loss_of_one(machine):
     gamma = machine("gamma", 2, "--join", alpha.addresses[0]).start()
     assert gamma.loop_threads() == ["ottla-node-5", "ottla-node-6"]
     output_of("topic", "create", "late", "--partitions", "12", *alpha.at)
-    assert eventually(lambda: {len(each["isr"]) for each in describe(*beta.at)["partitions"]} == {3})
+    eventually(lambda: {len(each["isr"]) for each in describe(*beta.at)["partitions"]} == {3})
     cluster = describe(*beta.at)
     names = {node["id"]: node["machine"] for node in cluster["nodes"]}
     assert sorted(node["machine"] for node in voters(cluster)) == ["alpha", "beta", "gamma"]
@@ -178,7 +179,7 @@ def test_a_cluster_of_three_machines_survives_the_loss_of_one(machine):
     alpha.stop(signal.SIGKILL)
     produce("late", range(100, 200), *beta.at)
     alpha.start("--join", beta.addresses[0])
-    assert eventually(lambda: describe(*beta.at)["problems"] == [])
+    eventually(lambda: describe(*beta.at)["problems"] == [])
     assert beta.stop() == 0
     assert consume("late", *alpha.at) == list(range(200))
 
@@ -212,7 +213,7 @@ def test_machines_bootstrap_a_cluster_together(machine):
     for _ in range(2):
         for host in [host.begin() for host in machines]:
             host.ready()
-        assert eventually(lambda: describe(*machines[0].at)["problems"] == [])
+        eventually(lambda: describe(*machines[0].at)["problems"] == [])
         cluster = describe(*machines[0].at)
         assert {node["id"]: node["address"] for node in cluster["nodes"]} == {
             id + index: f"127.0.0.1:{port + 2 * index}" for id, port in ports.items() for index in (0, 1)
@@ -264,7 +265,7 @@ def test_the_process_ends_when_one_of_its_nodes_fails(machine):
 
 def test_a_signal_stops_nodes_that_wait_for_their_cluster(machine):
     alpha = machine("alpha", 2, "--join", f"127.0.0.1:{stable_port()}").begin()
-    assert eventually(lambda: "waits for a node of the cluster" in alpha.log())
+    eventually(lambda: "waits for a node of the cluster" in alpha.log())
     assert alpha.stop() == 0
 
 

@@ -7,7 +7,8 @@ import subprocess
 import time
 
 from harness.fleet import get
-from harness.node_program import OTTLA, eventually, ottla
+from harness.node_program import OTTLA, ottla
+from harness.waiting import eventually
 
 THROTTLE = "ottla.replication.catch.up.bytes.per.second"
 
@@ -15,7 +16,7 @@ THROTTLE = "ottla.replication.catch.up.bytes.per.second"
 def test_a_node_is_live_and_not_ready_while_it_waits_for_the_others(fleet):
     nodes = fleet()
     node = nodes[1].start()
-    assert eventually(lambda: node.probe("live") == (200, "live\n"))
+    eventually(lambda: node.probe("live") == (200, "live\n"))
     assert node.probe("ready") == (503, "the node has not joined its cluster yet\n")
     address = f"127.0.0.1:{node.probe_port}"
     assert get(f"http://{address}/health/live", headers={"Host": "balancer.example"})[0] == 200
@@ -28,7 +29,7 @@ def test_a_node_is_live_and_not_ready_while_it_waits_for_the_others(fleet):
 
     # Other nodes do not count.
     nodes[2].stop(signal.SIGKILL), nodes[3].stop(signal.SIGKILL)
-    assert eventually(lambda: node.metrics()["ottla_quorum_leader_id"] == -1)
+    eventually(lambda: node.metrics()["ottla_quorum_leader_id"] == -1)
     assert node.is_ready()
 
 
@@ -45,9 +46,9 @@ def test_a_node_is_ready_only_when_its_replicas_are_in_the_isr(fleet):
     assert nodes.total('ottla_replica_lag_seconds{follower="3"}') > 0
 
     nodes[3].start()
-    assert eventually(lambda: nodes.running() and "listens" in nodes[3].log().split("stopped")[-1])
+    eventually(lambda: nodes.running() and "listens" in nodes[3].log().split("stopped")[-1])
     assert nodes[3].probe("ready") == (503, "the node's replicas are catching up\n"), "it is ready too early"
-    assert eventually(lambda: nodes.total("ottla_replica_throttled_seconds_total") > 0)
+    eventually(lambda: nodes.total("ottla_replica_throttled_seconds_total") > 0)
     nodes[3].stop()
     for node in nodes.running():
         node.stop()
@@ -55,7 +56,7 @@ def test_a_node_is_ready_only_when_its_replicas_are_in_the_isr(fleet):
         del node.settings[THROTTLE]
     nodes.start()
     # A node is also ready while its partitions have no leader yet, and another node's metadata may lag.
-    assert eventually(lambda: "Nothing is wrong" in nodes.run("topic", "describe", "orders"))
+    eventually(lambda: "Nothing is wrong" in nodes.run("topic", "describe", "orders"))
     assert nodes.total('ottla_replica_catch_up_bytes{follower="3"}') == 0
 
 
@@ -63,18 +64,18 @@ def test_each_unhealthy_partition_is_counted_once_in_the_cluster(fleet):
     nodes = fleet().start()
     nodes.run("topic", "create", "strict", "--partitions", "6", "--set", "min.insync.replicas=3")
     nodes.run("topic", "create", "single", "--partitions", "3", "--replication-factor", "1")
-    assert eventually(lambda: nodes.total("ottla_partitions_led") == 9)
+    eventually(lambda: nodes.total("ottla_partitions_led") == 9)
     assert nodes.total("ottla_partitions_under_replicated") == nodes.total("ottla_partitions_offline") == 0
     victim = next(node for node in nodes if node.metrics()["ottla_quorum_leads"] == 0)
     victim.stop(signal.SIGKILL)
-    assert eventually(lambda: nodes.total("ottla_partitions_under_min_isr") == 6)
+    eventually(lambda: nodes.total("ottla_partitions_under_min_isr") == 6)
     assert nodes.total("ottla_partitions_under_replicated") == 6
     assert nodes.total("ottla_partitions_offline") == 1
     assert nodes.total("ottla_leader_elections_total") == 2
     assert nodes.total("ottla_leader_elections_unclean_total") == 0
     assert nodes.running()[0].metrics()["ottla_brokers_fenced"] == 1
     victim.start().await_ready()
-    assert eventually(lambda: nodes.total("ottla_isr_expands_total") == 6)
+    eventually(lambda: nodes.total("ottla_isr_expands_total") == 6)
     assert nodes.total("ottla_partitions_under_replicated") == nodes.total("ottla_partitions_offline") == 0
 
 
@@ -86,17 +87,17 @@ def test_the_coordinator_reports_the_lag_of_a_group_in_records_and_seconds(fleet
     nodes.run("group", "reset", group, "orders", "--to", "earliest")
     began = time.monotonic()
     nodes.run("produce", "orders", "--key-separator", ":", input="".join(f"{key}:tea\n" for key in range(60)))
-    assert eventually(lambda: nodes.total(f"ottla_group_lag_records{labels}}}") == 60)
+    eventually(lambda: nodes.total(f"ottla_group_lag_records{labels}}}") == 60)
     lags = [nodes.total(f'ottla_group_partition_lag_records{labels},partition="{index}"}}') for index in range(3)]
     assert sum(lags) == 60 and all(lags)
-    assert eventually(lambda: nodes.total(f"ottla_group_lag_seconds{labels}}}") > 1)
+    eventually(lambda: nodes.total(f"ottla_group_lag_seconds{labels}}}") > 1)
     assert nodes.total(f"ottla_group_lag_seconds{labels}}}") < time.monotonic() - began
 
     coordinator = next(node for node in nodes if f"ottla_group_lag_records{labels}}}" in node.metrics())
     coordinator.stop(signal.SIGKILL)
-    assert eventually(lambda: nodes.total(f"ottla_group_lag_records{labels}}}") == 60)
+    eventually(lambda: nodes.total(f"ottla_group_lag_records{labels}}}") == 60)
     nodes.run("group", "reset", group, "orders", "--to", "latest")
-    assert eventually(lambda: nodes.total(f"ottla_group_lag_records{labels}}}") == 0)
+    eventually(lambda: nodes.total(f"ottla_group_lag_records{labels}}}") == 0)
     assert nodes.total(f"ottla_group_lag_seconds{labels}}}") == 0
 
 
@@ -112,9 +113,9 @@ def test_the_lag_of_a_share_group_is_reported_beside_that_of_consumers(fleet):
     nodes.run("group", "reset", "audit", "jobs", "--to", "earliest")
     nodes.run("group", "reset", "workers", "jobs", "--to", "earliest", "--share")
     nodes.run("produce", "jobs", "--key-separator", ":", input="".join(f"{key}:tea\n" for key in range(60)))
-    assert eventually(lambda: lags() == [60, 60])
+    eventually(lambda: lags() == [60, 60])
     nodes.run("group", "reset", "workers", "jobs", "--to", "latest")
-    assert eventually(lambda: lags() == [60, 0])
+    eventually(lambda: lags() == [60, 0])
 
 
 def test_the_lag_on_a_log_that_nobody_uses_is_reported_after_a_crash(fleet):
@@ -124,7 +125,7 @@ def test_the_lag_on_a_log_that_nobody_uses_is_reported_after_a_crash(fleet):
     nodes.run("produce", "orders", input="tea\n" * 50)
     nodes[1].stop(signal.SIGKILL)
     nodes.start()
-    assert eventually(lambda: nodes.total('ottla_group_lag_records{group="billing",topic="orders"}') == 50)
+    eventually(lambda: nodes.total('ottla_group_lag_records{group="billing",topic="orders"}') == 50)
 
 
 def test_clients_that_hold_connections_do_not_keep_probes_out(fleet):
@@ -146,7 +147,7 @@ def test_errors_are_counted_by_api_and_code_and_long_polling_is_no_service_time(
     assert nodes.total('ottla_request_errors_total{api="Metadata",error="UNKNOWN_TOPIC_OR_PARTITION"}') >= 1
     follower = subprocess.Popen([OTTLA, "consume", "orders", "--follow", "--bootstrap-server", nodes.address])
     try:
-        assert eventually(lambda: nodes.total('ottla_request_seconds_sum{api="Fetch"}') > 0.9)
+        eventually(lambda: nodes.total('ottla_request_seconds_sum{api="Fetch"}') > 0.9)
     finally:
         follower.kill(), follower.wait()
     metrics = nodes[1].metrics()

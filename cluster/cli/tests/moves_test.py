@@ -6,7 +6,8 @@ import subprocess
 import time
 
 import pytest
-from harness.node_program import OTTLA, eventually
+from harness.node_program import OTTLA
+from harness.waiting import eventually
 
 THROTTLE = "ottla.replication.catch.up.bytes.per.second"
 RECORDS = "".join(f"{number}:{number:0999}\n" for number in range(2000))  # 2 MB
@@ -50,7 +51,7 @@ def test_a_new_node_gets_its_share_and_a_second_plan_is_empty(fleet):
 
     assert nodes.run("balance").endswith("The moves are complete.\n")
     assert sum(4 in ids for ids in replicas(nodes, "orders")) == 30
-    assert eventually(lambda: sum(partition["leader"] == 4 for partition in partitions(nodes, "orders")) == 10)
+    eventually(lambda: sum(partition["leader"] == 4 for partition in partitions(nodes, "orders")) == 10)
     assert nodes.run("balance") == "Nothing needs to move.\n"
     assert has_all_records(nodes, "orders")
 
@@ -74,7 +75,7 @@ def test_a_drain_survives_the_controllers_death_and_its_node_gets_no_new_topics(
     assert all(5 not in move["to"] for move in json.loads(nodes.run("balance", "--plan", "--json"))["moves"])
     nodes[5].stop()
     assert has_all_records(nodes, "orders")
-    assert eventually(lambda: nodes.run("cluster", "remove", "5", check=False).returncode == 0)
+    eventually(lambda: nodes.run("cluster", "remove", "5", check=False).returncode == 0)
 
 
 def test_a_drain_is_refused_before_anything_moves_and_can_be_cancelled(fleet):
@@ -87,12 +88,12 @@ def test_a_drain_is_refused_before_anything_moves_and_can_be_cancelled(fleet):
 
     assert "Node 3 is a voter" in nodes.run("cluster", "drain", "3", "--no-wait")
     advice = ("moving to other nodes", "Node 3 is cordoned")
-    assert eventually(lambda: all(phrase in " ".join(nodes.run("cluster", "--check").split()) for phrase in advice))
+    eventually(lambda: all(phrase in " ".join(nodes.run("cluster", "--check").split()) for phrase in advice))
     assert "moving to other nodes" in " ".join(nodes.run("topic", "describe", "orders").split())
     assert "node 3 is cordoned" in refusal(nodes, "topic", "reassign", "orders", "--partition", "0", "--replicas", "3")
     count = sum(3 in ids for ids in before)
     assert nodes.run("cluster", "drain", "3", "--cancel").startswith(f"Cancelled {count} move")
-    assert eventually(lambda: [sorted(ids) for ids in replicas(nodes, "orders")] == [sorted(ids) for ids in before])
+    eventually(lambda: [sorted(ids) for ids in replicas(nodes, "orders")] == [sorted(ids) for ids in before])
     assert "cordoned" not in nodes.run("config", "show", "node", "3") and has_all_records(nodes, "orders")
 
 
@@ -104,7 +105,7 @@ def test_the_replicas_of_a_dead_node_are_rebuilt_unless_it_had_the_only_one(flee
     nodes.run("topic", "create", "other", "--replication-factor", "1")
     nodes.run("topic", "reassign", "other", "--partition", "0", "--replicas", "1")
     nodes[4].stop(signal.SIGKILL)
-    assert eventually(lambda: partitions(nodes, "single")[0]["leader"] == -1)
+    eventually(lambda: partitions(nodes, "single")[0]["leader"] == -1)
     assert "single-0 has no leader" in refusal(nodes, "cluster", "drain", "4")
     assert "node 4 is down" in refusal(nodes, "topic", "reassign", "other", "--partition", "0", "--replicas", "4,1")
     nodes.run("topic", "delete", "single")
@@ -129,7 +130,7 @@ def test_a_topic_gets_more_partitions_and_another_replication_factor(fleet):
     assert [len(ids) for ids in replicas(nodes, "orders")] == [2] * 5 and has_all_records(nodes, "orders")
     nodes.run("config", "set", "topic", "orders", "min.insync.replicas=2")
     lower = ("topic", "alter", "orders", "--replication-factor", "1", "--plan")
-    assert eventually(lambda: "min.insync.replicas is 2" in " ".join(nodes.run(*lower, check=False).stderr.split()))
+    eventually(lambda: "min.insync.replicas is 2" in " ".join(nodes.run(*lower, check=False).stderr.split()))
 
     nodes.run("topic", "create", "prices")
     nodes.run("topic", "alter", "prices", "--replication-factor", "2")
@@ -153,15 +154,15 @@ def test_a_leader_obeys_kafkas_throttle(fleet):
     rate = plan["bytes"] / (time.monotonic() - began)
     print(f"{rate:.0f} bytes a second")
     assert rate < 5.5e6
-    assert eventually(lambda: partitions(nodes, "orders")[0]["leader"] == 2)
+    eventually(lambda: partitions(nodes, "orders")[0]["leader"] == 2)
 
     nodes.run("config", "set", "node", "2", "leader.replication.throttled.rate=0")
     nodes.run("topic", "reassign", "orders", "--partition", "0", "--replicas", "3", "--no-wait")
-    assert eventually(lambda: nodes[2].metrics()["ottla_replica_throttled_seconds_total"] > 10)
+    eventually(lambda: nodes[2].metrics()["ottla_replica_throttled_seconds_total"] > 10)
     nodes.run("topic", "alter", "orders", "--partitions", "2")
     assert [len(ids) for ids in replicas(nodes, "orders")] == [2, 1]
     nodes.run("config", "set", "node", "2", "leader.replication.throttled.rate=1000000000")
-    assert eventually(lambda: replicas(nodes, "orders")[0] == [3])
+    eventually(lambda: replicas(nodes, "orders")[0] == [3])
 
 
 @pytest.mark.slow
@@ -176,7 +177,7 @@ def test_a_follower_obeys_kafkas_throttle_for_all_its_leaders_together(fleet):
     began = time.monotonic()
     for index in (0, 1):
         nodes.run("topic", "reassign", "orders", "--partition", str(index), "--replicas", "3", "--no-wait")
-    assert eventually(lambda: replicas(nodes, "orders") == [[3], [3]])
+    eventually(lambda: replicas(nodes, "orders") == [[3], [3]])
     assert time.monotonic() - began > 2.5  # 10 MB, less the last batch of each leader
 
 
@@ -191,6 +192,6 @@ def test_the_default_min_isr_follows_the_number_of_replicas_and_can_be_restored(
 
     assert minimums() == [1, 2]
     nodes.run("config", "set", "node", "all", "min.insync.replicas=1")
-    assert eventually(lambda: minimums() == [1, 1])
+    eventually(lambda: minimums() == [1, 1])
     nodes.run("config", "unset", "node", "all", "min.insync.replicas")
-    assert eventually(lambda: minimums() == [1, 2])
+    eventually(lambda: minimums() == [1, 2])

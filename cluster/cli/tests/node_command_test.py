@@ -1,5 +1,6 @@
 """`ottla node` as a process: starts, stops, crashes, restarts, and hostile clients."""
 
+import contextlib
 import json
 import re
 import signal
@@ -11,6 +12,7 @@ import time
 import pytest
 from harness.node_program import OTTLA, READY
 from harness.raw_client import Closed, RawClient, batch
+from harness.waiting import eventually
 
 
 def misused(*arguments):
@@ -188,9 +190,13 @@ def test_caps_on_connections(node):
         with pytest.raises(Closed):
             with it.client() as third:
                 third.api_versions()
-    time.sleep(0.1)
-    with it.client() as again:
-        again.api_versions()
+
+    def is_served():
+        with contextlib.suppress(Closed, ConnectionError), it.client() as again:
+            again.api_versions()
+            return True
+
+    eventually(is_served, "the node still counts the closed connections", 5)
 
 
 def test_closes_idle_connections(node):

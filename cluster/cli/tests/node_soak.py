@@ -13,6 +13,7 @@ import time
 
 import suite
 from harness.raw_client import Closed, batch
+from harness.waiting import eventually
 
 SECONDS = suite.count(180, 180)
 UPTIME = 30  # seconds from a start of the node to its end
@@ -165,6 +166,5 @@ def test_soak(node):
             for each in clients:
                 each.expect_all(client)
     # Without clients the node holds no connections or files for them.
-    time.sleep(1)
-    assert it.descriptors() < DESCRIPTORS_MAX
+    eventually(lambda: it.descriptors() < DESCRIPTORS_MAX, it.descriptors, 5)
     assert it.stop() == 0

@@ -6,8 +6,9 @@ import signal
 import subprocess
 
 import pytest
-from harness.node_program import eventually, output_of
+from harness.node_program import output_of
 from harness.raw_client import batch
+from harness.waiting import eventually
 
 ARCHIVE = pathlib.Path(__file__).resolve().parent / "testdata/before-journal/directories.tar.gz"
 RECORDS = {
@@ -31,7 +32,7 @@ def test_a_directory_without_a_journal_starts_with_all_its_records(name, node, t
     assert (data / "ottla.checkpoint").exists() and not list(data.glob("ottla.journal.*"))
     started = node()
     assert not (data / "ottla.checkpoint").exists() and list(data.glob("ottla.journal.*"))
-    assert eventually(lambda: 6 in read(started, "transactional")), "the open transaction does not time out"
+    eventually(lambda: 6 in read(started, "transactional"), "the open transaction does not time out")
 
     expected = {topic: dict(records) for topic, records in RECORDS.items()}
     for offset, number in enumerate([signal.SIGKILL, signal.SIGTERM, None], 8):

@@ -3,7 +3,7 @@
 import json
 import time
 
-from harness.node_program import eventually
+from harness.waiting import eventually
 
 
 def test_quotas_are_set_listed_and_removed_on_all_nodes(fleet):
@@ -16,10 +16,10 @@ def test_quotas_are_set_listed_and_removed_on_all_nodes(fleet):
         "quotas": {"producer_byte_rate": 10**6, "request_percentage": 0.5},
     }
     nodes[1].stop()
-    assert eventually(lambda: json.loads(nodes.run("quota", "list", "--json") or "0") == expected)
+    eventually(lambda: json.loads(nodes.run("quota", "list", "--json") or "0") == expected)
     assert nodes.run("quota", "list", "--default-user") == "No quota names the default user.\n"
     nodes.run("quota", "unset", *who, *expected["quotas"])
-    assert eventually(lambda: nodes.run("quota", "list") == "There are no quotas.\n")
+    eventually(lambda: nodes.run("quota", "list") == "There are no quotas.\n")
 
 
 def test_a_wrong_quota_is_explained(fleet):

@@ -9,6 +9,7 @@ import time
 
 import pytest
 from harness.node_program import OTTLA, Node
+from harness.waiting import eventually
 
 
 @pytest.fixture(scope="module")
@@ -171,10 +172,11 @@ def produce_to_paused_node(ottla, node):
 
     def start(*arguments):
         command = [OTTLA, "produce", "paused", "--bootstrap-server", f"127.0.0.1:{node.port}", *arguments]
+        stored = len(ottla("consume", "paused"))
         producing = subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         producing.stdin.write("2\n")
         producing.stdin.flush()
-        time.sleep(1)  # by now the record has arrived, and the program waits for the next line
+        eventually(lambda: ottla("consume", "paused")[stored:][-1:] == ["2"])  # the program waits for the next line
         node.process.send_signal(signal.SIGSTOP)
         producing.stdin.write("3\n")
         producing.stdin.close()

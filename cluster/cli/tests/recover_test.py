@@ -5,7 +5,8 @@ import pty
 import signal
 import subprocess
 
-from harness.node_program import OTTLA, eventually
+from harness.node_program import OTTLA
+from harness.waiting import eventually
 
 
 def recover(data, *words, stdin=subprocess.DEVNULL):
@@ -77,7 +78,7 @@ def test_the_survivor_serves_its_records_and_the_cluster_grows_again(fleet):
     assert recover(nodes[2].data, "--follow", "2000000003", "--yes")[0] == 0
     nodes[1].start(), nodes[2].start()
     nodes[1].await_ready(), nodes[2].await_ready()
-    assert eventually(lambda: "Nothing is wrong" in nodes.run("cluster", check=False).stdout)
+    eventually(lambda: "Nothing is wrong" in nodes.run("cluster", check=False).stdout)
     survivor.stop()
     assert nodes.run("consume", "orders") == "tea\nmilk\n"
 
@@ -90,7 +91,7 @@ def test_a_secure_cluster_is_recovered_by_a_node_with_the_ca_keys(fleet, tmp_pat
     survivor = nodes[3]
     admin = ("--command-config", nodes[1].data / "ottla.secure/admin.properties")
     key = survivor.data / "ottla.secure/nodes-authority.pem"
-    assert eventually(key.exists)
+    eventually(key.exists)
     nodes.run("topic", "create", "orders", "--partitions", "1", "--replication-factor", "3", *admin)
     nodes.run("produce", "orders", *admin, input="tea\n")
     for node in (survivor, nodes[1], nodes[2]):

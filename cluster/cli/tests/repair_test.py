@@ -10,7 +10,7 @@ import time
 
 import pytest
 from full_disk_test import SmallDisk
-from harness.node_program import eventually
+from harness.waiting import eventually
 from moves_test import RECORDS, fill, has_all_records, partitions, refusal, replicas
 
 
@@ -24,7 +24,7 @@ def is_in_sync(nodes, topic):
 
 def damage(node, topic, position):
     with open(node.data / f"{topic}-0/00000000000000000000.log", "r+b") as segment:
-        assert eventually(lambda: os.pread(segment.fileno(), 1, position)), "the segment is not that long"
+        eventually(lambda: os.pread(segment.fileno(), 1, position), "the segment is not that long")
         os.pwrite(segment.fileno(), bytes([os.pread(segment.fileno(), 1, position)[0] ^ 0xFF]), position)
 
 
@@ -42,7 +42,7 @@ def test_a_scrub_finds_damage_and_the_replicas_heal(fleet):
         damage(nodes[id], "orders", id * 500_000)
     found = json.loads(nodes.run("scrub", "--json", check=False).stdout)["damage"]
     assert sorted(entry["node"] for entry in found) == [1, 2, 3]
-    assert eventually(lambda: nodes.total("ottla_replicas_repaired_total") == 3)
+    eventually(lambda: nodes.total("ottla_replicas_repaired_total") == 3)
     assert nodes.run("scrub").count("repaired") == 3 and has_all_records(nodes, "orders")
     assert report(nodes).endswith("Nothing is wrong.")
     assert 'no topic "order"' in nodes.run("scrub", "order", check=False).stderr
@@ -55,14 +55,14 @@ def test_records_that_no_replica_has_are_reported_until_the_report_is_deleted(fl
         node.stop()
         damage(node, "orders", 1_000_000)
     nodes.start()
-    assert eventually(lambda: "has lost records" in report(nodes) and is_in_sync(nodes, "orders"))
+    eventually(lambda: "has lost records" in report(nodes) and is_in_sync(nodes, "orders"))
     [file] = [path for node in nodes for path in node.data.glob("ottla.lost.*")]
     _, first, last = file.read_bytes().split(b"\n")[0].decode().split()
     kept = [number for number in range(2000) if not int(first) <= number <= int(last)]
     assert kept and [int(line) for line in nodes.run("consume", "orders").splitlines()] == kept
     assert f"offsets {first} to {last}" in report(nodes) and nodes.run("scrub", check=False).returncode == 3
     file.unlink()
-    assert eventually(lambda: report(nodes).endswith("Nothing is wrong."))
+    eventually(lambda: report(nodes).endswith("Nothing is wrong."))
 
 
 def test_an_only_replica_drops_its_damaged_records_when_it_is_told_to(fleet):
@@ -74,7 +74,7 @@ def test_an_only_replica_drops_its_damaged_records_when_it_is_told_to(fleet):
     nodes.run("topic", "create", "prices")
     assert "orders" not in nodes.run("scrub", "prices")
     nodes.run("config", "set", "topic", "orders", "unclean.leader.election.enable=true")
-    assert eventually(lambda: "offsets 1 to 1" in report(nodes))
+    eventually(lambda: "offsets 1 to 1" in report(nodes))
     assert nodes.run("consume", "orders") == "tea\nsugar\n"
 
 
@@ -88,7 +88,7 @@ def test_a_leader_with_a_truncated_log_says_that_it_waits_and_loses_nothing(flee
     for journal in leader.data.glob("ottla.journal.*"):  # its copies would repair the damage
         journal.unlink()
     leader.start()
-    assert eventually(lambda: "recovery has truncated it" in nodes.run("scrub", "--status", check=False).stdout)
+    eventually(lambda: "recovery has truncated it" in nodes.run("scrub", "--status", check=False).stdout)
     assert f"orders-0 is damaged on node {leader.id}" in report(nodes)
     # Neither of these may end the wait.
     nodes.run("config", "set", "topic", "orders", "min.insync.replicas=1")
@@ -121,7 +121,7 @@ def test_a_single_full_node_says_so_and_starts_and_retention_frees_it(fleet):
         fill(nodes, "orders", "--partitions", "1")
         with contextlib.suppress(OSError):  # all that is free, until there is no space
             disk.ballast.write_bytes(bytes(disk.available()))
-        assert eventually(lambda: "on node 1 is full" in report(nodes))
+        eventually(lambda: "on node 1 is full" in report(nodes))
         nodes[1].stop()
         disk.fill()  # also what the node has freed
         nodes.start()
@@ -132,7 +132,7 @@ def test_a_single_full_node_says_so_and_starts_and_retention_frees_it(fleet):
         )
         nodes.run("config", "set", "topic", "orders", "retention.ms=1")
         nodes.run("produce", "prices", input="1\n")
-        assert eventually(lambda: report(nodes).endswith("Nothing is wrong."))
+        eventually(lambda: report(nodes).endswith("Nothing is wrong."))
 
 
 def test_the_replicas_of_a_failed_disk_are_rebuilt(fleet):
@@ -143,14 +143,12 @@ def test_the_replicas_of_a_failed_disk_are_rebuilt(fleet):
     nodes.start()
     fill(nodes, "orders", "--partitions", "4")
     assert len(list(second.glob("orders-*"))) == 2
-    assert eventually(lambda: subprocess.run(["rm", "-rf", second], capture_output=True).returncode == 0)
-    assert eventually(lambda: f"The disk of {second} on node 1 has failed" in report(nodes))
-    assert eventually(lambda: len(list(nodes[1].folder.glob("data/orders-*"))) == 4 and is_in_sync(nodes, "orders"))
+    eventually(lambda: subprocess.run(["rm", "-rf", second], capture_output=True).returncode == 0)
+    eventually(lambda: f"The disk of {second} on node 1 has failed" in report(nodes))
+    eventually(lambda: len(list(nodes[1].folder.glob("data/orders-*"))) == 4 and is_in_sync(nodes, "orders"))
     nodes.run("topic", "reassign", "orders", "--partition", "0", "--replicas", "1,2,3")
     assert has_all_records(nodes, "orders") and nodes[1].metrics()["ottla_directories_failed"] == 1
-    assert eventually(
-        lambda: subprocess.run(["rm", "-rf", nodes[1].folder / "data"], capture_output=True).returncode == 0
-    )
+    eventually(lambda: subprocess.run(["rm", "-rf", nodes[1].folder / "data"], capture_output=True).returncode == 0)
     assert nodes[1].process.wait(30) != 0 and "holds the metadata log" in nodes[1].log()
 
 
@@ -169,11 +167,9 @@ def test_a_new_node_gets_its_share_unless_that_is_paused_and_pinned_partitions_s
     time.sleep(1.5)
     assert "Automatic moves are paused" in report(nodes) and not any(4 in ids for ids in replicas(nodes, "orders"))
     nodes.run("balance", "--resume")
-    assert eventually(
-        lambda: sum(4 in ids for ids in replicas(nodes, "orders")) == 30 and "moving" not in report(nodes)
-    )
+    eventually(lambda: sum(4 in ids for ids in replicas(nodes, "orders")) == 30 and "moving" not in report(nodes))
     assert replicas(nodes, "pinned") == [[1]] * 12 and nodes.total("ottla_balance_moves_total") >= 30
 
     nodes[4].stop(signal.SIGKILL)
-    assert eventually(lambda: [sorted(ids) for ids in replicas(nodes, "orders")] == [[1, 2, 3]] * 36)
+    eventually(lambda: [sorted(ids) for ids in replicas(nodes, "orders")] == [[1, 2, 3]] * 36)
     assert has_all_records(nodes, "orders")

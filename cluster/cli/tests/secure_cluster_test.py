@@ -13,8 +13,9 @@ import threading
 
 import pytest
 from harness.fleet import shifted_clock, with_environment
-from harness.node_program import OTTLA, eventually, ottla
+from harness.node_program import OTTLA, ottla
 from harness.secure_program import SecureNode
+from harness.waiting import eventually
 
 
 class Cluster:
@@ -116,7 +117,7 @@ def test_three_nodes_stay_available_without_the_first(cluster):
     assert not has_ca_keys(second), "it is not a voter until there is a third node"
     third = cluster.grow(by=second)
     assert [node.ready[1] for node in cluster.nodes] == ["1", "2", "3"]
-    assert eventually(lambda: has_ca_keys(second) and has_ca_keys(third))
+    eventually(lambda: has_ca_keys(second) and has_ca_keys(third))
     assert all(
         path.stat().st_mode & 0o077 == 0 for path in [third.admin_config.parent, *third.admin_config.parent.iterdir()]
     )
@@ -124,10 +125,10 @@ def test_three_nodes_stay_available_without_the_first(cluster):
     cluster.admin("produce", "orders", input="tea\n")
     first.stop(signal.SIGKILL)
     assert "not the only voter" in ottla("user", "reset", "admin", "--data", first.data).stderr
-    assert eventually(lambda: cluster.admin("consume", "orders", at=third) == "tea\n")
+    eventually(lambda: cluster.admin("consume", "orders", at=third) == "tea\n")
     # The first node's machine is lost, and another one takes its place.
     replacement = cluster.grow("--set", "node.id=1", by=third)
-    assert eventually(lambda: "Nothing is wrong" in cluster.admin("cluster", at=replacement))
+    eventually(lambda: "Nothing is wrong" in cluster.admin("cluster", at=replacement))
     # All stop. The next one to start has no metadata yet, and knows all the same that the old first node is not a
     # member.
     for node in (replacement, second, third):
@@ -139,7 +140,7 @@ def test_three_nodes_stay_available_without_the_first(cluster):
         finally:
             third.start()
         waiting.result()
-    assert eventually(lambda: cluster.admin("consume", "orders", at=second) == "tea\n")
+    eventually(lambda: cluster.admin("consume", "orders", at=second) == "tea\n")
 
 
 def test_an_invitation_works_once_and_only_for_its_cluster(cluster):
@@ -219,7 +220,7 @@ def test_a_removed_node_stays_out_also_when_another_gets_its_id(cluster):
     second = cluster.grow()
     its_invitation = cluster.invite(by=second)
     second.process.send_signal(signal.SIGSTOP)  # so its links stay open
-    assert eventually(lambda: "unregistered node 2" in cluster.admin("cluster", "remove", "2"))
+    eventually(lambda: "unregistered node 2" in cluster.admin("cluster", "remove", "2"))
     second.process.send_signal(signal.SIGCONT)
     assert second.process.wait(30) == 1
     assert "ottla: node 2 was removed" in (second.folder / "log").read_text()
@@ -268,7 +269,7 @@ def test_everything_connects_two_years_later(cluster):
     # The first has the CA key. The second has to request its certificate, and loads it while it runs.
     for node in (first, second):
         node.start(before=later)
-        assert eventually(lambda: "orders" in cluster.admin("topic", "list", at=node, before=later))
+        eventually(lambda: "orders" in cluster.admin("topic", "list", at=node, before=later))
 
 
 def test_an_invited_node_may_be_a_broker_alone_but_no_controller_alone(cluster):
@@ -301,7 +302,7 @@ def test_handshakes_and_authentications_share_one_limit(cluster):
         for _ in range(100):
             stack.enter_context(context.wrap_socket(connect(), server_hostname="localhost"))
         idle = [connect() for _ in range(950)]
-        assert eventually(lambda: len(ended(idle)) >= 50)
+        eventually(lambda: len(ended(idle)) >= 50)
         assert len(ended(idle)) == 50
         node.create("orders")
 
@@ -317,7 +318,7 @@ def test_a_flood_from_one_address_drops_no_connection_from_another(cluster):
             peer.sendall(b"\x89OTTLA\r\n")
         # The node allows 64 pending connections from nodes. It may read their greetings in any order, so we cannot tell
         # which 37 it drops.
-        assert eventually(lambda: len(ended(flood)) >= 37)
+        eventually(lambda: len(ended(flood)) >= 37)
         assert len(ended(flood)) == 37 and not ended([slow])
         context = ssl.create_default_context(cafile=cluster.first_node.admin_config.parent / "nodes-trust.pem")
         context.check_hostname = False

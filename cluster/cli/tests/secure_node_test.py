@@ -5,11 +5,11 @@ import signal
 import socket
 import ssl
 import subprocess
-import time
 
 import pytest
 from harness.node_program import OTTLA, ottla, stable_port
 from harness.secure_program import SecureNode
+from harness.waiting import eventually
 
 
 @pytest.fixture
@@ -203,10 +203,8 @@ def test_a_new_certificate_needs_no_restart(node):
     other.start("--secure")
     other.stop()
     file.write_text(whole.split("-----BEGIN PRIVATE KEY-----")[0])  # no key: the old one stays
-    time.sleep(10.5)
+    eventually(lambda: "the old one stays" in (node.folder / "log").read_text(), seconds=30)
     assert served() == before
     file.write_text((other.admin_config.parent / "server.pem").read_text())
-    end = time.monotonic() + 30
-    while served() == before and time.monotonic() < end:
-        time.sleep(0.2)
+    eventually(lambda: served() != before, seconds=30)
     assert served() in file.read_text()

@@ -7,7 +7,8 @@ import signal
 import subprocess
 
 import pytest
-from harness.node_program import OTTLA, Node, eventually, ottla, output_of
+from harness.node_program import OTTLA, Node, ottla, output_of
+from harness.waiting import eventually
 
 pytestmark = pytest.mark.slow
 
@@ -33,7 +34,7 @@ def test_thirty_processes_survive_the_loss_of_a_tenth(node, tmp_path):
             list(pool.map(join, range(2, 31)))
         assert sorted(nodes) == list(range(1, 31))
         output_of("topic", "create", "t", "--partitions", "60", "--replication-factor", "3", *at())
-        assert eventually(lambda: describe()["problems"] == [])
+        eventually(lambda: describe()["problems"] == [])
         cluster = describe()
         voters = [each["id"] for each in cluster["nodes"] if each["roles"] != ["broker"]]
         assert len(voters) == 3
@@ -61,7 +62,7 @@ def test_thirty_processes_survive_the_loss_of_a_tenth(node, tmp_path):
         for victim in victims:
             write()
             nodes.pop(victim).stop(signal.SIGKILL)
-            assert eventually(lambda: has_failed_over(victim))
+            eventually(lambda: has_failed_over(victim))
         write()
         writer.stdin.close()
         assert writer.wait(120) == 0, "every record is acknowledged"

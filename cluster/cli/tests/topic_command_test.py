@@ -4,8 +4,9 @@ import json
 
 import pytest
 from fake_node import FakeNode, cluster_state, replica
-from harness.node_program import eventually, ottla, output_of
+from harness.node_program import ottla, output_of
 from harness.raw_client import batch
+from harness.waiting import eventually
 
 
 def described(*arguments):
@@ -21,14 +22,12 @@ def test_three_nodes_and_the_loss_of_one(three):
             == 0
         )
         assert client.create_topic("single") == 0
-    assert eventually(lambda: "Nothing is wrong." in output_of("topic", "describe", *at))
+    eventually(lambda: "Nothing is wrong." in output_of("topic", "describe", *at))
     [first] = [partition for partition in described("orders", *at) if partition["partition"] == 0]
     with three[first["leader"] - 1].client() as client:
-        assert eventually(lambda: client.produce("orders", batch([b"x"] * 100))[0] == 0)
+        eventually(lambda: client.produce("orders", batch([b"x"] * 100))[0] == 0)
     replicas = [{"node": id, "inSync": True, "logEndOffset": 100, "lag": 0} for id in (1, 2, 3)]
-    assert eventually(
-        lambda: sorted(described("orders", *at)[0]["replicas"], key=lambda each: each["node"]) == replicas
-    )
+    eventually(lambda: sorted(described("orders", *at)[0]["replicas"], key=lambda each: each["node"]) == replicas)
     assert [
         json.loads(line)["replicationFactor"] for line in output_of("topic", "list", "--json", *at).splitlines()
     ] == [3, 1]
@@ -41,7 +40,7 @@ def test_three_nodes_and_the_loss_of_one(three):
         refusal = "3 partitions (orders-0, orders-1, orders-2) refuse writes with acks=all"
         return text.count(f"node {gone}: unknown") == 3 and f"Node {gone} is down" in text and refusal in text
 
-    assert eventually(reports_the_problems)
+    eventually(reports_the_problems)
     assert "Nothing is wrong." in output_of("topic", "describe", "single", *at)
 
 

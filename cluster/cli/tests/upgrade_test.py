@@ -7,7 +7,8 @@ import subprocess
 
 import suite
 from harness.fleet import NEXT_RELEASE
-from harness.node_program import OTTLA, eventually
+from harness.node_program import OTTLA
+from harness.waiting import eventually
 
 LEVELS = pathlib.Path(__file__).resolve().parent / "testdata/levels"
 
@@ -47,7 +48,7 @@ def test_a_rollback_is_possible_until_an_operator_finalizes(fleet):
     assert refused.returncode == 1 and "3" in refused.stderr and levels(nodes) == {first}
     roll([nodes[3]], NEXT_RELEASE)
     nodes.run("upgrade", "finalize")
-    assert eventually(lambda: levels(nodes) == {100})
+    eventually(lambda: levels(nodes) == {100})
 
     nodes[2].stop(signal.SIGKILL)
     nodes[2].program = OTTLA
@@ -71,12 +72,12 @@ def test_nodes_send_no_end_offsets_before_their_level_is_finalized(fleet):
     nodes.run("group", "reset", "billing", "orders", "--to", "earliest")
     nodes.run("produce", "orders", "--key-separator", ":", input="".join(f"{key}:tea\n" for key in range(60)))
     turns = nodes[1].metrics()["ottla_turns_total"]
-    assert eventually(lambda: nodes[1].metrics()["ottla_turns_total"] > turns + 100)
+    eventually(lambda: nodes[1].metrics()["ottla_turns_total"] > turns + 100)
     assert levels(nodes) == {0} and nodes.total(lag) == 0, "a message was sent before its level"
     assert "share.version" not in finalized_features(nodes)
     nodes.run("upgrade", "finalize")
-    assert eventually(lambda: nodes.total(lag) == 60)
-    assert eventually(lambda: finalized_features(nodes).items() >= {("share.version", 2), ("streams.version", 1)})
+    eventually(lambda: nodes.total(lag) == 60)
+    eventually(lambda: finalized_features(nodes).items() >= {("share.version", 2), ("streams.version", 1)})
 
 
 def test_a_node_starts_on_the_data_directory_of_every_level(fleet):
@@ -102,4 +103,4 @@ def test_a_node_starts_on_the_data_directory_of_every_level(fleet):
         node.start().await_ready()
         assert levels(nodes) == {level}
         assert nodes.run("consume", "orders") == "tea\nmilk\n"
-        assert eventually(lambda: nodes.total('ottla_group_lag_records{group="billing",topic="orders"}') == 1)
+        eventually(lambda: nodes.total('ottla_group_lag_records{group="billing",topic="orders"}') == 1)

@@ -9,7 +9,8 @@ import time
 
 import pytest
 from harness.fleet import Fleet
-from harness.node_program import eventually, ottla
+from harness.node_program import ottla
+from harness.waiting import eventually
 from recover_test import files, recover
 
 NUMBERS = [str(number) for number in range(100)]
@@ -76,7 +77,7 @@ def test_a_node_whose_first_directory_is_empty_refuses_and_changes_nothing(tmp_p
         first.settings = usual
         first.start().await_ready()
         assert read_numbers(nodes) == NUMBERS
-        assert eventually(lambda: "Nothing is wrong" in diagnosis(nodes)), diagnosis(nodes)
+        eventually(lambda: "Nothing is wrong" in diagnosis(nodes), lambda: diagnosis(nodes))
 
 
 def test_a_node_that_has_lost_its_first_disk_rejoins(tmp_path):
@@ -86,7 +87,7 @@ def test_a_node_that_has_lost_its_first_disk_rejoins(tmp_path):
         shutil.rmtree(nodes[1].a)
         nodes[1].settings["ottla.join"] = nodes[2].address
         nodes[1].start().await_ready()
-        assert eventually(lambda: "Nothing is wrong" in diagnosis(nodes)), diagnosis(nodes)
+        eventually(lambda: "Nothing is wrong" in diagnosis(nodes), lambda: diagnosis(nodes))
         nodes[2].stop()
         assert read_numbers(nodes) == NUMBERS
 
@@ -95,16 +96,14 @@ def test_a_node_that_has_lost_its_first_disk_rejoins(tmp_path):
 def test_two_foundings_refuse_and_report_each_other(tmp_path, settings):
     with founded_by_the_first(tmp_path, 3, settings) as nodes:
         write_numbers(nodes)
-        assert eventually(lambda: "Nothing is wrong" in diagnosis(nodes))
+        eventually(lambda: "Nothing is wrong" in diagnosis(nodes))
         first = nodes[1]
         first.stop()
         with unmounted(first.a), unmounted(first.b):
             first.start()
-            assert eventually(lambda: first.probe("live")[0] == 200 and first.metrics()["ottla_foreign_nodes"] > 0)
-            assert eventually(
-                lambda: nodes[2].metrics()["ottla_foreign_nodes"] + nodes[3].metrics()["ottla_foreign_nodes"]
-            )
-            assert eventually(lambda: "belongs to another cluster than node 1" in words(first.run("cluster").stdout))
+            eventually(lambda: first.probe("live")[0] == 200 and first.metrics()["ottla_foreign_nodes"] > 0)
+            eventually(lambda: nodes[2].metrics()["ottla_foreign_nodes"] + nodes[3].metrics()["ottla_foreign_nodes"])
+            eventually(lambda: "belongs to another cluster than node 1" in words(first.run("cluster").stdout))
             assert re.search("[Aa]nother cluster", words(nodes[2].run("cluster").stdout))
             refused = first.run(
                 "produce", "t", "--set", "delivery.timeout.ms=2000", "--set", "request.timeout.ms=1000", input="100"
@@ -116,7 +115,7 @@ def test_two_foundings_refuse_and_report_each_other(tmp_path, settings):
             first.stop()
         first.start().await_ready()
         assert read_numbers(nodes) == NUMBERS
-        assert eventually(lambda: "Nothing is wrong" in diagnosis(nodes)), diagnosis(nodes)
+        eventually(lambda: "Nothing is wrong" in diagnosis(nodes), lambda: diagnosis(nodes))
 
 
 def move_folders(source, target):
@@ -135,13 +134,13 @@ def test_a_folder_that_was_moved_to_the_other_disk_is_used(tmp_path, count):
         node.start().await_ready()
         assert read_numbers(nodes) == NUMBERS
         assert not list(node.a.glob("t-*")) and not list(node.folder.glob("*/*-stray"))
-        assert eventually(lambda: "Nothing is wrong" in diagnosis(nodes)), diagnosis(nodes)
+        eventually(lambda: "Nothing is wrong" in diagnosis(nodes), lambda: diagnosis(nodes))
 
         # The controller has learnt of the move: it misses the replicas when their new disk is gone.
         node.stop()
         with unmounted(node.b):
             node.start()
-            assert eventually(lambda: "partitions=2" in node.log().rpartition("a data directory is missing")[2])
+            eventually(lambda: "partitions=2" in node.log().rpartition("a data directory is missing")[2])
             node.stop()
 
 
@@ -166,11 +165,11 @@ def test_a_moved_folder_is_used_although_its_disk_was_not_mounted_at_first(tmp_p
         move_folders(node.a, node.b)
         with unmounted(node.b):
             node.start()
-            assert eventually(lambda: "a data directory is missing" in node.log())
+            eventually(lambda: "a data directory is missing" in node.log())
             node.stop()
         node.start().await_ready()
         assert read_numbers(nodes) == NUMBERS
-        assert eventually(lambda: "Nothing is wrong" in diagnosis(nodes)), diagnosis(nodes)
+        eventually(lambda: "Nothing is wrong" in diagnosis(nodes), lambda: diagnosis(nodes))
 
 
 def test_a_deleted_folder_is_reported_before_anybody_asks_for_it(tmp_path):
@@ -181,7 +180,7 @@ def test_a_deleted_folder_is_reported_before_anybody_asks_for_it(tmp_path):
         shutil.rmtree(next(node.a.glob("t-*")))
         for _ in range(2):
             node.start().await_ready()
-            assert eventually(lambda: "is damaged" in diagnosis(nodes)), diagnosis(nodes)
+            eventually(lambda: "is damaged" in diagnosis(nodes), lambda: diagnosis(nodes))
             node.stop()
 
 
@@ -203,7 +202,7 @@ def test_records_that_were_set_aside_are_reported_until_they_are_deleted(tmp_pat
         node.stop()
         shutil.copytree(next(node.a.glob("t-*")), node.b / "unknown-0")
         node.start().await_ready()
-        assert eventually(lambda: "has set records aside" in diagnosis(nodes))
+        eventually(lambda: "has set records aside" in diagnosis(nodes))
         assert "Nothing is wrong" not in diagnosis(nodes)
         shutil.rmtree(next(node.b.glob("*-stray")))
         assert "Nothing is wrong" in diagnosis(nodes)
@@ -303,7 +302,7 @@ def test_retention_waits_for_an_initial_delay_that_is_set(fleet):
         done = nodes.run("consume", "t", check=False)  # it fails if retention deletes what it is reading
         return (done.returncode, done.stdout) == (0, "")
 
-    assert eventually(is_empty)
+    eventually(is_empty)
 
 
 @pytest.mark.parametrize("lost", [b"ottla.secure", b"\x02t\x03\x09User:eve"], ids=["that it is secure", "a denial"])

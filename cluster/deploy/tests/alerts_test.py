@@ -16,9 +16,10 @@ from containers import DEPLOY, KEYED, RECORDS, run
 from full_disk_test import SmallDisk
 from harness import fetched
 from harness.fleet import Fleet, get, hanging_syncs, shifted_clock
-from harness.node_program import OTTLA, Node, eventually, stable_port
+from harness.node_program import OTTLA, Node, stable_port
 from harness.protocol import send_from_new_producers
 from harness.raw_client import RawClient, batch, string
+from harness.waiting import eventually
 
 RULES = DEPLOY / "monitoring/alerts.yml"
 API = "http://127.0.0.1:9090/api/v1"
@@ -47,7 +48,7 @@ def firing():
 
 
 def await_silence():
-    assert any(eventually(lambda: not ask("alerts")["alerts"]) for _ in range(2)), ask("alerts")
+    eventually(lambda: not ask("alerts")["alerts"], lambda: ask("alerts"))
 
 
 def causes(*alerts):
@@ -62,7 +63,7 @@ def causes(*alerts):
                 seen.update(firing())
                 return seen >= set(alerts)
 
-            assert eventually(has_seen_all), set(alerts) - seen
+            eventually(has_seen_all, lambda: set(alerts) - seen)
 
         def run_test(nodes):
             await_silence()
@@ -113,8 +114,8 @@ def nodes(network, tmp_path_factory):
         log = cleanup.enter_context(open(folder / "log", "w"))
         prometheus = cleanup.enter_context(subprocess.Popen(["prometheus", *options], cwd=folder, stderr=log))
         cleanup.callback(prometheus.kill)
-        assert eventually(lambda: get("http://127.0.0.1:9090/-/ready")[0] == 200)
-        assert eventually(lambda: len(query("up == 1")) == 3)
+        eventually(lambda: get("http://127.0.0.1:9090/-/ready")[0] == 200)
+        eventually(lambda: len(query("up == 1")) == 3)
         yield fleet
 
 
@@ -150,7 +151,7 @@ def test_every_query_of_the_dashboard_returns_data_and_promtool_accepts_the_metr
         targets[:] = [target for target in targets if not has_data(target)]
         return not targets
 
-    assert eventually(is_complete), [target["expr"] for target in targets]
+    eventually(is_complete, lambda: [target["expr"] for target in targets])
     assert len(query('ottla_node_info{job="ottla"}')) == 3  # the dashboard's variables
     for node in nodes:
         run("promtool", "check", "metrics", input=get(f"http://127.0.0.1:{node.probe_port}/metrics")[1])
@@ -167,7 +168,7 @@ def test_faults_while_all_nodes_run(nodes, fire):
     make_certificate(nodes.certificate, 7)
     with RawClient(nodes[1].port) as client:
         # FindCoordinator: throttle time, error, a message that is null or empty, and the node.
-        assert eventually(lambda: client.request(10, 1, string("slow") + b"\1")[4:6] == b"\0\0")
+        eventually(lambda: client.request(10, 1, string("slow") + b"\1")[4:6] == b"\0\0")
         [coordinator] = struct.unpack_from(">i", client.request(10, 1, string("slow") + b"\1"), 8)
         client.socket.sendall(b"\x7f\xff\xff\xff")  # the size of a request
     with RawClient(nodes[coordinator].port) as client:
@@ -205,7 +206,7 @@ def test_a_node_is_killed(nodes, fire):
             with RawClient(node.port) as client:
                 client.produce("strict", batch([b"tea"]))
 
-    assert eventually(lambda: nodes.total("ottla_partitions_under_min_isr") > 0)
+    eventually(lambda: nodes.total("ottla_partitions_under_min_isr") > 0)
     fire(produce)
     assert query('ALERTS{error="NOT_ENOUGH_REPLICAS"}') and "NoController" not in firing()
     nodes[3].start().await_ready()
@@ -231,7 +232,7 @@ def test_a_replica_that_lacks_records_is_elected(nodes, fire):
     nodes[2].start()
     fire()
     nodes[3].start().await_ready()
-    assert eventually(lambda: "RecordsLost" in firing())
+    eventually(lambda: "RecordsLost" in firing())
     for report in nodes.disks[3].folder.glob("ottla.lost.truncated.*"):
         report.unlink()
     nodes.run("topic", "delete", "lossy")
@@ -268,7 +269,7 @@ def test_a_second_disk_fails(nodes, fire):
     node.start().await_ready()
     nodes.run("topic", "create", "spread", "--partitions", "4")
     nodes.run("produce", "spread", *KEYED, input=RECORDS)
-    assert eventually(lambda: subprocess.run(["rm", "-rf", second], capture_output=True).returncode == 0)
+    eventually(lambda: subprocess.run(["rm", "-rf", second], capture_output=True).returncode == 0)
     fire()
     node.stop()
     node.data = first
@@ -286,7 +287,7 @@ def test_the_cleaner_is_throttled(nodes, fire):
     nodes.run("topic", "create", "dirty", "--set", "cleanup.policy=compact", "--set", "segment.ms=1")
     for _ in range(2):
         nodes.run("produce", "dirty", *KEYED, input=RECORDS)
-    assert eventually(lambda: nodes.total("ottla_cleaner_backlog_logs") > 0)
+    eventually(lambda: nodes.total("ottla_cleaner_backlog_logs") > 0)
     fire()
     nodes.run("topic", "delete", "dirty")
 
@@ -300,7 +301,7 @@ def test_producers_fill_their_memory(nodes, fire):
     nodes.run("topic", "create", "crowded", "--partitions", "4", "--replication-factor", "1")
     for partition in partitions:
         nodes.run("topic", "reassign", "crowded", "--partition", str(partition), "--replicas", "1")
-    assert eventually(lambda: send_from_new_producers(node.address, "crowded", partitions, 0, 1) == {0: 4})
+    eventually(lambda: send_from_new_producers(node.address, "crowded", partitions, 0, 1) == {0: 4})
     count = int(node.metrics()["ottla_memory_producers_max"]) // len(partitions)
     send_from_new_producers(node.address, "crowded", partitions, 1, count)
     fire()
@@ -405,7 +406,7 @@ def test_a_node_has_no_token_issuer_and_too_few_replicas_for_its_audit_log(nodes
         for node in pair:
             node.settings["listeners"] += f",SASL_PLAINTEXT://127.0.0.1:{stable_port()}"
         pair.start().run("topic", "create", "orders")
-        assert eventually(lambda: "orders" in pair.run("audit", check=False).stdout)
+        eventually(lambda: "orders" in pair.run("audit", check=False).stdout)
         # With one voter, the topic has one replica, on either node.
         pair.run("topic", "reassign", "__audit_log", "--partition", "0", "--replicas", "1,2")
         pair[2].stop()

@@ -13,7 +13,8 @@ import pytest
 import yaml
 from containers import DEPLOY, KEYED, RECORDS, VALUES, run
 from harness.fleet import get
-from harness.node_program import OTTLA, eventually
+from harness.node_program import OTTLA
+from harness.waiting import eventually
 
 CHART = DEPLOY / "chart"
 SERVER = "https://127.0.0.1:6443"
@@ -47,7 +48,7 @@ def kubernetes(network, tmp_path_factory):
             "--cert-dir=. --token-auth-file=tokens --service-cluster-ip-range=10.10.0.0/24 "
             "--service-account-issuer=test --service-account-key-file=key --service-account-signing-key-file=key"
         )
-        assert any(eventually(is_ready) for _ in range(3)), (folder / "log").read_text()[-3000:]
+        eventually(is_ready, lambda: (folder / "log").read_text()[-3000:], seconds=180)
         start(
             "kube-controller-manager --kubeconfig=config --secure-port=0 --leader-elect=false "
             "--controllers=statefulset-controller,serviceaccount-controller"
@@ -89,7 +90,7 @@ class Release:
         return {key: base64.b64decode(value).decode() for key, value in self.read("secret", name)["data"].items()}
 
     def start_new_pods(self, count):
-        assert eventually(lambda: len(self.read("pods")["items"]) == count), self.kubectl("get", "events")
+        eventually(lambda: len(self.read("pods")["items"]) == count, lambda: self.kubectl("get", "events"))
         for pod in self.read("pods")["items"][len(self.pods) :]:
             self.pods.append(self.container(pod).start())
         for pod in self.pods:
@@ -150,7 +151,7 @@ def passes(pod, probe):
 
 
 def await_ready(pod):
-    assert eventually(lambda: passes(pod, "readinessProbe")), pod.log()
+    eventually(lambda: passes(pod, "readinessProbe"), pod.log)
 
 
 def ottla(pod, *words, **options):
@@ -172,33 +173,33 @@ def test_the_pods_form_one_cluster_and_keep_it(kubernetes, engine, secure):
     release = Release(engine, f"a-namespace-with-a-long-name-{secure}", "payments-of-europe")
     release.helm(f"secure.enabled={secure}")
     first, second, third = pods = release.start_new_pods(3)
-    assert eventually(lambda: is_whole(third, 3)), ottla(third, "cluster")
+    eventually(lambda: is_whole(third, 3), lambda: ottla(third, "cluster"))
     ottla(first, "produce", "orders", input="tea\n")
     before = cluster_id(first)
 
     addresses = {pod.address for pod in pods}
     release.update()
     assert addresses.isdisjoint(pod.address for pod in pods)
-    assert eventually(lambda: is_whole(second, 3))
+    eventually(lambda: is_whole(second, 3))
 
     # Number 0 has an empty volume, while nobody can tell it of the cluster.
     for pod in pods:
         pod.stop(signal.SIGKILL)
     shutil.rmtree(first.data)
     first.start()
-    assert eventually(lambda: passes(first, "livenessProbe"))
+    eventually(lambda: passes(first, "livenessProbe"))
     time.sleep(5)
     assert not passes(first, "readinessProbe") and not (first.data / "meta.properties").exists()
     second.start(), third.start()
     for pod in pods:
         await_ready(pod)
     assert [cluster_id(pod) for pod in pods] == [before] * 3
-    assert eventually(lambda: is_whole(first, 3))
+    eventually(lambda: is_whole(first, 3))
     assert ottla(first, "consume", "orders") == "tea\n"
 
     release.helm(f"secure.enabled={secure}", "replicas=4")
     assert cluster_id(release.start_new_pods(4)[3]) == before
-    assert eventually(lambda: is_whole(first, 4))
+    eventually(lambda: is_whole(first, 4))
 
 
 @pytest.mark.parametrize("secure", ["true", "false"])
@@ -210,7 +211,7 @@ def test_one_node_grows_to_three(kubernetes, engine, secure):
     release.helm(f"secure.enabled={secure}")
     pods = release.start_new_pods(3)
     release.update()
-    assert eventually(lambda: is_whole(first, 3))
+    eventually(lambda: is_whole(first, 3))
     assert ottla(pods[2], "consume", "orders") == "tea\n"
 
 
@@ -256,9 +257,7 @@ def test_the_mirror_and_the_backup_get_restricted_pods_that_no_service_leads_to(
     for name, template in {"mirror": job["spec"]["template"], "backup": deployment["spec"]["template"]}.items():
         assert not selector.items() <= template["metadata"]["labels"].items()
         pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": template["spec"]}
-        assert eventually(
-            lambda: not release.kubectl("create", "-f", "-", input=json.dumps(pod), check=False).returncode
-        )
+        eventually(lambda: not release.kubectl("create", "-f", "-", input=json.dumps(pod), check=False).returncode)
         arguments = [each.replace("0.0.0.0", "127.0.0.1") for each in template["spec"]["containers"][0]["args"]]
         done = run(OTTLA, *arguments, "--bootstrap-server", "127.0.0.1:1", check=False)
         assert done.returncode == 1 and ("kafka:9092" if name == "mirror" else "127.0.0.1:1") in done.stderr
@@ -288,7 +287,7 @@ def test_an_upgrade_keeps_the_secrets_and_refuses_what_would_break_the_cluster(k
 def test_the_api_server_refuses_a_pod_that_is_not_restricted(kubernetes):
     release = Release(None, "root")
     release.helm("podSecurityContext.runAsUser=0")
-    assert eventually(lambda: "violates PodSecurity" in release.kubectl("get", "events"))
+    eventually(lambda: "violates PodSecurity" in release.kubectl("get", "events"))
     assert release.read("pods")["items"] == []
 
 

@@ -13,7 +13,8 @@ import tarfile
 import threading
 
 from harness.fleet import get
-from harness.node_program import OTTLA, eventually
+from harness.node_program import OTTLA
+from harness.waiting import eventually
 
 DEPLOY = pathlib.Path(__file__).parents[1]
 ROOT = DEPLOY.parents[1]
@@ -152,7 +153,7 @@ class Container:
         return self.exec(*command, check=False).returncode == 0
 
     def await_healthy(self):
-        assert eventually(self.is_healthy), self.log()
+        eventually(self.is_healthy, self.log)
         return self
 
 

@@ -9,7 +9,8 @@ import subprocess
 
 import pytest
 from containers import DEPLOY, package, run
-from harness.node_program import OTTLA, eventually
+from harness.node_program import OTTLA
+from harness.waiting import eventually
 
 UNIT = DEPLOY / "debian/ottla.service"
 
@@ -135,4 +136,4 @@ def test_the_example_in_the_settings_forms_a_secure_cluster(engine):
     for machine in engine.containers:
         machine.await_healthy()
     shown = ["ottla", "cluster", "--command-config", "/var/lib/ottla/data/ottla.secure/admin.properties"]
-    assert eventually(lambda: engine.containers[0].exec(*shown).count("broker, voter") == 2)
+    eventually(lambda: engine.containers[0].exec(*shown).count("broker, voter") == 2)

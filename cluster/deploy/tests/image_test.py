@@ -9,7 +9,8 @@ import signal
 import pytest
 from containers import DEPLOY, KEYED, RECORDS, VALUES, run
 from harness.fleet import get
-from harness.node_program import OTTLA, eventually
+from harness.node_program import OTTLA
+from harness.waiting import eventually
 
 
 def ottla(port, *words, **options):
@@ -19,11 +20,11 @@ def ottla(port, *words, **options):
 def takes_records(ports):
     """Through the published ports. The topic has a leader on each broker."""
     count = len(ports)
-    assert eventually(lambda: ottla(ports[0], "cluster").count(" up ") >= count), ottla(ports[0], "cluster")
+    eventually(lambda: ottla(ports[0], "cluster").count(" up ") >= count, lambda: ottla(ports[0], "cluster"))
     ottla(ports[0], "topic", "create", "orders", "--partitions", count, "--replication-factor", count)
     ottla(ports[0], "produce", "orders", *KEYED, input=RECORDS)
     assert ottla(ports[-1], "consume", "orders", "--group", "billing") == VALUES
-    assert eventually(lambda: "Nothing is wrong" in ottla(ports[-1], "cluster")), ottla(ports[-1], "cluster")
+    eventually(lambda: "Nothing is wrong" in ottla(ports[-1], "cluster"), lambda: ottla(ports[-1], "cluster"))
 
 
 def test_the_image_has_one_program_and_one_volume(image):
@@ -49,7 +50,7 @@ def test_a_node_runs_as_pid_1_on_a_read_only_root_and_stops_at_sigterm(engine, u
 def test_the_health_check_fails_while_a_node_has_no_cluster(engine):
     voters = {"KAFKA_CONTROLLER_QUORUM_VOTERS": "1@a:9093,2@b:9093,3@c:9093", "KAFKA_NODE_ID": 1}
     node = engine.create("a", environment=voters).start()
-    assert eventually(lambda: node.get(9404, "/health/live")[0] == 200)
+    eventually(lambda: node.get(9404, "/health/live")[0] == 200)
     assert not node.is_healthy()
     assert node.stop() == 0
 

@@ -9,10 +9,11 @@ import time
 
 from confluent_kafka import Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
+from harness.waiting import eventually  # noqa: E402
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.append(str(HERE.parents[4] / "bindings-tests"))
-from harness.node_program import Node, eventually  # noqa: E402
+from harness.node_program import Node  # noqa: E402
 
 SETTINGS = ["transaction.state.log.num.partitions=1", "log.cleaner.backoff.ms=100", "log.initial.task.delay.ms=0"]
 TOPICS = {
@@ -41,7 +42,7 @@ def make(folder, number):
             write(producer, "plain", plain)
             write(producer, "compacted", compacted)
         segments = (folder / "data/compacted-0").glob
-        assert eventually(lambda: all(b"\x04b1" not in path.read_bytes() for path in segments("*.log")))
+        eventually(lambda: all(b"\x04b1" not in path.read_bytes() for path in segments("*.log")))
         for deleted in admin.delete_records([TopicPartition("plain", 0, 3)]).values():
             deleted.result()
         time.sleep(2)  # until the checkpoint has the log start
