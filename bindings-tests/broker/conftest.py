@@ -9,9 +9,10 @@ import pytest
 import suite
 from harness import fetched
 from harness.clients import CLIENTS, REFEREE, STAND_IN, Driver, drivers_of, there
+from harness.fleet import StaticFleet
 from harness.matrix import Matrix
-from harness.node import Node, Nodes
-from harness.secured import SecuredNode
+from harness.node import Node
+from harness.secured import SecureNode
 
 MATRIX = Matrix(CLIENTS)
 HERE = pathlib.Path(__file__).parent
@@ -29,6 +30,7 @@ QUICK_FILES = (
     "messages",
 )
 SECURITY_FILES = ("certificates", "sasl", "authorization", "secure", "tokens", "oauth")
+NODE_ID = 7
 SETTINGS = {"group.share.min.record.lock.duration.ms": 1000}
 
 
@@ -41,10 +43,11 @@ class Embedded:
         addresses = cluster.bootstrap_servers.split(",")
         self.cluster = cluster
         self.data = cluster.data_directory
-        self.brokers = {Node.id: addresses[0]} if len(addresses) == 1 else dict(enumerate(addresses, 1))
+        self.brokers = {NODE_ID: addresses[0]} if len(addresses) == 1 else dict(enumerate(addresses, 1))
         self.address = addresses[0]
 
-    def folder(self, topic=None, partition=0):
+    def data_of(self, topic=None, partition=0):
+        """The data directory of the partition's leader; without a topic, that of any node."""
         return (
             self.data
             if len(self.brokers) == 1
@@ -52,15 +55,26 @@ class Embedded:
         )
 
 
+class Secured(SecureNode):
+    """Gives a secure node the interface of `Embedded`."""
+
+    @property
+    def brokers(self):
+        return {self.id: self.address}
+
+    def data_of(self, topic=None, partition=0):
+        return self.data
+
+
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
     """What clients speak to: the Python package's cluster with --nodes nodes, or `ottla node` with --secure."""
     if suite.options.secure:
-        with contextlib.closing(SecuredNode(tmp_path_factory.mktemp("node") / "data", SETTINGS)) as node:
+        with Secured(tmp_path_factory.mktemp("node"), SETTINGS | {"node.id": NODE_ID}) as node:
             yield node
     else:
         nodes = suite.options.nodes
-        with ottla.Cluster(nodes=nodes, node_id=Node.id if nodes == 1 else None, settings=SETTINGS) as cluster:
+        with ottla.Cluster(nodes=nodes, node_id=NODE_ID if nodes == 1 else None, settings=SETTINGS) as cluster:
             yield Embedded(cluster)
 
 
@@ -119,8 +133,8 @@ def standalone_settings():
 @pytest.fixture
 def standalone(tmp_path, standalone_settings):
     """A node for one test, in its own process so that it can be killed. Or three, which are killed in turn."""
-    kind = Node if suite.options.nodes == 1 else Nodes
-    with contextlib.closing(kind(tmp_path / "data", standalone_settings)) as node:
+    kind = Node if suite.options.nodes == 1 else StaticFleet
+    with kind(tmp_path / "node", standalone_settings) as node:
         yield node
 
 

@@ -13,7 +13,8 @@ import urllib.parse
 import confluent_kafka
 import ottla
 import pytest
-from consoles import OTTLA, ROOT, Api, Refused
+from consoles import ROOT, Api, Refused
+from harness.cli import OTTLA
 from harness.waiting import eventually
 
 

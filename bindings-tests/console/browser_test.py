@@ -17,7 +17,8 @@ import threading
 import confluent_kafka
 import ottla
 import pytest
-from consoles import NARROW, OTTLA, ROOT, WIDE, Api, fetched, real_nodes, running, tools
+from consoles import NARROW, ROOT, WIDE, Api, fetched, real_nodes, running, tools
+from harness.cli import OTTLA
 from harness.waiting import eventually
 from shop_cluster import LATER_ORDER, ORDER, PAGES, shop
 
@@ -367,7 +368,7 @@ def test_a_killed_leader_shows_and_a_lost_console_greys_the_page_and_recovers(tm
         tab.sees("This page shows the state of", "The console does not respond").sees(
             "Nodes up", within=".stale"
         ).audit()
-        nodes[1].start(), nodes[2].start()
+        nodes[1].launch(), nodes[2].launch()
         tab.sees("healthy", within="h1 + .badge").lacks("Nodes up", ".stale")
 
 

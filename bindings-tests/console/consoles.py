@@ -13,12 +13,11 @@ import urllib.parse
 
 import pytest
 from harness import fetched
+from harness.cli import OTTLA
 from harness.fleet import Fleet
-from harness.node_program import OTTLA, stable_port
+from harness.node import reserved_port
 
 ROOT = pathlib.Path(__file__).parents[2]
-
-__all__ = ["OTTLA", "stable_port"]
 
 WIDE, NARROW = {"width": 1360, "height": 860}, {"width": 400, "height": 800}
 # Any other name does not resolve. A page at rebound.example is what an attacker's DNS would make of it.
@@ -104,7 +103,7 @@ def real_nodes(folder, settings=None, count=3):
     """Nodes in processes of their own. Each has a `console`, and the first has the schema registry."""
     with contextlib.closing(Fleet(folder, settings, count=count)) as nodes:
         for node in nodes:
-            node.settings["ottla.console.listener"] = f"127.0.0.1:{stable_port()}"
+            node.settings["ottla.console.listener"] = f"127.0.0.1:{reserved_port()}"
             node.settings["ottla.schema.registry.listener"] = "127.0.0.1:0"
             scheme = "https" if "SASL_SSL" in node.settings["listeners"] else "http"
             node.console = f"{scheme}://{node.settings['ottla.console.listener']}"

@@ -7,7 +7,9 @@ import subprocess
 
 import ottla
 import pytest
-from consoles import OTTLA, Api, running, stable_port
+from consoles import Api, running
+from harness.cli import OTTLA
+from harness.node import reserved_port
 
 
 def program(*words, code=0):
@@ -19,7 +21,7 @@ def program(*words, code=0):
 @contextlib.contextmanager
 def started(folder, *words):
     """Yields the process of a node, whose `fault` runs the command against its `address`."""
-    port, protocol = stable_port(), "SASL_SSL" if "--secure" in words else "PLAINTEXT"
+    port, protocol = reserved_port(), "SASL_SSL" if "--secure" in words else "PLAINTEXT"
     settings = [f"listeners={protocol}://127.0.0.1:{port}", "ottla.console.listener=127.0.0.1:0"]
     options = [f"--set={setting}" for setting in (*settings, "ottla.schema.registry.listener=off")]
     with running("node", "--data", folder / "data", *options, *words, folder=folder) as node:
@@ -77,7 +79,7 @@ def test_an_embedded_cluster_is_reached_by_its_console():
 
 
 def test_a_production_node_refuses(tmp_path):
-    listeners = f"--set=listeners=PLAINTEXT://127.0.0.1:{(port := stable_port())},CONTROLLER://127.0.0.1:0"
+    listeners = f"--set=listeners=PLAINTEXT://127.0.0.1:{(port := reserved_port())},CONTROLLER://127.0.0.1:0"
     with started(tmp_path, listeners) as node:
         node.address = f"127.0.0.1:{port}"
         for line in ("kill 1", f"kill 1 --console {node.url}", f"requests --console {node.url}"):

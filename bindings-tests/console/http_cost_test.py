@@ -16,10 +16,11 @@ import time
 
 import confluent_kafka
 import pytest
-from consoles import ROOT, running, stable_port
+from consoles import ROOT, running
 
 # isort: split
 from harness import hostile_console as hostile
+from harness.node import reserved_port
 from harness.waiting import eventually
 
 pytestmark = [pytest.mark.slow, pytest.mark.not_sanitized("it measures memory and processor time")]
@@ -156,7 +157,7 @@ class Target:
 
 @pytest.fixture
 def target(tmp_path):
-    ports = [stable_port() for _ in range(3)]
+    ports = [reserved_port() for _ in range(3)]
     settings = {
         "listeners": f"SASL_SSL://127.0.0.1:{ports[0]}",
         "ottla.schema.registry.listener": f"127.0.0.1:{ports[1]}",

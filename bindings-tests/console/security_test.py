@@ -10,7 +10,9 @@ import urllib.request
 
 import ottla
 import pytest
-from consoles import OTTLA, Api, Refused, real_nodes, running, stable_port
+from consoles import Api, Refused, real_nodes, running
+from harness.cli import OTTLA
+from harness.node import reserved_port
 from harness.waiting import eventually
 
 PASSWORD = 'a "pass" \\ word; password=x'
@@ -248,7 +250,7 @@ def node_words(folder, *words):
 def test_a_node_has_its_console_on_loopback_and_only_dev_has_faults(tmp_path):
     for name, words in {"one": [], "dev": ["--dev", 3], "threads": ["--nodes", 2]}.items():
         (tmp_path / name).mkdir()
-        listeners = f"listeners=PLAINTEXT://127.0.0.1:{stable_port()},CONTROLLER://127.0.0.1:{stable_port()}"
+        listeners = f"listeners=PLAINTEXT://127.0.0.1:{reserved_port()},CONTROLLER://127.0.0.1:{reserved_port()}"
         with running(
             *node_words(tmp_path / name, *words, *["--set", listeners] * (name == "threads")), folder=tmp_path
         ) as process:
@@ -276,7 +278,7 @@ def test_a_console_that_would_be_open_to_the_network_or_whose_port_is_taken_is_r
 
 @pytest.mark.slow
 def test_a_console_has_no_thread_and_no_connection_while_no_page_is_open(tmp_path):
-    metrics = f"127.0.0.1:{stable_port()}"
+    metrics = f"127.0.0.1:{reserved_port()}"
     with running(*node_words(tmp_path, "--set", f"ottla.metrics.listener={metrics}"), folder=tmp_path) as process:
 
         def cost():

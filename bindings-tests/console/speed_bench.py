@@ -5,8 +5,9 @@ import subprocess
 import time
 
 import pytest
-from consoles import OTTLA, Api, real_nodes
-from harness.fleet import get, samples
+from consoles import Api, real_nodes
+from harness.cli import OTTLA
+from harness.node import get, samples
 from harness.waiting import eventually
 
 RECORDS = 10_000_000

@@ -11,7 +11,8 @@ import urllib.request
 from harness import protocol
 from harness.clients import CLIENTS
 from harness.fetched import OLD_RELEASES
-from harness.node import PROGRAM, Node, Nodes
+from harness.fleet import StaticFleet
+from harness.node import PROGRAM, Node
 from harness.waiting import eventually
 from pages import ROOT
 
@@ -110,7 +111,7 @@ MANIFESTS = {
 
 def scrape(node):
     """Name -> (type, help, labels). The labels are None for a metric that has no series."""
-    with urllib.request.urlopen(re.search(r"metrics at (\S+?),", "".join(node.output))[1], timeout=60) as response:
+    with urllib.request.urlopen(node.metrics_url, timeout=60) as response:
         text = response.read().decode()
     found = re.findall(r"^# HELP (\S+) (.*)\n# TYPE \S+ (\w+)\n([^#\n].*)?", text, re.M)
     return {
@@ -121,7 +122,7 @@ def scrape(node):
 
 def metrics(folder):
     settings = {"ottla.metrics.partitions.max": 10, "ottla.metrics.lag.interval.ms": 100}
-    with contextlib.closing(Nodes(folder, settings)) as nodes:
+    with StaticFleet(folder, settings) as nodes:
         address = ("--bootstrap-server", nodes.address)
         subprocess.run([PROGRAM, "produce", "orders", *address], input=b"tea\n", check=True)
         subprocess.run([PROGRAM, "group", "reset", "billing", "orders", "--to", "earliest", *address], check=True)
@@ -148,7 +149,7 @@ def metrics(folder):
 
 
 def apis(folder):
-    with contextlib.closing(Node(folder)) as node, contextlib.closing(protocol.Connection(node.address)) as connection:
+    with Node(folder) as node, contextlib.closing(protocol.Connection(node.address)) as connection:
         listed = {api["api_key"]: api for api in connection.call("ApiVersions", 0)["api_keys"]}
     known = subprocess.run([PROGRAM, "wire", "list"], capture_output=True, text=True, check=True).stdout
     served = others = ""

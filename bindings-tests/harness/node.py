@@ -1,28 +1,34 @@
-"""`ottla node` as a process. It takes a free port and keeps it when it is started again."""
+"""`ottla node` as a process. fleet.py makes clusters of such nodes, and secured.py adds TLS and users."""
 
 import collections
-import concurrent.futures
 import contextlib
+import http.client
 import os
 import pathlib
 import random
 import re
+import shutil
 import signal
 import socket
 import subprocess
-import threading
+import urllib.error
 import urllib.request
+
+from harness.raw_client import RawClient
+from harness.waiting import eventually
 
 PROGRAM = pathlib.Path(
     os.environ.get("OTTLA_PROGRAM", pathlib.Path(__file__).parents[2] / "build/release/bin/ottla")
 ).resolve()
-READY_SECONDS = 30
-ID = 7
+# The first line of a node's output. Its groups are the node's id, its first port, and its data directories.
+READY = re.compile(
+    r"ottla \S+: (?:node (\d+)|\d+ nodes?) listens? at \w+://[\d.]+:(\d+).*, data in (.*), ready after \d+ ms\n"
+)
 PORT_LOCKS = collections.deque(maxlen=100)
 
 
 def reserved_port():
-    """A free port that the system gives to nobody by itself, so that a node can come back to it."""
+    """A free port below the ephemeral range, so that a node that restarts finds it free again."""
     while True:
         port = random.randrange(10_000, 30_000)
         with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
@@ -31,133 +37,176 @@ def reserved_port():
             return port
 
 
+def get(url, context=None, headers=None):
+    """Returns the HTTP status and the body. The status is 0 if nothing listens."""
+    try:
+        with urllib.request.urlopen(urllib.request.Request(url, headers=headers or {}), None, 30, context=context) as r:
+            return r.status, r.read().decode()
+    except urllib.error.HTTPError as error:
+        with error:
+            return error.code, error.read().decode()
+    except (OSError, http.client.HTTPException):
+        return 0, ""
+
+
+def samples(page):
+    """Parses a page of metrics into a dict from each name, with its labels, to the value."""
+    lines = (line.rpartition(" ") for line in page.splitlines() if not line.startswith("#"))
+    return {name: float(value) for name, _, value in lines}
+
+
 class Node:
-    id = ID
+    """A node that keeps its data and its log in `folder`, and its ports across restarts.
+
+    `with Node(folder) as node:` starts it, and expects a clean stop at the end. Without `with`, call start().
+    A test may change `settings`, `data`, `program` and `before` between two starts.
+    """
+
     protocol = "PLAINTEXT"
-    credentials = None  # what a driver needs to authenticate (secured.py)
+    credentials = None  # what a driver needs to authenticate
 
-    def __init__(self, data, settings=None, enter=(), options=()):
-        """`enter`: what its command begins with, if it runs on a machine of its own (machines.py)."""
-        self.data, self.settings, self.enter, self.options = data, settings or {}, enter, options
-        self.output = []
-        self.address = "127.0.0.1:0"
-        self.start()
+    def __init__(self, folder, settings=None, before=(), host="127.0.0.1"):
+        """A setting whose value is None keeps Ottla's default. `before` is a wrapper command, such as nsenter."""
+        folder.mkdir(parents=True, exist_ok=True)
+        self.folder, self.data, self.settings = folder, folder / "data", dict(settings or {})
+        self.id, self.program, self.before, self.process = self.settings.get("node.id"), PROGRAM, before, None
+        self.host = host
+        self.port, self.controller_port, self.probe_port = reserved_port(), reserved_port(), reserved_port()
+        self.expected_errors = []  # lines of the log that close() accepts
 
-    def start(self):
+    def __enter__(self):
+        return self.start()
+
+    def __exit__(self, *_):
+        self.close()
+
+    @property
+    def address(self):
+        return f"{self.host}:{self.port}"
+
+    @property
+    def controller_address(self):
+        return f"{self.host}:{self.controller_port}"
+
+    @property
+    def metrics_url(self):
+        return f"http://{self.host}:{self.probe_port}/metrics"
+
+    def command(self, *words):
         settings = {
-            "node.id": ID,
             "log.dirs": self.data,
             "listeners": f"{self.protocol}://{self.address}",
-            "ottla.metrics.listener": "127.0.0.1:0",
+            "ottla.metrics.listener": f"{self.host}:{self.probe_port}",
             "group.initial.rebalance.delay.ms": 0,
             **self.settings,
         }
-        command = [*self.enter, PROGRAM, "node", *self.options]
-        for name, value in settings.items():
-            command += ["--set", f"{name}={value}"]
-        self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-        output, ready = [], threading.Event()
-        self.reader = threading.Thread(target=self.read, args=(output, ready), daemon=True)
-        self.reader.start()
-        assert ready.wait(READY_SECONDS), "the node does not say where it listens"
-        found = re.search(rf"listens at {self.protocol}://([\d.]+:\d+)", "".join(output))
-        assert found, "".join(output)
-        self.address = found[1]
+        options = (f"--set={name}={value}" for name, value in settings.items() if value is not None)
+        return [*self.before, self.program, "node", *options, *words]
 
-    @property
-    def brokers(self):
-        return {self.id: self.address}
+    def launch(self, *words, environment=None):
+        """Starts the process, and does not wait for it."""
+        with open(self.folder / "output", "w") as output, open(self.folder / "log", "a") as log:
+            variables = os.environ | (environment or {})
+            self.process = subprocess.Popen(self.command(*words), stdout=output, stderr=log, env=variables)
+        return self
 
-    def folder(self, topic=None, partition=0):
-        """Where the partition's leader keeps its files; without a topic, the folder of any node."""
-        return self.data
+    def start(self, *words, environment=None):
+        """Starts the process, and waits until it serves clients. Its replicas may still be catching up."""
+        self.launch(*words, environment=environment)
+        try:
+            eventually(self.is_listening, self.log)
+        except AssertionError:
+            self.kill()
+            raise
+        return self
 
-    def metrics(self):
-        """Name with labels -> value."""
-        url = re.search(r"metrics at (\S+?),", "".join(self.output[::-1]))[1]
-        with urllib.request.urlopen(url, timeout=READY_SECONDS) as page:
-            lines = page.read().decode().splitlines()
-        return {
-            name: float(value)
-            for name, _, value in (line.rpartition(" ") for line in lines if not line.startswith("#"))
-        }
-
-    def read(self, output, ready):
-        for line in self.process.stdout:
-            output.append(line)
-            self.output.append(line)
-            if "listens at" in line:
-                ready.set()
-        ready.set()
+    def refused(self, *words):
+        """Expects the start to fail, and returns the error message."""
+        done = subprocess.run(self.command(*words), capture_output=True, text=True, timeout=60)
+        assert done.returncode > 0, done.stderr
+        return done.stderr
 
     def stop(self, by=signal.SIGTERM):
-        assert self.process.poll() is None, "the node is gone:\n" + "".join(self.output[-40:])
+        """Returns the exit code."""
         self.process.send_signal(by)
-        code = self.process.wait(30)
-        self.reader.join(10)
-        assert code == (0 if by == signal.SIGTERM else -by)
+        return self.process.wait(30)
+
+    def kill(self):
+        if self.is_running():
+            self.stop(signal.SIGKILL)
 
     def restart(self, by=signal.SIGTERM):
-        self.stop(by)
+        assert self.is_running() and self.stop(by) == (0 if by == signal.SIGTERM else -by), self.log()[-5000:]
         self.start()
 
+    def wipe(self):
+        self.kill()
+        shutil.rmtree(self.data)
+
     def close(self):
-        self.stop()
-        errors = [line for line in self.output if "level=error" in line]
+        """Stops the node, which must still be running and must have logged no error."""
+        assert self.is_running() and self.stop() == 0, self.log()[-5000:]
+        errors = [line for line in self.lines("level=error") if line not in self.expected_errors]
         assert not errors, errors
 
+    def is_running(self):
+        return self.process is not None and self.process.poll() is None
 
-class Nodes:
-    """Three nodes that are one cluster: `nodes[1]` to `nodes[3]`. `settings` are those of all; `own` gives those of
-    one.
+    def is_listening(self):
+        """Whether it has printed its first line. That line also tells the id and the port that it has chosen."""
+        if ready := READY.match(self.output()):
+            self.id, self.port = ready[1] and int(ready[1]), int(ready[2])
+        assert ready or self.is_running(), self.output() + self.log()
+        return bool(ready)
 
-    They may run on `machines` of their own (machines.py), which have their folders already.
-    """
+    def is_ready(self):
+        """What an orchestrator's readiness probe sees."""
+        assert self.is_running(), self.log()
+        return self.probe("ready")[0] == 200
 
-    def __init__(self, folder, settings=None, own=lambda id: {}, machines=None):
-        folder.mkdir(exist_ok=True)
-        hosts = {id: machines[id].host if machines else "127.0.0.1" for id in (1, 2, 3)}
-        controllers = {id: f"{host}:{reserved_port()}" for id, host in hosts.items()}
-        shared = {
-            "process.roles": "broker,controller",
-            "controller.listener.names": "CONTROLLER",
-            "controller.quorum.voters": ",".join(f"{id}@{address}" for id, address in controllers.items()),
-        }
+    def await_ready(self):
+        eventually(self.is_ready, lambda: (self.probe("ready"), self.log()))
 
-        def start(id):
-            listeners = f"PLAINTEXT://{hosts[id]}:{reserved_port()},CONTROLLER://{controllers[id]}"
-            special = {**shared, "node.id": id, "listeners": listeners, **(settings or {}), **own(id)}
-            node = Node(folder / str(id), special, enter=machines[id].enter if machines else ())
-            node.controller = controllers[id]
-            return id, node
+    def output(self):
+        """Its standard output since the last start."""
+        return (self.folder / "output").read_text()
 
-        with concurrent.futures.ThreadPoolExecutor() as pool:
-            # A node that exits at its start fails first, and says why. The others only wait for it.
-            started = concurrent.futures.as_completed([pool.submit(start, id) for id in controllers])
-            self.nodes = dict(sorted(future.result() for future in started))
-        self.address = ",".join(node.address for node in self.nodes.values())
+    def listener(self, name):
+        """The address of the listener with this name."""
+        return re.search(rf"\b{name}://([\d.]+:\d+)", self.output())[1]
 
-    def __getitem__(self, id):
-        return self.nodes[id]
+    def registry_url(self):
+        return eventually(lambda: re.search(r"schema registry at (\S+)\n", self.output()), self.output, 30)[1]
 
-    def kill(self, *ids):
-        for id in ids:
-            self[id].process.kill()
-        for id in ids:
-            self[id].process.wait(READY_SECONDS)
+    def log(self):
+        """Its log of all starts."""
+        return (self.folder / "log").read_text()
 
-    def start(self, *ids):
-        """At the same time, since nodes may wait for each other."""
-        with concurrent.futures.ThreadPoolExecutor() as pool:
-            list(pool.map(lambda id: self[id].start(), ids))
+    def lines(self, *parts, since=0):
+        """The lines of the log that contain all the parts. `since` is an earlier length of the log."""
+        return [line for line in self.log()[since:].split("\n")[:-1] if all(part in line for part in parts)]
 
-    def restart(self, by=signal.SIGTERM):
-        """One after the other."""
-        for node in self.nodes.values():
-            node.restart(by)
+    def wait_for_line(self, *parts, since=0):
+        return eventually(lambda: self.lines(*parts, since=since), self.log, 30)[0]
 
-    def close(self):
-        with contextlib.ExitStack() as stack:
-            for node in self.nodes.values():
-                if node.process.poll() is None:
-                    stack.callback(node.close)
+    def probe(self, which):
+        return get(f"http://{self.host}:{self.probe_port}/health/{which}")
+
+    def metrics(self):
+        status, page = get(self.metrics_url)
+        assert status == 200, page
+        return samples(page)
+
+    def run(self, *words, input=None):
+        """Runs a command that knows only this node."""
+        command = [PROGRAM, *words, "--bootstrap-server", self.address]
+        return subprocess.run(command, input=input, capture_output=True, text=True, timeout=120)
+
+    def client(self, **options):
+        return RawClient(self.port, **options)
+
+    def resident(self):
+        return int(re.search(r"VmRSS:\s+(\d+)", pathlib.Path(f"/proc/{self.process.pid}/status").read_text())[1]) * 1024
+
+    def descriptors(self):
+        return len(os.listdir(f"/proc/{self.process.pid}/fd"))

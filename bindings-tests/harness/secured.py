@@ -1,14 +1,16 @@
-"""A node with `ottla.secure`, and the credentials of its users."""
+"""A node with TLS and SASL, and the credentials of its users."""
 
+import base64
 import dataclasses
 import json
 import pathlib
 import re
+import ssl
 import subprocess
 import tempfile
 
-from harness.node import PROGRAM, Node
-from harness.waiting import eventually
+from harness import cli
+from harness.node import PROGRAM, Node, get, samples
 
 TIMEOUT_SECONDS = 30
 
@@ -58,33 +60,32 @@ def topics_seen(address, settings):
     return {json.loads(line)["topic"] for line in done.stdout.splitlines()}
 
 
-def refused_start(data, settings):
-    """What a secure node says when it does not start with these settings."""
-    settings = {
-        "ottla.secure": "true",
-        "log.dirs": data,
-        "listeners": "SASL_SSL://127.0.0.1:0",
-        "ottla.metrics.listener": "127.0.0.1:0",
-    } | settings
-    done = subprocess.run(
-        [PROGRAM, "node", *(f"--set={name}={value}" for name, value in settings.items())],
-        capture_output=True,
-        text=True,
-        timeout=TIMEOUT_SECONDS,
-    )
-    assert done.returncode > 0
-    return done.stdout + done.stderr
+def refused_start(folder, settings):
+    """The error message of a secure node that does not start with these settings."""
+    return SecureNode(folder, {"ottla.secure": "true"} | settings).refused()
 
 
-class SecuredNode(Node):
-    """Its `credentials` is the admin's. A node with a certificate of another authority than its own needs `trust`."""
+class SecureNode(Node):
+    """`with` starts it with ottla.secure. A test that calls start() passes `--secure` or an invitation itself.
+
+    A node whose certificate is from another CA than its own needs that CA's certificate as `trust`.
+    """
 
     protocol = "SASL_SSL"
 
-    def __init__(self, data, settings=None, trust=None, enter=()):
-        super().__init__(data, {"ottla.secure": "true"} | (settings or {}), enter)
-        self.trust = trust or data / "ottla.secure/trust.pem"
-        self.credentials = self.credentials_in(data / "ottla.secure/admin.properties")
+    def __init__(self, folder, settings=None, trust=None, before=()):
+        super().__init__(folder, settings, before)
+        self.admin_config = self.data / "ottla.secure/admin.properties"
+        self.trust = trust or self.data / "ottla.secure/trust.pem"
+
+    def __enter__(self):
+        self.settings["ottla.secure"] = "true"
+        return self.start()
+
+    @property
+    def credentials(self):
+        """The admin's credentials."""
+        return self.credentials_in(self.admin_config)
 
     def credentials_in(self, file):
         user, password = re.search(r'username="(.*)" password="(.*)"', file.read_text()).groups()
@@ -95,8 +96,8 @@ class SecuredNode(Node):
         assert done.returncode == 0, done.stderr
 
     def add_user(self, name, *permissions):
-        """The user's files lie beside the node's data."""
-        file = self.data.parent / f"{name}.properties"
+        """Writes the user's files into the node's folder, and returns the credentials."""
+        file = self.folder / f"{name}.properties"
         self.admin("user", "add", name, *permissions, "--file", file)
         return self.credentials_in(file)
 
@@ -105,14 +106,18 @@ class SecuredNode(Node):
         self.admin("topic", "create", topic, "--partitions", "1")
         self.admin("acl", "allow", f"User:{user}", "all", "topic", topic)
 
-    def listener(self, name):
-        return re.search(rf"\b{name}://([\d.]+:\d+)", "".join(self.output))[1]
+    def topics(self, file=None):
+        """The topics that the user of this settings file sees, or the error message. The default user is the admin."""
+        done = cli.ottla("topic", "list", "--command-config", file or self.admin_config, "--json")
+        return set(re.findall(r'"topic":"([^"]+)"', done.stdout)) if done.returncode == 0 else done.stderr
 
-    def wait_for_line(self, *parts, since=0):
-        """Returns the first line of the log that has all the parts."""
-        lines = eventually(
-            lambda: [line for line in self.output[since:] if all(part in line for part in parts)],
-            lambda: "".join(self.output),
-            TIMEOUT_SECONDS,
-        )
-        return lines[0]
+    def create(self, topic, file=None):
+        done = self.run("topic", "create", topic, "--command-config", file or self.admin_config)
+        assert done.returncode == 0, done.stderr
+
+    def metrics(self):
+        login = base64.b64encode(f"{self.credentials.user}:{self.credentials.secret}".encode()).decode()
+        url, context = self.metrics_url.replace("http", "https"), ssl.create_default_context(cafile=self.trust)
+        status, page = get(url, context, {"Authorization": f"Basic {login}"})
+        assert status == 200, page
+        return samples(page)

@@ -1,13 +1,12 @@
 """A secure cluster's registry has the users and the ACLs of its Kafka clients."""
 
-import contextlib
 import ssl
 
 import pytest
 from harness.keys import Certificate, TokenKey, token_settings, write_key_set
 from harness.node import Node
-from harness.secured import SecuredNode
-from rest import Rest, record, url_of
+from harness.secured import SecureNode
+from rest import Rest, record
 
 ANY_PORT = {"ottla.schema.registry.listener": "127.0.0.1:0"}
 
@@ -21,13 +20,13 @@ def issuer(tmp_path_factory):
 def node(tmp_path_factory, issuer):
     folder = tmp_path_factory.mktemp("secure")
     write_key_set(folder / "keys.json", issuer)
-    with contextlib.closing(SecuredNode(folder / "data", ANY_PORT | token_settings(folder / "keys.json"))) as made:
+    with SecureNode(folder, ANY_PORT | token_settings(folder / "keys.json")) as made:
         yield made
 
 
 @pytest.fixture(scope="module")
 def anyone(node):
-    return Rest(url_of(node), ssl.create_default_context(cafile=node.trust))
+    return Rest(node.registry_url(), ssl.create_default_context(cafile=node.trust))
 
 
 def add_user(node, anyone, name, *permissions):
@@ -57,7 +56,7 @@ def test_a_client_without_valid_credentials_gets_401(node, anyone, ids):
     for response in responses:
         assert (response.status, response.body) == (401, responses[0].body)  # nobody learns which users exist
         assert response.headers.get_all("WWW-Authenticate") == ['Basic realm="Ottla"', 'Bearer realm="Ottla"']
-    assert admin.secret not in "".join(node.output)
+    assert admin.secret not in node.output() + node.log()
 
 
 def test_a_password_ends_when_it_is_changed(node, anyone):
@@ -123,7 +122,7 @@ def test_a_certificate_names_the_user(tmp_path):
     def client(name):
         tls = ssl.create_default_context(cafile=authority.public)
         tls.load_cert_chain(Certificate(tmp_path / name, f"/CN={name}", authority).both)
-        return Rest(url_of(node), tls)
+        return Rest(node.registry_url(), tls)
 
     authority = Certificate(tmp_path / "authority", "/CN=ours")
     settings = ANY_PORT | {
@@ -135,6 +134,6 @@ def test_a_certificate_names_the_user(tmp_path):
         "ssl.truststore.type": "PEM",
         "ssl.truststore.location": authority.public,
     }
-    with contextlib.closing(TlsNode(tmp_path / "data", settings)) as node:
+    with TlsNode(tmp_path, settings) as node:
         assert client("mallory").register("bills-value", record("Bill")).status == 403
         assert client("billing").register("bills-value", record("Bill")).status == 200

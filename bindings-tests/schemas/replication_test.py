@@ -9,9 +9,9 @@ import threading
 
 import ottla
 import pytest
-from harness.node import Nodes
+from harness.fleet import StaticFleet
 from harness.waiting import eventually
-from rest import TIMEOUT_SECONDS, Rest, record, url_of
+from rest import TIMEOUT_SECONDS, Rest, record
 
 TOPIC = "__schemas"
 ANY_PORT = {"ottla.schema.registry.listener": "127.0.0.1:0"}
@@ -90,7 +90,7 @@ def test_a_restart_keeps_the_schemas_and_frees_no_id(tmp_path):
 
 @pytest.fixture
 def nodes(tmp_path):
-    with contextlib.closing(Nodes(tmp_path, ANY_PORT)) as made:
+    with StaticFleet(tmp_path, ANY_PORT) as made:
         yield made
 
 
@@ -101,7 +101,7 @@ def leader_of(nodes):
 
 
 def test_three_nodes_lose_their_leader_during_concurrent_registrations(nodes):
-    registries = {id: Rest(url_of(nodes[id])) for id in (1, 2, 3)}
+    registries = {id: Rest(nodes[id].registry_url()) for id in (1, 2, 3)}
     acknowledged, stop = [], threading.Event()
 
     def through_any_node(first, call):
@@ -138,9 +138,8 @@ def test_three_nodes_lose_their_leader_during_concurrent_registrations(nodes):
                 leader = leader_of(nodes)
                 nodes.kill(leader)
                 wait_for_progress()
-                nodes[leader].output.clear()
                 nodes.start(leader)
-                registries[leader] = Rest(url_of(nodes[leader]))
+                registries[leader] = Rest(nodes[leader].registry_url())
             wait_for_progress()
         finally:
             stop.set()
@@ -156,7 +155,7 @@ def test_three_nodes_lose_their_leader_during_concurrent_registrations(nodes):
 
 
 def test_without_a_leader_a_node_answers_what_it_has_and_a_miss_is_503(nodes):
-    everyone = {id: Rest(url_of(nodes[id])) for id in (1, 2, 3)}
+    everyone = {id: Rest(nodes[id].registry_url()) for id in (1, 2, 3)}
     assert answered(lambda: everyone[1].register("a", record("A"))).value["id"] == 1
     survivor = leader_of(nodes) % 3 + 1
     registry, others = everyone[survivor], [id for id in (1, 2, 3) if id != survivor]

@@ -5,11 +5,8 @@ import contextlib
 import dataclasses
 import http.client
 import json
-import re
 import ssl
 import urllib.parse
-
-from harness.waiting import eventually
 
 TIMEOUT_SECONDS = 30
 
@@ -18,12 +15,6 @@ def record(name, *fields):
     """An Avro schema as the registry stores it."""
     schema = {"type": "record", "name": name, "fields": [{"name": field, "type": "int"} for field in fields]}
     return json.dumps(schema, separators=(",", ":"))
-
-
-def url_of(node):
-    """Of a node that runs as a process."""
-    found = eventually(lambda: re.search(r"schema registry at (\S+)", "".join(node.output[::-1])), lambda: node.output)
-    return found[1]
 
 
 @dataclasses.dataclass

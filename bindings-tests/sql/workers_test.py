@@ -15,7 +15,8 @@ import time
 import ottla
 import pytest
 import suite
-from harness.node import PROGRAM, Nodes
+from harness.fleet import StaticFleet
+from harness.node import PROGRAM
 from harness.waiting import eventually
 from ottla.sql.runtime import snapshot
 from ottla.sql.runtime.catalog import Catalog
@@ -101,7 +102,7 @@ def test_killed_workers_and_leaders_lose_and_double_nothing(tmp_path, spawn):
     print(f"seed {seed}")
     choice = random.Random(seed)
     settings = {"min.insync.replicas": 2, "default.replication.factor": 3}
-    with contextlib.closing(Nodes(tmp_path / "nodes", settings)) as nodes, ottla.connect(nodes.address) as kafka:
+    with StaticFleet(tmp_path / "nodes", settings) as nodes, ottla.connect(nodes.address) as kafka:
         shop, catalog = Shop(kafka, run=False, seed=seed), Catalog(kafka)
         workers = [spawn(nodes.address) for _ in range(min(4, max(2, KILLS - 1)))]
         shop.send()

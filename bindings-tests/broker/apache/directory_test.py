@@ -1,13 +1,13 @@
 """A node on a data directory that Apache Kafka has used."""
 
-import contextlib
 import shutil
 import subprocess
 
 import pytest
 from harness.apache import ApacheKafka
-from harness.node import PROGRAM, READY_SECONDS, Node
+from harness.node import PROGRAM, Node
 
+SECONDS = 30
 LACKING = "eligible.leader.replicas.version=1"
 
 
@@ -18,20 +18,13 @@ def of_kafka(jars, tmp_path_factory):
     kafka = ApacheKafka(jars, folder, {"metadata.log.max.record.bytes.between.snapshots": 1})
     with kafka:
         kafka.process.terminate()
-        kafka.process.wait(READY_SECONDS)
+        kafka.process.wait(SECONDS)
     return folder / "data"
 
 
 @pytest.fixture
 def data(of_kafka, tmp_path):
     return shutil.copytree(of_kafka, tmp_path / "data")
-
-
-def refusal(data):
-    command = [PROGRAM, "node", "--set", f"log.dirs={data}", "--set", "listeners=PLAINTEXT://127.0.0.1:0"]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=READY_SECONDS / 2)
-    assert done.returncode > 0
-    return done.stderr
 
 
 def contents(folder):
@@ -45,7 +38,7 @@ def test_features_that_we_lack_are_named_and_the_directory_stays_untouched(data,
     for snapshot in [] if has_snapshot else snapshots:
         snapshot.unlink()
     before = contents(data)
-    assert f"uses features that Ottla does not support: {LACKING}." in refusal(data)
+    assert f"uses features that Ottla does not support: {LACKING}." in Node(data.parent).refused()
     assert contents(data) == before
 
 
@@ -57,7 +50,7 @@ def test_kafka_may_run_on_the_directory_in_between(jars, tmp_path):
             input=lines,
             text=True,
             check=True,
-            timeout=4 * READY_SECONDS,
+            timeout=4 * SECONDS,
         )
 
     def consume(address):
@@ -66,18 +59,18 @@ def test_kafka_may_run_on_the_directory_in_between(jars, tmp_path):
             capture_output=True,
             text=True,
             check=True,
-            timeout=READY_SECONDS,
+            timeout=SECONDS,
         )
         return [int(line) for line in done.stdout.split()]
 
     # Kafka refuses a metadata log that has finalized a feature of ours.
-    with contextlib.closing(Node(tmp_path / "data", {"node.id": 1, "ottla.initial.version": 0})) as node:
+    with Node(tmp_path, {"node.id": 1, "ottla.initial.version": 0}) as node:
         produce(node.address, range(10))
     kafka = ApacheKafka(jars, tmp_path)
     with kafka as address:
         produce(address, range(10, 1000))
         assert consume(address) == list(range(1000))
         kafka.process.terminate()
-        kafka.process.wait(READY_SECONDS)
-    with contextlib.closing(Node(tmp_path / "data", {"node.id": 1})) as node:
+        kafka.process.wait(SECONDS)
+    with Node(tmp_path, {"node.id": 1}) as node:
         assert consume(node.address) == list(range(1000))

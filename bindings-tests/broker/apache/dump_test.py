@@ -5,7 +5,6 @@ OTTLA_PROGRAM names our program. Kafka's tool is fetched: fetched.py.
 
 import base64
 import collections
-import contextlib
 import json
 import os
 import pathlib
@@ -15,7 +14,7 @@ import subprocess
 
 import pytest
 from harness import fetched
-from harness.node import Nodes
+from harness.fleet import StaticFleet
 
 PROGRAM = pathlib.Path(os.environ.get("OTTLA_PROGRAM", "build/release/bin/ottla")).resolve()
 LOG_TEST = PROGRAM.parents[1] / "test" / "core_storage_log_test"
@@ -238,7 +237,7 @@ def test_kafkas_tool_would_have_complained(kafka_tool, written_by_us, tmp_path):
 
 
 def test_kafkas_tool_reads_the_metadata_log_and_the_snapshots_of_a_cluster(kafka_tool, tmp_path):
-    with contextlib.closing(Nodes(tmp_path, {"metadata.log.max.record.bytes.between.snapshots": 1000})) as nodes:
+    with StaticFleet(tmp_path, {"metadata.log.max.record.bytes.between.snapshots": 1000}) as nodes:
 
         def run(*words):
             done = subprocess.run(
@@ -251,7 +250,9 @@ def test_kafkas_tool_reads_the_metadata_log_and_the_snapshots_of_a_cluster(kafka
         run("quorum", "remove", "3")
         run("topic", "delete", "orders")
     paths = [
-        path for suffix in ("log", "checkpoint") for path in sorted(tmp_path.glob(f"*/__cluster_metadata-0/*.{suffix}"))
+        path
+        for suffix in ("log", "checkpoint")
+        for path in sorted(tmp_path.glob(f"*/data/__cluster_metadata-0/*.{suffix}"))
     ]
     done = subprocess.run(
         [*kafka_tool, "--cluster-metadata-decoder", "--files", ",".join(map(str, paths))],

@@ -22,7 +22,7 @@ def refused(driver, code, do, **words):
 def test_the_cluster_is_described(client, node):
     output = client.call("cluster")
     properties = dict(
-        line.split("=", 1) for line in (node.folder() / "meta.properties").read_text().splitlines() if "=" in line
+        line.split("=", 1) for line in (node.data_of() / "meta.properties").read_text().splitlines() if "=" in line
     )
     assert output.get("cluster", properties["cluster.id"]) == properties["cluster.id"]  # some clients do not tell it
     assert output["controller"] in node.brokers

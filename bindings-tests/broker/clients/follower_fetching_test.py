@@ -4,7 +4,7 @@ import contextlib
 import time
 
 import pytest
-from harness.node import Nodes
+from harness.fleet import StaticFleet
 from harness.waiting import eventually
 
 TIMEOUT_SECONDS = 60
@@ -13,9 +13,10 @@ SELECTOR = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
 
 @pytest.fixture
 def nodes(tmp_path):
-    with contextlib.closing(
-        Nodes(tmp_path, {"replica.selector.class": SELECTOR}, lambda id: {"broker.rack": f"rack-{id}"})
-    ) as nodes:
+    nodes = StaticFleet(tmp_path, {"replica.selector.class": SELECTOR})
+    for node in nodes:
+        node.settings["broker.rack"] = f"rack-{node.id}"
+    with nodes:
         yield nodes
 
 

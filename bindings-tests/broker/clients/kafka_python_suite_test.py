@@ -1,6 +1,5 @@
 """kafka-python's own tests for brokers, from its source distribution, run unchanged against a node."""
 
-import contextlib
 import os
 import subprocess
 import sys
@@ -38,7 +37,7 @@ def broker(tmp_path):
         "allow.everyone.if.no.acl.found": "true",
         "ottla.default.durability": "replicated",
     }
-    with contextlib.closing(Node(tmp_path / "data", settings)) as node:
+    with Node(tmp_path, settings) as node:
         yield node
 
 

@@ -53,7 +53,7 @@ def test_compressed_batches_are_stored_as_kcat_sent_them(node):
             stdin="\n".join(["z" * 80] * 1000),
         )
     sizes = {
-        codec: (node.folder(f"stored-{codec}") / f"stored-{codec}-0" / "00000000000000000000.log").stat().st_size
+        codec: (node.data_of(f"stored-{codec}") / f"stored-{codec}-0" / "00000000000000000000.log").stat().st_size
         for codec in ("none", "lz4")
     }
     assert sizes["lz4"] * 5 < sizes["none"]

@@ -24,7 +24,7 @@ def make(referee, topic, partitions=1, **configs):
 
 def batches(node, topic, partition=0):
     """The batches in the partition's file, as our dump tool prints them."""
-    path = node.folder(topic, partition) / f"{topic}-{partition}" / "00000000000000000000.log"
+    path = node.data_of(topic, partition) / f"{topic}-{partition}" / "00000000000000000000.log"
     done = subprocess.run([PROGRAM, "log", "dump", "--json", path], capture_output=True, text=True, timeout=60)
     assert done.returncode == 0, done.stderr
     return [found for found in map(json.loads, done.stdout.splitlines()) if found["type"] == "batch"]

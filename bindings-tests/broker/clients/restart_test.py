@@ -1,6 +1,5 @@
 """The node is killed once and stopped once while clients produce. Everything acknowledged must be there afterwards."""
 
-import contextlib
 import dataclasses
 import signal
 import threading
@@ -10,7 +9,7 @@ import suite
 from harness.clients import REFEREE, Record, Refused, drivers_of, there
 from harness.matrix import needs
 from harness.node import Node
-from harness.secured import SecuredNode
+from harness.secured import SecureNode
 from harness.waiting import eventually
 
 AT_ONCE = 20  # records per command
@@ -54,9 +53,7 @@ class Workload:
 @pytest.fixture(scope="module")
 def standalone(tmp_path_factory):
     """A node in its own process, so that it can be killed."""
-    with contextlib.closing(
-        (SecuredNode if suite.options.secure else Node)(tmp_path_factory.mktemp("mortal") / "data")
-    ) as node:
+    with (SecureNode if suite.options.secure else Node)(tmp_path_factory.mktemp("mortal")) as node:
         yield node
 
 

@@ -93,7 +93,7 @@ class Cluster(Fleet):
         stack.callback(self.close)
         self.start()
         self.folder, self.admin_file = folder, self[1].data / "ottla.secure/admin.properties"
-        self.registry_url = eventually(lambda: re.search(r"registry at (\S+)\n", self[1].log()), "a registry")[1]
+        self.registry_url = self[1].registry_url()
         self.kafka = stack.enter_context(ottla.connect(config=self.admin_file, timeout=TIMEOUT_SECONDS))
         eventually(lambda: len(self.kafka.admin.describe_cluster()["nodes"]) == NODES, "all nodes have joined")
 

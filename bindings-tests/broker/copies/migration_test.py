@@ -16,7 +16,8 @@ import suite
 from copy_load import PARTITIONS, TOPICS, Load, assert_same, create_topics, read_all
 from harness import fetched
 from harness.apache import ApacheKafka
-from harness.node import PROGRAM, Nodes, reserved_port
+from harness.fleet import StaticFleet
+from harness.node import PROGRAM, reserved_port
 from harness.programs import Program
 from harness.waiting import eventually
 
@@ -144,7 +145,7 @@ def test_a_group_and_a_streams_application_move_from_kafka(confluent, tmp_path, 
 def test_kills_of_two_copiers_and_of_leaders_lose_and_double_nothing(confluent, tmp_path):
     settings = {"default.replication.factor": 3, "min.insync.replicas": 2, "log.cleaner.backoff.ms": 500}
     with contextlib.ExitStack() as stack:
-        source, target = (stack.enter_context(contextlib.closing(Nodes(tmp_path / name, settings))) for name in "ab")
+        source, target = (stack.enter_context(StaticFleet(tmp_path / name, settings)) for name in "ab")
         both = ["--from", source.address, "--bootstrap-server", target.address]
         log = stack.enter_context((tmp_path / "copiers.log").open("w"))
         create_topics(confluent, source.address)

@@ -4,7 +4,7 @@ import contextlib
 
 import pytest
 from harness.apache import ApacheKafka
-from harness.node import Nodes
+from harness.fleet import StaticFleet
 from harness.programs import Program
 from harness.protocol import Connection
 
@@ -26,7 +26,7 @@ OF_KAFKA = {
 @pytest.fixture(scope="module")
 def ours(tmp_path_factory):
     """Several nodes, because they store some settings for all brokers."""
-    with contextlib.closing(Nodes(tmp_path_factory.mktemp("ours"))) as nodes:
+    with StaticFleet(tmp_path_factory.mktemp("ours")) as nodes:
         yield nodes[1].address
 
 

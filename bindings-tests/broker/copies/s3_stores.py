@@ -12,7 +12,8 @@ import ottla
 import pytest
 import suite
 from copy_load import PARTITIONS, Load, create_topics, read_all
-from harness.node import PROGRAM, Nodes, reserved_port
+from harness.fleet import StaticFleet
+from harness.node import PROGRAM, reserved_port
 from harness.waiting import eventually
 
 SERVERS = suite.ROOT / "build/s3-servers/bin"
@@ -70,7 +71,7 @@ def archive(request, tmp_path, monkeypatch):
 def test_a_destroyed_cluster_is_restored(confluent, archive, tmp_path, monkeypatch):
     settings = {"default.replication.factor": 3, "min.insync.replicas": 2, "log.cleaner.backoff.ms": 500}
     with contextlib.ExitStack() as stack:
-        nodes = stack.enter_context(contextlib.closing(Nodes(tmp_path / "lost", settings)))
+        nodes = stack.enter_context(StaticFleet(tmp_path / "lost", settings))
         create_topics(confluent, nodes.address)
         load = stack.enter_context(Load(confluent, nodes.address))
         words = ["backup", "--follow", archive, f"--interval={INTERVAL}s", "--keep=1d", "--bootstrap", nodes.address]

@@ -14,7 +14,7 @@ import statistics
 
 import pytest
 import suite
-from harness.node import Nodes
+from harness.fleet import StaticFleet
 from harness.writers import Ticker, Topic
 
 ROUNDS = suite.count(20, 20)
@@ -44,8 +44,9 @@ def test_failover_time(confluent, tmp_path, fault):
     pauses = []
     for round in range(ROUNDS):
         with contextlib.ExitStack() as stack:
-            nodes = Nodes(tmp_path / str(round), {"min.insync.replicas": 2})
-            stack.callback(nodes.kill, 1, 2, 3)
+            nodes = StaticFleet(tmp_path / str(round), {"min.insync.replicas": 2})
+            stack.callback(nodes.close)
+            nodes.start()
             # Node 1 is the first controller. So in every third round the leader is the controller, too.
             topic = Topic(confluent, nodes, leader=round % 3 + 1)
             topic.await_isr()

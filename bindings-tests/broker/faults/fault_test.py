@@ -8,14 +8,13 @@ stored.
 """
 
 import contextlib
-import shutil
 import signal
 import time
 
 import pytest
 import suite
+from harness.fleet import StaticFleet
 from harness.machines import machines
-from harness.node import Nodes
 from harness.waiting import eventually
 from harness.writers import FAST_RECONNECT, TIMEOUT_SECONDS, Counter, JavaCounter, Ticker, Topic, Transactor, others
 
@@ -27,7 +26,7 @@ PAUSE_MAX_MS = suite.stress(10_000, 500)
 
 @pytest.fixture
 def nodes(tmp_path):
-    with contextlib.closing(Nodes(tmp_path, {"min.insync.replicas": 2})) as nodes:
+    with StaticFleet(tmp_path, {"min.insync.replicas": 2}) as nodes:
         yield nodes
 
 
@@ -91,9 +90,7 @@ def test_disks_are_full_or_lost_and_links_are_cut(confluent, tmp_path):
     with contextlib.ExitStack() as stack:
         made = stack.enter_context(machines(tmp_path, 3))
         nodes = stack.enter_context(
-            contextlib.closing(
-                Nodes(tmp_path, {"ottla.insecure.listeners": "true", "min.insync.replicas": 2}, machines=made)
-            )
+            StaticFleet(tmp_path, {"ottla.insecure.listeners": "true", "min.insync.replicas": 2}, machines=made)
         )
 
         def fill(leader):
@@ -101,10 +98,9 @@ def test_disks_are_full_or_lost_and_links_are_cut(confluent, tmp_path):
             time.sleep(FAULT_SECONDS)
             made[leader].empty_disk()
             # The disk may get full more than once while it is filled. Any other error fails the test.
-            reports = [line for line in nodes[leader].output if 'level=error msg="a disk is full' in line]
+            reports = nodes[leader].lines('level=error msg="a disk is full')
             assert reports
-            for report in reports:
-                nodes[leader].output.remove(report)
+            nodes[leader].expected_errors += reports
 
         def wipe(leader):
             nodes.kill(leader)
@@ -134,8 +130,7 @@ def test_disks_are_replaced_in_turn(confluent, nodes):
         for step in range(3 * DISK_ROUNDS):
             id = 3 - step % 3
             topic.await_isr()
-            nodes.kill(id)
-            shutil.rmtree(nodes[id].data)
+            nodes[id].wipe()
             nodes.start(id)
             if step % 4 == 1:  # while it catches up
                 nodes[id].restart(signal.SIGKILL)
@@ -151,9 +146,7 @@ def test_disks_are_replaced_in_turn(confluent, nodes):
             f"{3 * DISK_ROUNDS} disks, longest pause {pause:.0f} ms:", ", ".join(writer.check() for writer in writers)
         )
     assert pause <= PAUSE_MAX_MS
-    assert sum("data directory is missing" in line for line in nodes[3].output) <= 2 * DISK_ROUNDS, (
-        "one line a start, not one a partition"
-    )
+    assert len(nodes[3].lines("data directory is missing")) <= 2 * DISK_ROUNDS, "one line a start, not one a partition"
 
 
 def test_a_node_that_starts_lists_the_fenced_ones(confluent, nodes):

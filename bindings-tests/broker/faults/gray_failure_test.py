@@ -20,10 +20,11 @@ import time
 import pytest
 import suite
 from harness import fetched
-from harness.fleet import Fleet, hanging_syncs, shifted_clock, with_environment
+from harness.fleet import Fleet, StaticFleet
 from harness.loop_disks import loop_disks
 from harness.machines import machines
-from harness.node import PROGRAM, Nodes
+from harness.node import PROGRAM
+from harness.preloads import hanging_syncs, shifted_clock, with_environment
 from harness.protocol import Connection
 from harness.waiting import eventually
 from harness.writers import Counter, others
@@ -122,7 +123,6 @@ def counted_reports(node):
 
 @contextlib.contextmanager
 def cluster_with_records(folder, settings=SETTINGS):
-    folder.mkdir(exist_ok=True)
     with contextlib.closing(Fleet(folder, settings)) as nodes:
         nodes.start().run("topic", "create", "t", "--partitions", "1")
         nodes.run("produce", "t", input=numbers(0, 300))
@@ -186,9 +186,9 @@ def test_a_voter_keeps_the_metadata_that_a_majority_has_forgotten(tmp_path):
         nodes[2].stop(), nodes[1].stop()
         shutil.rmtree(nodes[1].data)
         (tmp_path / "copy").rename(nodes[1].data)
-        nodes[1].start(), nodes[3].start()
+        nodes[1].launch(), nodes[3].launch()
         eventually(lambda: "is the controller" in ottla(nodes[3].address, "cluster"))
-        assert nodes[2].start().process.wait(60) != 0
+        assert nodes[2].launch().process.wait(60) != 0
         assert f"`ottla quorum recover --data {nodes[2].data}`" in nodes[2].log()
         assert "lacks records that were committed here" in logged_reports(nodes[2])
 
@@ -215,7 +215,7 @@ def interrupt(fault, victims, disks):
         assert node.stop(signal.SIGKILL) == -signal.SIGKILL, node.log()[-3000:]
         if fault == "power cuts":
             disks[node.id - 1].reboot()
-        node.start()
+        node.launch()
 
 
 def test_kills_and_pauses_cause_no_report_of_a_forgetful_node(tmp_path, confluent):
@@ -428,8 +428,7 @@ def test_storage_that_is_slow_for_all_nodes_causes_at_most_one_election(tmp_path
 def test_clients_leave_a_leader_that_is_cut_off(tmp_path, is_one_way, id, is_controller):
     with contextlib.ExitStack() as stack:
         made = stack.enter_context(machines(tmp_path, 3))
-        nodes = Nodes(tmp_path, SETTINGS | {"ottla.insecure.listeners": "true"}, machines=made)
-        stack.enter_context(contextlib.closing(nodes))
+        nodes = stack.enter_context(StaticFleet(tmp_path, SETTINGS | {"ottla.insecure.listeners": "true"}, made))
 
         @contextlib.contextmanager
         def cut_off():
@@ -456,7 +455,7 @@ def test_a_node_whose_clock_is_ahead_deletes_nothing(tmp_path, id, is_controller
     with cluster_with_records(tmp_path, SETTINGS | often | {"log.initial.task.delay.ms": 0}) as nodes:
         nodes.run("group", "reset", "billing", "t", "--to", "latest")
         nodes[id].stop()
-        nodes[id].start(shifted_clock("+8d")).await_ready()
+        nodes[id].start(environment=shifted_clock("+8d")).await_ready()
         place_controller(nodes, id, is_controller)
         for topic, partition in of_partitions(nodes.address, "leader"):  # those of the group's offsets, too
             make_leader(nodes.address, id, topic, partition)
@@ -479,11 +478,11 @@ def test_a_node_bootstraps_no_second_cluster_on_an_empty_volume(tmp_path, id, is
         for node in nodes:
             node.stop()
         nodes[id].data, logged = tmp_path / "unmounted", len(nodes[id].log())
-        nodes[id].start()
+        nodes[id].launch()
         eventually(lambda: "waits for a node of the cluster" in nodes[id].log()[logged:])
         assert not nodes[id].is_ready()
         for other in others(id):
-            nodes[other].start()
+            nodes[other].launch()
         nodes[id].await_ready()
         assert nodes.run("consume", "t") == "tea\n"
 

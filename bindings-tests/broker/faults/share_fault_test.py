@@ -12,7 +12,7 @@ import time
 import pytest
 from fault_test import PAUSE_MAX_MS, ROUNDS
 from harness import protocol
-from harness.node import Nodes
+from harness.fleet import StaticFleet
 from harness.waiting import eventually
 from harness.writers import FAST_FAILOVER, TIMEOUT_SECONDS, Counter, Topic, Writer, others
 
@@ -22,9 +22,7 @@ Event = collections.namedtuple("Event", "offset attempt time")
 
 @pytest.fixture
 def nodes(tmp_path):
-    with contextlib.closing(
-        Nodes(tmp_path, {"min.insync.replicas": 2, "group.share.delivery.count.limit": 10})
-    ) as nodes:
+    with StaticFleet(tmp_path, {"min.insync.replicas": 2, "group.share.delivery.count.limit": 10}) as nodes:
         yield nodes
 
 

@@ -1,7 +1,6 @@
 """Ordinary producers send more at once than the smallest memory budget holds. They wait, and lose nothing."""
 
 import collections
-import contextlib
 import os
 import pathlib
 import signal
@@ -45,7 +44,7 @@ def send_at_once(confluent, node, acks, producer_count, count, size):
 @pytest.mark.parametrize(("acks", "producers", "count", "size"), [("all", 60, 50, 90_000), ("0", 100, 8, 400_000)])
 def test_a_burst_is_stored_and_no_connection_closes(confluent, tmp_path, acks, producers, count, size):
     settings = {"ottla.memory.budget.bytes": 128 * 2**20}
-    with contextlib.closing(Node(tmp_path / "data", settings)) as node:
+    with Node(tmp_path, settings) as node:
         admin = confluent.admin.AdminClient({"bootstrap.servers": node.address})
         admin.create_topics([confluent.admin.NewTopic("t", PARTITIONS)])["t"].result(TIMEOUT_SECONDS)
         send_at_once(confluent, node, acks, producers, count, size)

@@ -2,9 +2,8 @@
 
 import contextlib
 import signal
-import subprocess
 
-from harness.node import PROGRAM, Node, reserved_port
+from harness.node import Node
 from harness.waiting import eventually
 from harness.writers import FAST_RECONNECT, TIMEOUT_SECONDS, Counter, Transactor
 
@@ -23,8 +22,8 @@ def test_all_topics_get_three_replicas_and_no_write_is_refused(confluent, tmp_pa
     # minutes.
     monkeypatch.setitem(FAST_RECONNECT, "topic.metadata.refresh.interval.ms", 1000)
     with contextlib.ExitStack() as stack:
-        first = Node(tmp_path / "first", SETTINGS)
-        stack.callback(first.process.kill)
+        first = Node(tmp_path / "first", SETTINGS).start()
+        stack.callback(first.kill)
         admin = confluent.admin.AdminClient({"bootstrap.servers": first.address, **FAST_RECONNECT})
         admin.create_topics([confluent.admin.NewTopic("t", 3)])["t"].result(TIMEOUT_SECONDS)
         writers = [Counter(confluent, first.address, 0), Transactor(confluent, first.address, 1)]
@@ -38,11 +37,8 @@ def test_all_topics_get_three_replicas_and_no_write_is_refused(confluent, tmp_pa
 
         assert isr_sizes() == {1}
         refused_before = first.metrics()[REFUSED]
-        ports = [reserved_port(), reserved_port()]
-        for port in ports:
-            settings = ["--set", f"log.dirs={tmp_path / str(port)}", "--set", f"listeners=PLAINTEXT://127.0.0.1:{port}"]
-            joiner = subprocess.Popen([PROGRAM, "node", "--join", first.address, *settings], stdout=subprocess.DEVNULL)
-            stack.callback(joiner.wait)
+        joiners = [Node(tmp_path / name).launch("--join", first.address) for name in ("second", "third")]
+        for joiner in joiners:
             stack.callback(joiner.kill)
         eventually(lambda: isr_sizes() == {3}, "replicas are missing")
         assert first.metrics()[REFUSED] == refused_before
@@ -58,10 +54,10 @@ def test_all_topics_get_three_replicas_and_no_write_is_refused(confluent, tmp_pa
         for client in (*(writer.producer for writer in writers), writers[1].group):
             # The nodes may have joined since its last refresh.
             assert len(client.list_topics(timeout=TIMEOUT_SECONDS).brokers) == 3
-        first.stop(signal.SIGKILL)
+        assert first.stop(signal.SIGKILL) == -signal.SIGKILL
         for writer in writers:
             stored = writer.stored
             eventually(lambda: writer.stored > stored + 1, "nothing is acknowledged any more")
             writer.stop()
-            writer.settings["bootstrap.servers"] = f"127.0.0.1:{ports[0]}"
+            writer.settings["bootstrap.servers"] = joiners[0].address
             writer.check()

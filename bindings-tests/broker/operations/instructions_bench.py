@@ -29,9 +29,8 @@ def instructions(frames, options):
     """From the start of a node to its end."""
     with tempfile.TemporaryDirectory() as folder:
         valgrind = ["valgrind", "-q", "--tool=cachegrind", "--cache-sim=no", f"--cachegrind-out-file={folder}/counts"]
-        with contextlib.closing(
-            node.Node(f"{folder}/data", {"ottla.default.durability": "replicated"}, valgrind, options)
-        ) as running:
+        running = node.Node(pathlib.Path(folder), {"ottla.default.durability": "replicated"}, valgrind)
+        with contextlib.closing(running.start(*options)):
             with contextlib.closing(Connection(running.address)) as connection:
                 assert all(connection.exchange(frame) for frame in frames)
         return int(re.search(r"^summary: (\d+)", pathlib.Path(folder, "counts").read_text(), re.M)[1])

@@ -8,7 +8,7 @@ from harness.protocol import ERRORS, Connection
 
 def test_a_replica_stays_in_its_directory(tmp_path):
     with (
-        contextlib.closing(Node(f"{tmp_path}/a,{tmp_path}/b")) as node,
+        Node(tmp_path, {"log.dirs": f"{tmp_path}/a,{tmp_path}/b"}) as node,
         contextlib.closing(Connection(node.address)) as connection,
     ):
         connection.call("Metadata", 9, topics=[dict(name="t")])

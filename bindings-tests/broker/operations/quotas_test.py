@@ -65,7 +65,7 @@ def test_java_and_librdkafka_keep_to_their_quotas_and_slow_nobody_else(tmp_path)
     records = tmp_path / "records"
     records.write_text(("x" * 999 + "\n") * (RATE // 1000 * (SECONDS + START_SECONDS)))
     with contextlib.ExitStack() as stack:
-        node = stack.enter_context(contextlib.closing(Node(tmp_path / "data")))
+        node = stack.enter_context(Node(tmp_path))
         connection = stack.enter_context(contextlib.closing(Connection(node.address)))
         clients = commands(node.address, records)
         connection.call("Metadata", 9, topics=[dict(name=name) for name in [*clients, "bystander"]])

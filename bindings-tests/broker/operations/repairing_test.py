@@ -74,12 +74,11 @@ def a_node_joins_and_another_stays_dead(nodes, _):
 def test_nothing_is_lost_or_doubled_and_writes_go_on(confluent, tmp_path, case, pause_max_ms):
     pauses, syncs = [], []
     for round in range(ROUNDS):
-        (tmp_path / str(round)).mkdir()
         with contextlib.ExitStack() as cleanup:
             nodes = cleanup.enter_context(contextlib.closing(Fleet(tmp_path / str(round), SETTINGS, count=4)))
             steps = case(nodes, cleanup)
             next(steps)
-            for node in [nodes[id].start() for id in (1, 2, 3)]:
+            for node in [nodes[id].launch() for id in (1, 2, 3)]:
                 node.await_ready()
             Topic(confluent, nodes).await_isr()
             floor = SyncFloor(tmp_path)

@@ -8,15 +8,15 @@ import signal
 import time
 
 import pytest
+from harness.cli import OTTLA
 from harness.fleet import NEXT_RELEASE, Fleet
-from harness.node_program import OTTLA
 from harness.writers import Load, Topic
 from pauses import ROUNDS, check_pauses
 
 
 def start_until_ready(node):
     deadline = time.monotonic() + 120
-    node.start()
+    node.launch()
     while not node.is_ready():  # without a pause: the next step comes as early as it can
         assert time.monotonic() < deadline, node.log()
 
@@ -47,7 +47,6 @@ def wipe_one_and_kill_the_next(nodes, round):
 def test_nothing_is_lost_and_writes_go_on(confluent, tmp_path, act, pause_max_ms):
     pauses = []
     for round in range(ROUNDS):
-        (tmp_path / str(round)).mkdir()
         with contextlib.closing(Fleet(tmp_path / str(round), {"min.insync.replicas": 2})) as nodes:
             nodes.start()
             Topic(confluent, nodes, leader=round // 2 % 3 + 1).await_isr()

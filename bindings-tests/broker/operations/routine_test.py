@@ -14,8 +14,9 @@ import pytest
 import suite
 from backlog_test import commit, init_transactions, names, write_duplicates
 from harness import fetched
-from harness.fleet import Fleet, Member
+from harness.fleet import Fleet
 from harness.machines import machines
+from harness.node import Node
 from harness.programs import Program
 from harness.protocol import Connection
 from harness.waiting import eventually
@@ -46,17 +47,18 @@ class Cluster(Fleet):
         self.has_controllers, self.new_ids = has_controllers, itertools.count(10)
         self.brokers = [self.add(id, id, "broker" if has_controllers else "broker,controller") for id in (1, 2, 3)]
         voters = [self.add(id, id, "controller") for id in (4, 5, 6)] if has_controllers else self.brokers
-        self.voters = ",".join(f"{node.host}:{node.controller_port}" for node in voters)
+        self.voters = ",".join(node.controller_address for node in voters)
         for node in self:
             node.settings["controller.quorum.bootstrap.servers"] = self.voters
         self.address = ",".join(node.address for node in self.brokers)
 
     def add(self, id, machine, roles):
-        node = self.nodes[id] = Member(self.folder / f"node-{id}", id, self.places[machine].host)
+        node = self.nodes[id] = Node(self.folder / f"node-{id}", {"node.id": id}, host=self.places[machine].host)
         node.machine, node.before = self.places[machine], self.places[machine].enter
         listeners = [f"PLAINTEXT://{node.address}"] * ("broker" in roles)
-        listeners += [f"CONTROLLER://{node.host}:{node.controller_port}"] * ("controller" in roles)
-        node.settings = SETTINGS | {
+        listeners += [f"CONTROLLER://{node.controller_address}"] * ("controller" in roles)
+        node.settings |= SETTINGS | {
+            "group.initial.rebalance.delay.ms": None,
             "process.roles": roles,
             "listeners": ",".join(listeners),
             "controller.listener.names": "CONTROLLER",

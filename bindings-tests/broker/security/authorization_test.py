@@ -80,7 +80,7 @@ DIFFERENCES = [
 def prober(tmp_path_factory):
     sasl_address = f"127.0.0.1:{reserved_port()}"
     settings = {**SETTINGS, "listeners": f"PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://{sasl_address}"}
-    with contextlib.closing(Node(tmp_path_factory.mktemp("authorization") / "data", settings)) as node:
+    with Node(tmp_path_factory.mktemp("authorization"), settings) as node:
         with contextlib.closing(Prober(node.address, sasl_address)) as prober:
             yield prober
 

@@ -14,7 +14,7 @@ from broker.tools.tools_test import TOPICS
 from harness import fetched
 from harness.keys import Certificate, openssl
 from harness.node import PROGRAM
-from harness.secured import TIMEOUT_SECONDS, SecuredNode, ottla, refused_start, topics_seen
+from harness.secured import TIMEOUT_SECONDS, SecureNode, ottla, refused_start, topics_seen
 
 PASSWORD = "open-sesame"
 SUBJECT, PRINCIPAL = "/C=DE/O=Shop/CN=billing", "CN=billing,O=Shop,C=DE"
@@ -51,7 +51,7 @@ def store(kind, file, type="PKCS12", password=PASSWORD):
 
 @contextlib.contextmanager
 def running(folder, settings, trust=None):
-    with contextlib.closing(SecuredNode(folder / "data", LISTENERS | settings, trust)) as node:
+    with SecureNode(folder, LISTENERS | settings, trust) as node:
         node.give_topic("of-billing", PRINCIPAL)
         yield node
 
@@ -129,7 +129,7 @@ def test_rules_make_a_users_name_of_the_subject(made, tmp_path):
 
 
 def test_a_node_does_not_start_with_a_wrong_rule(tmp_path):
-    assert "is no rule" in refused_start(tmp_path / "data", {"ssl.principal.mapping.rules": "RULE:x"})
+    assert "is no rule" in refused_start(tmp_path, {"ssl.principal.mapping.rules": "RULE:x"})
 
 
 def test_a_client_without_a_requested_certificate_is_anonymous(secure):
@@ -185,7 +185,7 @@ def test_java_authenticates_with_a_certificate(jars, secure, made, tmp_path):
 
 def test_java_needs_nothing_but_the_file_of_its_user(jars, tmp_path):
     file = tmp_path / "billing.properties"
-    with contextlib.closing(SecuredNode(tmp_path / "data")) as node:
+    with SecureNode(tmp_path) as node:
         node.give_topic("of-billing", "billing")
         subprocess.run(
             [
@@ -221,7 +221,7 @@ def test_librdkafka_authenticates_with_a_certificate(confluent, secure, made):
 @pytest.mark.parametrize("how", ["required", "requested"])
 def test_a_node_asks_for_no_certificates_without_a_trust_store(tmp_path, how):
     settings = {"listeners": "SASL_SSL://127.0.0.1:0,SSL://127.0.0.1:0", "ssl.client.auth": how}
-    assert "ssl.client.auth needs ssl.truststore.location" in refused_start(tmp_path / "data", settings)
+    assert "ssl.client.auth needs ssl.truststore.location" in refused_start(tmp_path, settings)
 
 
 @pytest.mark.parametrize("prefix, gets_in", [("", True), ("listener.name.sasl_ssl.", False)])
@@ -231,10 +231,10 @@ def test_a_sasl_listener_requires_certificates_only_by_its_own_setting(tmp_path,
         "ssl.truststore.type": "PEM",
         "ssl.truststore.location": made.authority.public,
     }
-    with contextlib.closing(SecuredNode(tmp_path / "data", settings)) as node:
+    with SecureNode(tmp_path, settings) as node:
         done = ottla(node.address, node.credentials.settings(), "topic", "list")
         assert (done.returncode == 0) == gets_in, done.stderr
-        assert any("ssl.client.auth does not apply" in line for line in node.output) == gets_in
+        assert ("ssl.client.auth does not apply" in node.log()) == gets_in
 
 
 # --- Stores
@@ -302,16 +302,14 @@ def test_node_and_client_read_the_stores_of_keytool(tmp_path, made):
 
 
 def test_a_wrong_store_password_is_reported(tmp_path, made):
-    output = refused_start(
-        tmp_path / "data", store("key", pkcs12(tmp_path / "node.p12", made.server.both), password="my-guess")
-    )
+    output = refused_start(tmp_path, store("key", pkcs12(tmp_path / "node.p12", made.server.both), password="my-guess"))
     assert "is the store's password right?" in output
     assert "my-guess" not in output
 
 
 def test_jks_is_refused_with_the_command_that_converts_it(tmp_path, made):
     certificate = key_store_of_keytool(tmp_path / "node.jks", "JKS")
-    output = refused_start(tmp_path / "data", store("key", tmp_path / "node.jks", "JKS"))
+    output = refused_start(tmp_path, store("key", tmp_path / "node.jks", "JKS"))
     words = re.search(r"this converts it: keytool ([^\n\"]*)", output)[1].replace("FILE", "node.jks").split()
     keytool(*words, folder=tmp_path, typed=f"{PASSWORD}\n" * 3)
     converted = tmp_path / words[words.index("-destkeystore") + 1]

@@ -23,9 +23,9 @@ import hostile_schemas
 import pytest
 import suite
 from harness import hostile_console
-from harness.node import PROGRAM, Node, reserved_port
+from harness.node import PROGRAM, reserved_port
 from harness.protocol import Connection, batch_of, encode, varint
-from harness.secured import SecuredNode
+from harness.secured import SecureNode
 
 BUDGET = {"ottla.memory.budget.bytes": 256_000_000}
 GZIP, ZSTD = 1, 4
@@ -76,8 +76,8 @@ class Cluster:
             "log.initial.task.delay.ms": 0,
         }
         probe = ["env", f"LD_PRELOAD={folder}/probe.so", f"LONGEST_TURN_FILE={self.turns}"]
-        self.node = SecuredNode(folder / "data", BUDGET | settings, enter=probe)
-        stack.callback(lambda: self.node.process.kill())
+        self.node = SecureNode(folder, BUDGET | settings, before=probe).start("--secure")
+        stack.callback(self.node.kill)
         self.mallory = self.node.add_user("mallory", "--group", "mallory*")
         self.node.admin("acl", "allow", "mallory", "all", "topic", "mallory*")
         self.ann = self.node.add_user("ann", "--write", "orders")
@@ -90,8 +90,8 @@ class Cluster:
         for id in (8, 9):
             invited = subprocess.check_output(invite, stderr=subprocess.DEVNULL)
             settings = BUDGET | {"node.id": id, "ottla.schema.registry.listener": "off"}
-            self.nodes.append(InvitedNode(folder / str(id), settings, options=invited.decode().split()[2:]))
-            stack.callback(self.nodes[-1].process.kill)
+            self.nodes.append(SecureNode(folder / str(id), settings).start(*invited.decode().split()[2:]))
+            stack.callback(self.nodes[-1].kill)
         self.create("orders", {"min.insync.replicas": 2}, followers=(8, 9))
 
     def connect(self, user):
@@ -140,10 +140,6 @@ class Cluster:
     def peak_mb(self):
         status = pathlib.Path(f"/proc/{self.node.process.pid}/status").read_text()
         return int(re.search(r"VmHWM:\s+(\d+)", status)[1]) * 1024 // 10**6
-
-
-class InvitedNode(Node):
-    protocol = "SASL_SSL"
 
 
 # An attack prepares what it needs. It returns functions, each of which a thread calls again and again.
@@ -265,11 +261,11 @@ def test_a_node_serves_others_while_a_user_attacks_it(tmp_path, attacks, seconds
         stack.callback(attacker.kill)
         times = write_for(cluster, seconds)
         p99, peak, turn = times[len(times) * 99 // 100], cluster.peak_mb(), float(cluster.turns.read_text().split()[-1])
-        log = "".join(line for node in cluster.nodes for line in node.output)
+        log = "".join(node.log() for node in cluster.nodes)
         print(f"\npeak {peak} MB, longest turn {turn} ms, {len(times)} writes with a p99 of {p99 * 1000:.0f} ms")
         print("limits:", *sorted(set(re.findall(r"limit=(\w+)", log))))
         began = time.monotonic()
-        cluster.node.stop()
+        assert cluster.node.stop() == 0
         print(f"stopped in {(stop := time.monotonic() - began):.1f} s")
         cluster.node.start()  # nothing that the user has stored ends the next start
         time.sleep(5)

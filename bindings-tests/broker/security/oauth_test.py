@@ -13,10 +13,11 @@ import ottla
 import pytest
 import suite
 from harness import fetched, secured
+from harness.fleet import StaticFleet
 from harness.keys import Certificate, TokenKey
-from harness.node import PROGRAM, Node, Nodes
+from harness.node import PROGRAM, Node
 from harness.protocol import Connection, decode, encode
-from harness.secured import SecuredNode, refused_start, topics_seen
+from harness.secured import SecureNode, refused_start, topics_seen
 from harness.waiting import eventually
 from issuers import CLIENT_SECRET, FakeIssuer, OidcProvider
 
@@ -26,7 +27,7 @@ AUTHENTICATION_FAILED, TOPIC_AUTHORIZATION_FAILED = 58, 29
 @contextlib.contextmanager
 def trusting(folder, issuer, settings=None):
     """A secure node at which the group "writers" may use all topics, groups and transactional ids."""
-    with contextlib.closing(SecuredNode(folder / "data", issuer.node_settings() | (settings or {}))) as node:
+    with SecureNode(folder, issuer.node_settings() | (settings or {})) as node:
         for kind in ("topic", "group", "transactional-id"):
             node.admin("acl", "allow", "Group:writers", "all", kind, "*")
         yield node
@@ -43,14 +44,6 @@ def secure(tmp_path, issuer):
     with trusting(tmp_path, issuer, {"sasl.oauthbearer.clock.skew.seconds": 0}) as node:
         node.wait_for_line("has fetched the keys")
         yield node
-
-
-def metrics(node):
-    """Those of a secure node need a login."""
-    url = next(line for line in node.output if "metrics at" in line).split("metrics at ")[1].split(",")[0]
-    login = f"{node.credentials.user}:{node.credentials.secret}"
-    page = subprocess.check_output(["curl", "-sf", "--cacert", node.trust, "--user", login, url], text=True)
-    return {line.split()[0]: float(line.split()[-1]) for line in page.splitlines() if not line.startswith("#")}
 
 
 def connect(node):
@@ -131,9 +124,9 @@ def write_through_rotations(folder, kind, confluent, seconds, lifetimes):
         assert errors == [] and summary["sent"] == summary["acked"]
         for topic, sent in {"java": summary["sent"], "librdkafka": count, "ottla": count}.items():
             assert [int(record.value) for record in ours.topic(topic).read()] == list(range(sent)), topic
-        counted = metrics(node)
-        assert not [line for line in node.output if "authentication failed" in line and "its session" not in line]
-        assert sum("has fetched the keys" in line for line in node.output) >= 1 + 2
+        counted = node.metrics()
+        assert not [line for line in node.lines("authentication failed") if "its session" not in line]
+        assert len(node.lines("has fetched the keys")) >= 1 + 2
         assert counted["ottla_reauthentications_total"] >= 3 * (seconds * lifetimes // (seconds + 5))
         if suite.options.stress:  # on a busy machine, a request can arrive after the session in which it was sent
             assert disconnects == [] and counted["ottla_connections_closed_expired_total"] == 0
@@ -151,7 +144,7 @@ def test_a_mirror_and_a_worker_of_sql_outlive_their_tokens(tmp_path, issuer):
     with contextlib.ExitStack() as stack:
         node = stack.enter_context(trusting(tmp_path, issuer, {"sasl.oauthbearer.clock.skew.seconds": 2}))
         node.admin("acl", "allow", "Group:writers", "describe", "cluster")
-        target = stack.enter_context(contextlib.closing(Node(tmp_path / "target")))
+        target = stack.enter_context(Node(tmp_path / "target"))
         file = write_settings(tmp_path / "client.properties", issuer.client_settings(node))
         kafka = stack.enter_context(ottla.connect(node.address, config=file))
         copy = stack.enter_context(ottla.connect(target.address))
@@ -189,16 +182,16 @@ def test_a_client_that_does_not_reauthenticate_is_closed(secure, issuer):
         assert present(idle, issuer.token())["error_code"] == 0 and is_served(idle)
         assert not is_served(stale)
     secure.wait_for_line("authentication failed", "user=robot", "its session has expired")
-    assert metrics(secure)["ottla_connections_closed_expired_total"] == 1
+    assert secure.metrics()["ottla_connections_closed_expired_total"] == 1
 
 
 def test_our_client_reauthenticates_with_its_password(tmp_path):
-    with contextlib.closing(SecuredNode(tmp_path / "data", {"connections.max.reauth.ms": 3000})) as node:
+    with SecureNode(tmp_path, {"connections.max.reauth.ms": 3000}) as node:
         with ottla.connect(node.address, settings=node.credentials.settings()) as kafka:
             topic, count = kafka.topic("orders"), 0
             consumer = iter(topic.consume("readers"))
             deadline = time.monotonic() + 60
-            while metrics(node)["ottla_reauthentications_total"] < 4:
+            while node.metrics()["ottla_reauthentications_total"] < 4:
                 topic.send(b"%d" % count).result()
                 assert next(consumer).value == b"%d" % count
                 count += 1
@@ -231,12 +224,12 @@ def test_groups_count_at_the_controller_of_another_node(tmp_path, issuer):
         "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "super.users": "Group:operators",
     }
-    with contextlib.closing(Nodes(tmp_path, settings)) as nodes:
-        for id, node in nodes.nodes.items():
+    with StaticFleet(tmp_path, settings) as nodes:
+        for node in nodes:
             for group, code in {"writers": TOPIC_AUTHORIZATION_FAILED, "operators": 0}.items():
                 with connect(node) as connection:
                     assert present(connection, issuer.token(groups=group))["error_code"] == 0
-                    topic = {"name": f"of-{id}", "num_partitions": 1, "replication_factor": 1}
+                    topic = {"name": f"of-{node.id}", "num_partitions": 1, "replication_factor": 1}
                     response = connection.call("CreateTopics", 7, topics=[topic], timeout_ms=30_000)
                 assert response["topics"][0]["error_code"] == code
 
@@ -303,7 +296,7 @@ def test_the_last_good_keys_stay_whatever_the_issuer_sends(tmp_path, issuer):
         assert log_in(node, issuer.token()) is None, "a client gives up after an error code"
         issuer.faults.clear()
         assert log_in(node, issuer.token()) == 0
-        assert metrics(node)['ottla_jwks_fetch_failures_total{listener="SASL_SSL"}'] >= len(FAULTS)
+        assert node.metrics()['ottla_jwks_fetch_failures_total{listener="SASL_SSL"}'] >= len(FAULTS)
 
 
 def test_an_issuer_that_hangs_delays_only_the_clients_of_an_unknown_key(secure, issuer):
@@ -322,7 +315,7 @@ def test_an_issuer_that_hangs_delays_only_the_clients_of_an_unknown_key(secure, 
 def test_a_node_starts_and_stops_while_its_issuer_hangs(tmp_path, issuer):
     issuer.faults["keys"] = issuer.hang
     with trusting(tmp_path, issuer) as node:
-        assert metrics(node)['ottla_jwks_fetched_timestamp_seconds{listener="SASL_SSL"}'] == 0
+        assert node.metrics()['ottla_jwks_fetched_timestamp_seconds{listener="SASL_SSL"}'] == 0
         eventually(lambda: issuer.requests["keys"], "a request for the keys")
         issuer.faults.clear()
         node.restart()
@@ -357,12 +350,12 @@ def test_a_provider_with_tls_needs_a_trusted_certificate(tmp_path):
 )
 def test_a_node_does_not_start_with_a_wrong_url_of_the_keys(tmp_path, issuer, url, why):
     issuer.keys_url = url
-    assert why in refused_start(tmp_path / "data", issuer.node_settings())
+    assert why in refused_start(tmp_path, issuer.node_settings())
 
 
 def test_describe_configs_hides_a_secret_in_the_url_of_the_keys(tmp_path):
     name = "sasl.oauthbearer.jwks.endpoint.url"
-    with contextlib.closing(Node(tmp_path / "data", {name: "https://me:hunter2@localhost/keys?key=hunter2"})) as node:
+    with Node(tmp_path, {name: "https://me:hunter2@localhost/keys?key=hunter2"}) as node:
         resource = {"resource_type": 4, "resource_name": str(node.id), "configuration_keys": [name]}
         with contextlib.closing(Connection(node.address)) as connection:
             [result] = connection.call("DescribeConfigs", 2, resources=[resource], include_synonyms=True)["results"]

@@ -11,7 +11,7 @@ import pytest
 from harness.clients import CLIENTS, Driver, Ended, Record, Refused
 from harness.keys import TokenKey, token_settings, write_key_set
 from harness.matrix import each
-from harness.secured import TIMEOUT_SECONDS, Credentials, SecuredNode, ottla, topics_seen
+from harness.secured import TIMEOUT_SECONDS, Credentials, SecureNode, ottla, topics_seen
 
 MECHANISMS = ("SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN", "OAUTHBEARER")
 REFUSAL = re.compile("wrong user or password|the token is refused")
@@ -28,7 +28,7 @@ def key(tmp_path_factory):
 def secure(tmp_path_factory, key):
     folder = tmp_path_factory.mktemp("sasl")
     write_key_set(folder / "keys.json", key)
-    with contextlib.closing(SecuredNode(folder / "data", token_settings(folder / "keys.json"))) as node:
+    with SecureNode(folder, token_settings(folder / "keys.json")) as node:
         for user in ("alice", "robot"):
             node.give_topic(f"of-{user}", user)
         yield node
@@ -77,7 +77,7 @@ def test_authenticates(client, secure, valid, mechanism):
 @each("mechanism", *MECHANISMS)
 def test_a_wrong_secret_is_refused(client, secure, key, tmp_path, mechanism):
     """Each run has its own node, so the refusal in the log is this client's."""
-    with contextlib.closing(SecuredNode(tmp_path / "data", secure.settings)) as node:
+    with SecureNode(tmp_path, secure.settings) as node:
         secret, why = (
             (key.token(), "wrong signature")
             if mechanism == "OAUTHBEARER"

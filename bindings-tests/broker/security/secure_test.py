@@ -12,7 +12,7 @@ import pytest
 from broker.tools.tools_test import TOOLS, TOPICS
 from harness import fetched
 from harness.node import PROGRAM, Node
-from harness.secured import SecuredNode
+from harness.secured import SecureNode
 from harness.waiting import eventually
 
 PEM = pathlib.Path(__file__).parents[3] / "cluster/transport/net/tests/testdata/localhost.pem"
@@ -26,7 +26,7 @@ SETTINGS = {
 }
 
 
-class SecureNode(Node):
+class NodeWithTwoListeners(Node):
     def ottla(self, *words, code=0):
         """The administrator, on the node's own machine. Returns its output."""
         done = subprocess.run(
@@ -37,12 +37,12 @@ class SecureNode(Node):
 
     @property
     def sasl_address(self):
-        return re.search(r"SASL_SSL://[\d.]+:\d+", "".join(self.output))[0]
+        return f"SASL_SSL://{self.listener('SASL_SSL')}"
 
 
 @pytest.fixture(scope="module")
 def secure(tmp_path_factory):
-    with contextlib.closing(SecureNode(tmp_path_factory.mktemp("secure") / "data", SETTINGS)) as node:
+    with NodeWithTwoListeners(tmp_path_factory.mktemp("secure"), SETTINGS) as node:
         node.ottla("topic", "create", "orders.eu", "--partitions", "1")
         node.ottla("topic", "create", "salaries", "--partitions", "1")
         yield node
@@ -206,7 +206,7 @@ def test_an_unauthenticated_client_cannot_keep_a_node_busy_with_key_updates(secu
 def test_a_client_cannot_choose_a_costly_key_exchange(tmp_path):
     # Some systems do not offer these groups anyway. Without their configuration, OpenSSL does.
     defaults = ["env", "OPENSSL_CONF=/dev/null"]
-    with contextlib.closing(SecuredNode(tmp_path / "data", enter=defaults)) as node:
+    with SecureNode(tmp_path, before=defaults) as node:
 
         def key_exchange(groups):
             command = [

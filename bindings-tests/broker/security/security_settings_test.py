@@ -10,7 +10,7 @@ import pytest
 from harness.keys import TokenKey, token_settings, write_key_set
 from harness.node import Node
 from harness.protocol import ERRORS, Connection, decode, encode
-from harness.secured import TIMEOUT_SECONDS, Credentials, SecuredNode, ottla, refused_start, topics_seen
+from harness.secured import TIMEOUT_SECONDS, Credentials, SecureNode, ottla, refused_start, topics_seen
 
 OF_1_3, OTHER_OF_1_3 = "TLS_CHACHA20_POLY1305_SHA256", "TLS_AES_128_GCM_SHA256"
 OF_1_2, OTHER_OF_1_2 = "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256", "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384"
@@ -30,7 +30,7 @@ def secure(tmp_path_factory):
         "listener.name.new.ssl.cipher.suites": OF_1_3,
         "listener.name.capped.ssl.protocol": "TLSv1.2",
     }
-    with contextlib.closing(SecuredNode(tmp_path_factory.mktemp("node") / "data", settings)) as node:
+    with SecureNode(tmp_path_factory.mktemp("node"), settings) as node:
         yield node
 
 
@@ -85,14 +85,12 @@ def test_an_unknown_cipher_suite_is_an_error_that_names_it(secure, tmp_path, sui
     settings = {"ssl.cipher.suites": f"{OF_1_3},{suite}"}
     error = f'ssl.cipher.suites: "{suite}" is no cipher suite'
     assert error in ottla(secure.address, secure.credentials.settings() | settings, "topic", "list").stderr
-    assert error in refused_start(tmp_path / "data", settings)
+    assert error in refused_start(tmp_path, settings)
 
 
 def test_cipher_suites_must_fit_an_enabled_version(tmp_path):
     settings = {"ssl.cipher.suites": OF_1_3, "ssl.enabled.protocols": "TLSv1.2"}
-    assert "ssl.cipher.suites: none is for a version of TLS that is enabled" in refused_start(
-        tmp_path / "data", settings
-    )
+    assert "ssl.cipher.suites: none is for a version of TLS that is enabled" in refused_start(tmp_path, settings)
 
 
 # --- Authentication
@@ -107,7 +105,7 @@ class SaslNode(Node):
 @pytest.fixture(scope="module")
 def delaying(tmp_path_factory):
     settings = {"connection.failed.authentication.delay.ms": DELAY_SECONDS * 1000, "sasl.server.max.receive.size": 1000}
-    with contextlib.closing(SaslNode(tmp_path_factory.mktemp("node") / "data", settings)) as node:
+    with SaslNode(tmp_path_factory.mktemp("node"), settings) as node:
         yield node
 
 
@@ -151,7 +149,7 @@ def test_settings_of_tokens_count_with_the_mechanism_in_their_prefix(tmp_path):
         "listener.name.sasl_ssl.oauthbearer.sasl.oauthbearer.expected.audience": "inner",
         "listener.name.sasl_ssl.sasl.oauthbearer.expected.audience": "kafka",
     }
-    with contextlib.closing(SecuredNode(tmp_path / "data", token_settings(tmp_path / "keys.json") | own)) as node:
+    with SecureNode(tmp_path, token_settings(tmp_path / "keys.json") | own) as node:
         inner, outer = (
             Credentials("OAUTHBEARER", "robot", key.token(aud=audience), node.trust).settings()
             for audience in ("inner", "kafka")
@@ -163,10 +161,10 @@ def test_settings_of_tokens_count_with_the_mechanism_in_their_prefix(tmp_path):
 @pytest.mark.parametrize("listener", ["SASL_SSL", "sasl-ssl"])
 def test_a_setting_that_would_apply_to_no_listener_is_refused(tmp_path, listener):
     assert "would apply to no listener" in refused_start(
-        tmp_path / "data", {f"listener.name.{listener}.ssl.client.auth": "required"}
+        tmp_path, {f"listener.name.{listener}.ssl.client.auth": "required"}
     )
 
 
 def test_a_setting_that_would_be_ignored_for_a_mechanism_is_refused(tmp_path):
-    output = refused_start(tmp_path / "data", {"listener.name.sasl_ssl.plain.sasl.enabled.mechanisms": "PLAIN"})
+    output = refused_start(tmp_path, {"listener.name.sasl_ssl.plain.sasl.enabled.mechanisms": "PLAIN"})
     assert "sasl.enabled.mechanisms cannot be set for the mechanism plain" in output

@@ -16,7 +16,7 @@ from harness.keys import (
     token_settings,
     write_key_set,
 )
-from harness.secured import Credentials, SecuredNode, ottla, refused_start, topics_seen
+from harness.secured import Credentials, SecureNode, ottla, refused_start, topics_seen
 
 UNKNOWN_KEY = "not signed by a known key"
 
@@ -35,7 +35,7 @@ def key(request, keys):
 @contextlib.contextmanager
 def trusting(folder, *keys):
     write_key_set(folder / "keys.json", *keys)
-    with contextlib.closing(SecuredNode(folder / "data", token_settings(folder / "keys.json"))) as node:
+    with SecureNode(folder, token_settings(folder / "keys.json")) as node:
         node.give_topic("of-robot", "robot")
         yield node
 
@@ -55,7 +55,7 @@ def seen(node, token):
 def refusal(node, token):
     """Returns the line of the node's log, because a client is not told the reason."""
     time.sleep(0.15)  # a node logs at most ten refusals in a second
-    since = len(node.output)
+    since = len(node.log())
     done = ottla(node.address, Credentials("OAUTHBEARER", "", token, node.trust).settings(), "topic", "list")
     assert done.returncode > 0, done.stdout
     assert "the token is refused" in done.stderr
@@ -176,6 +176,4 @@ def test_a_running_node_takes_a_new_key_set_unless_it_is_broken(tmp_path_factory
 )
 def test_a_node_that_could_not_check_tokens_does_not_start(tmp_path, keys, name, value, why):
     write_key_set(tmp_path / "keys.json", keys["ES256"])
-    assert why in refused_start(
-        tmp_path / "data", token_settings(tmp_path / "keys.json") | {f"sasl.oauthbearer.{name}": value}
-    )
+    assert why in refused_start(tmp_path, token_settings(tmp_path / "keys.json") | {f"sasl.oauthbearer.{name}": value})

@@ -2,12 +2,11 @@
 controller's.
 """
 
-import contextlib
 import json
 import re
 
 import pytest
-from harness.node import Nodes
+from harness.fleet import StaticFleet
 from tools_test import TOOLS, run
 
 QUORUM = f"{TOOLS}.MetadataQuorumCommand"
@@ -20,14 +19,14 @@ pytestmark = pytest.mark.usefixtures("jars")
 
 @pytest.fixture(scope="module")
 def three(tmp_path_factory):
-    with contextlib.closing(Nodes(tmp_path_factory.mktemp("nodes"))) as nodes:
-        yield list(nodes.nodes.values())
+    with StaticFleet(tmp_path_factory.mktemp("nodes")) as nodes:
+        yield list(nodes)
 
 
 @pytest.fixture(params=["server", "controller"])
 def run_tool(request, three):
     """Runs a tool with --bootstrap-server or --bootstrap-controller, at the second of the nodes."""
-    at = {"server": three[1].address, "controller": three[1].controller}[request.param]
+    at = {"server": three[1].address, "controller": three[1].controller_address}[request.param]
 
     def run_tool(tool, *arguments, **options):
         return run(None, tool, *arguments, at=(f"--bootstrap-{request.param}", at), **options)
@@ -40,7 +39,7 @@ def test_the_quorum_is_described(run_tool, three):
     status = run_tool(QUORUM, "describe", "--status")
     voters = json.loads(re.search(r"CurrentVoters: *(.*)", status)[1])
     assert {voter["id"]: voter["endpoints"] for voter in voters} == {
-        id: [f"CONTROLLER://{node.controller}"] for id, node in enumerate(three, 1)
+        id: [f"CONTROLLER://{node.controller_address}"] for id, node in enumerate(three, 1)
     }
     assert re.search(r"LeaderId: *[123]\n", status)
     lines = [line.split() for line in run_tool(QUORUM, "describe", "--replication").splitlines()[1:]]
@@ -75,7 +74,7 @@ def test_the_cluster_reports_its_id_and_endpoints(run_tool, three):
     assert re.search(r"Cluster ID: \S{22}", run_tool(CLUSTER, subcommand=["cluster-id"]))
     lines = [line.split() for line in run_tool(CLUSTER, subcommand=["list-endpoints"]).splitlines()[1:]]
     kind = {"server": "broker", "controller": "controller"}[run_tool.at]
-    ports = [(node.address if run_tool.at == "server" else node.controller).split(":")[1] for node in three]
+    ports = [(node.address if run_tool.at == "server" else node.controller_address).split(":")[1] for node in three]
     assert sorted((line[0], line[2], line[-1]) for line in lines) == [
         (str(id), port, kind) for id, port in enumerate(ports, 1)
     ]
@@ -104,7 +103,7 @@ def test_either_listener_serves_reassignments_and_settings(run_tool):
 
 def test_each_port_says_which_one_is_meant(three):
     output = run(None, CLUSTER, subcommand=["cluster-id"], at=("--bootstrap-controller", three[0].address), code=1)
-    assert f"This port is for clients, not for controllers. Ask at {three[0].controller}." in output
+    assert f"This port is for clients, not for controllers. Ask at {three[0].controller_address}." in output
 
 
 def test_kafkas_tool_understands_every_listed_version(three):

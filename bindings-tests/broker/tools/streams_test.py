@@ -10,7 +10,8 @@ import pytest
 import suite
 from harness import fetched
 from harness.clients import Record, Refused
-from harness.node import PROGRAM, Nodes
+from harness.fleet import StaticFleet
+from harness.node import PROGRAM
 from harness.programs import Program
 from harness.waiting import eventually
 from tools_test import run
@@ -124,7 +125,7 @@ class TestStreamsGroup:
             "offsets.topic.num.partitions": 3,
             "transaction.state.log.num.partitions": 3,
         }
-        with contextlib.closing(Nodes(tmp_path / "data", settings)) as nodes:
+        with StaticFleet(tmp_path / "data", settings) as nodes:
             yield nodes
 
     def test_words_are_counted_exactly_once_though_instances_and_nodes_are_killed(
@@ -154,7 +155,7 @@ class TestStreamsGroup:
             victim.end(signal.SIGKILL)
             survivor.wait_until("one has all tasks", lambda: stable_tasks(standalone) == [(4, 0)])
             victim.start()
-            for node in standalone.nodes.values():
+            for node in standalone:
                 count.begin_more()
                 node.restart(signal.SIGKILL)
             survivor, victim = victim, survivor
@@ -174,7 +175,7 @@ class TestStreamsGroup:
             instance.end(signal.SIGKILL)
         assert "word-count" in run(nodes, TOOL, "--list").split()
         empty = 'ottla_streams_groups{state="Empty"}'
-        eventually(lambda: sum(node.metrics()[empty] for node in nodes.nodes.values()) == 1, "the sessions end")
+        eventually(lambda: sum(node.metrics()[empty] for node in nodes) == 1, "the sessions end")
         reset = run(nodes, TOOL, "--reset-offsets", *group, "--input-topic", "lines", "--to-offset", "3", "--execute")
         assert re.search(r"word-count +lines +1 +3\b", reset), reset
         assert "word-count-counted-changelog" in ottla(nodes, "topic", "list")

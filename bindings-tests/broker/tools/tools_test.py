@@ -1,13 +1,12 @@
 """Kafka's command-line tools against `ottla node`, used as people use them."""
 
-import contextlib
 import json
 import re
 import subprocess
 
 import pytest
 from harness import fetched
-from harness.node import Nodes
+from harness.fleet import StaticFleet
 from harness.waiting import eventually
 from harness.writers import Topic
 
@@ -273,7 +272,7 @@ def test_kafkas_tool_understands_every_listed_version(node):
 
 
 def test_partitions_are_reassigned_and_a_preferred_leader_is_elected(confluent, tmp_path):
-    with contextlib.closing(Nodes(tmp_path / "data", {"auto.leader.rebalance.enable": "false"})) as nodes:
+    with StaticFleet(tmp_path / "data", {"auto.leader.rebalance.enable": "false"}) as nodes:
         Topic(confluent, nodes, leader=1).await_isr()
         run(nodes, PRODUCER, "--topic", "t", stdin="one\ntwo\n")
         plan = tmp_path / "plan.json"

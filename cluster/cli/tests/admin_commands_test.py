@@ -7,8 +7,9 @@ import struct
 import subprocess
 
 import pytest
-from harness.node_program import OTTLA, Node
-from harness.node_program import ottla as run
+from harness.cli import OTTLA
+from harness.cli import ottla as run
+from harness.node import Node
 from harness.raw_client import RawClient, batch, crc32c
 from harness.waiting import eventually
 
@@ -26,7 +27,8 @@ def node(tmp_path_factory):
     if "OTTLA_BOOTSTRAP" in os.environ:  # a node that runs already, which may be Apache Kafka's
         yield ExternalNode(int(os.environ["OTTLA_BOOTSTRAP"].rpartition(":")[2]))
         return
-    node = Node(tmp_path_factory.mktemp("node"), "num.partitions=2", "transaction.partition.verification.enable=false")
+    settings = {"num.partitions": 2, "transaction.partition.verification.enable": "false"}
+    node = Node(tmp_path_factory.mktemp("node"), settings).start()
     yield node
     node.stop()
 

@@ -13,7 +13,8 @@ import uuid
 
 import pytest
 from harness import protocol
-from harness.node_program import ottla, stable_port
+from harness.cli import ottla
+from harness.node import reserved_port
 from harness.waiting import eventually
 from secure_cluster_test import Cluster
 
@@ -95,7 +96,7 @@ class Audited(Cluster):
     """Node 1 is the controller. Node 2 has the console and the registry that the tests use."""
 
     def start(self):
-        self.console, self.registry = (f"127.0.0.1:{stable_port()}" for _ in range(2))
+        self.console, self.registry = (f"127.0.0.1:{reserved_port()}" for _ in range(2))
         settings = ["--set=ottla.audit.enable=true", "--set=offsets.topic.num.partitions=1"]
         self.first_node.start("--secure", *settings)
         ports = [

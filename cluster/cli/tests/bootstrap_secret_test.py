@@ -9,7 +9,7 @@ import tarfile
 import time
 
 import pytest
-from harness.fleet import get, samples
+from harness.node import get, samples
 from harness.waiting import eventually
 
 PASSWORD = "the admin's password"
@@ -66,9 +66,9 @@ def test_the_first_node_with_an_empty_disk_bootstraps_no_second_cluster(secure):
     nodes[2].wipe()
     nodes[3].stop(signal.SIGKILL)
     (nodes[1].folder / "log").unlink()
-    nodes[1].start(), nodes[2].start()
+    nodes[1].launch(), nodes[2].launch()
     keeps_waiting(nodes[1], "has no cluster yet")
-    nodes[3].start()  # it has no majority, so it can admit nobody
+    nodes[3].launch()  # it has no majority, so it can admit nobody
     (nodes[1].folder / "log").write_text("")
     time.sleep(2)
     keeps_waiting(nodes[1], "")
@@ -92,7 +92,7 @@ def test_a_node_with_another_secret_is_not_admitted_and_trusts_nobody(secure, tm
     (tmp_path / "other").write_text("b" * 32)
     nodes[4].settings["ottla.bootstrap.secret.file"] = tmp_path / "other"
     for node in nodes:
-        node.start()
+        node.launch()
     for id in (1, 2, 3):
         nodes[id].await_ready()
     keeps_waiting(nodes[4], "has another bootstrap secret")

@@ -12,9 +12,9 @@ import threading
 
 import confluent_kafka
 import pytest
-from harness.fleet import get, samples
-from harness.node_program import OTTLA, ottla
-from harness.secure_program import SecureNode
+from harness.cli import OTTLA, ottla
+from harness.node import get, samples
+from harness.secured import SecureNode
 from harness.waiting import eventually
 
 PASSWORD = "the admin's password"
@@ -34,14 +34,12 @@ def invited(tmp_path):
     made = []
 
     def make():
-        (tmp_path / f"invited-{len(made)}").mkdir()
         made.append(SecureNode(tmp_path / f"invited-{len(made)}"))
         return made[-1]
 
     yield make
     for node in made:
-        if node.process is not None and node.process.poll() is None:
-            node.stop(signal.SIGKILL)
+        node.kill()
 
 
 def secrets(node):
@@ -205,10 +203,10 @@ def test_three_nodes_replace_both_cas_under_load_and_failures(secure, tmp_path):
     command = [OTTLA, "ca", "rotate", "--data", nodes[3 - controller.id].data]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as rotation:
         controller.stop(signal.SIGKILL)
-        nodes[3].start()
+        nodes[3].launch()
         assert load.goes_on()
         assert rotation.poll() is None
-        controller.start()
+        controller.launch()
         assert "dropped the old CA for nodes" in rotation.communicate(timeout=100)[0]
     assert load.goes_on()
     for node in nodes:
@@ -269,7 +267,7 @@ def test_nodes_join_in_each_stage_and_earlier_invitations_end(secure, invited, t
     assert "without --finish first" in held_up(first, "--finish")
     assert "The bootstrap secret admits no node" in ca(first, "rotate")
 
-    late.start()
+    late.launch()
     eventually(lambda: "admits no node by the bootstrap secret" in first.log() or late.is_ready())
     assert not secrets(late).exists(), ATTACK
     (tmp_path / "secret").write_text("b" * 32)

@@ -6,7 +6,8 @@ import time
 
 import pytest
 from fake_node import FakeNode, cluster_state, replica
-from harness.node_program import OTTLA, ottla, output_of, stable_port
+from harness.cli import OTTLA, ottla, output_of
+from harness.node import reserved_port
 from harness.waiting import eventually
 
 THREE = [replica(1), replica(2), replica(3)]
@@ -65,12 +66,12 @@ def test_a_wait_that_is_in_vain_prints_the_last_state_once():
 
 
 def test_a_wait_may_begin_before_the_node_runs(node):
-    address = f"127.0.0.1:{stable_port()}"
+    address = f"127.0.0.1:{reserved_port()}"
     command = [OTTLA, "cluster", "--wait", "--bootstrap-server", address]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as waiting:
         with pytest.raises(subprocess.TimeoutExpired):
             waiting.wait(0.3)
-        node(listeners=f"PLAINTEXT://{address}")
+        node(f"listeners=PLAINTEXT://{address}")
         assert waiting.stdout.read().endswith("Nothing is wrong.\n")
     assert waiting.returncode == 0
 
@@ -125,7 +126,7 @@ def test_a_restart_is_driven_by_the_answers(three):
 
 
 def test_three_controllers_and_three_brokers_pass(tmp_path):
-    ports = {id: stable_port() for id in range(1, 7)}
+    ports = {id: reserved_port() for id in range(1, 7)}
     voters = ",".join(f"{id}@127.0.0.1:{ports[id]}" for id in (1, 2, 3))
 
     def start(id):

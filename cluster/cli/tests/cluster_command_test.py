@@ -9,7 +9,8 @@ import urllib.request
 
 import pytest
 from fake_node import NOW, FakeNode, cluster_state, quorum, replica
-from harness.node_program import ottla, output_of, stable_port
+from harness.cli import ottla, output_of
+from harness.node import reserved_port
 from harness.waiting import eventually
 
 
@@ -65,7 +66,7 @@ def test_three_nodes_and_the_loss_of_one_after_the_other(three):
 
 
 def metrics(node):
-    with urllib.request.urlopen(node.ready[3], timeout=20) as page:
+    with urllib.request.urlopen(node.metrics_url, timeout=20) as page:
         return dict(line.rsplit(" ", 1) for line in page.read().decode().splitlines() if not line.startswith("#"))
 
 
@@ -218,7 +219,7 @@ def test_fails_when_the_quorum_has_no_leader():
 
 
 def test_fails_at_once_when_no_node_listens():
-    port = stable_port()
+    port = reserved_port()
     started = time.monotonic()
     for subcommand in "cluster", "quorum":
         done = ottla(subcommand, "--bootstrap-server", f"127.0.0.1:{port}")

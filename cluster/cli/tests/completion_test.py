@@ -6,7 +6,7 @@ import shutil
 import subprocess
 
 import pytest
-from harness.node_program import OTTLA, ottla, output_of
+from harness.cli import OTTLA, ottla, output_of
 from harness.raw_client import RawClient
 
 

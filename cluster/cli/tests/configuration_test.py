@@ -8,7 +8,8 @@ import socket
 import subprocess
 
 import pytest
-from harness.node_program import OTTLA, ottla, output_of, stable_port
+from harness.cli import OTTLA, ottla, output_of
+from harness.node import reserved_port
 
 OTHER_VARIABLES = {name: value for name, value in os.environ.items() if not name.startswith(("KAFKA_", "OTTLA_"))}
 
@@ -105,7 +106,7 @@ def test_an_error_names_a_reference_and_not_its_value(start):
 
 
 def test_without_listeners_the_node_listens_at_the_advertised_ports(start):
-    port = stable_port()
+    port = reserved_port()
     variables = {"KAFKA_ADVERTISED_LISTENERS": f"PLAINTEXT://localhost:{port}"}
     with start("--env", **variables) as (line, _, log):  # nothing is opened
         assert line == "" and "it is PLAINTEXT and not on loopback" in log
@@ -134,7 +135,7 @@ def test_references_are_resolved_in_the_file_and_in_arguments_and_never_in_reque
 
 def test_port_names_the_port_for_clients_and_the_next_one_for_nodes(start):
     while True:
-        port = stable_port()
+        port = reserved_port()
         with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port + 1)):
             break
     with start("--port", str(port)) as (_, address, _):

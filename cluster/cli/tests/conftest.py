@@ -1,62 +1,36 @@
-import concurrent.futures
-import signal
+import contextlib
 
 import pytest
-from harness.fleet import Fleet
-from harness.node_program import Node, stable_port
+from harness.fleet import Fleet, StaticFleet
+from harness.node import Node
 
 
 @pytest.fixture
-def node(tmp_path):
-    made = []
+def node(tmp_path, request):
+    """Starts a node with settings such as "num.partitions=2"."""
 
-    def make(*settings, **options):
-        made.append(Node(tmp_path, *settings, **options))
-        return made[-1]
+    def start(*settings, before=()):
+        it = Node(tmp_path, dict(setting.split("=", 1) for setting in settings), before)
+        request.addfinalizer(it.kill)
+        return it.start()
 
-    yield make
-    for each in made:
-        if each.process.poll() is None:
-            each.stop(signal.SIGKILL)
+    return start
 
 
 @pytest.fixture
-def fleet(tmp_path):
-    made = []
+def fleet(tmp_path, request):
+    """Makes a Fleet, which the test starts."""
 
     def make(*arguments, **options):
-        made.append(Fleet(tmp_path, *arguments, **options))
-        return made[-1]
+        nodes = Fleet(tmp_path, *arguments, **options)
+        request.addfinalizer(nodes.close)
+        return nodes
 
-    yield make
-    for each in made:
-        each.close()
+    return make
 
 
 @pytest.fixture
 def three(request, tmp_path):
-    """An indirect parameter gives them more settings."""
-    controllers = [stable_port() for _ in range(3)]
-    voters = ",".join(f"{id}@127.0.0.1:{port}" for id, port in enumerate(controllers, 1))
-
-    def start(id):
-        folder = tmp_path / str(id)
-        folder.mkdir()
-        return Node(
-            folder,
-            f"node.id={id}",
-            "process.roles=broker,controller",
-            "controller.listener.names=CONTROLLER",
-            f"controller.quorum.voters={voters}",
-            "ottla.metrics.listener=127.0.0.1:0",
-            *getattr(request, "param", ()),
-            listeners=f"PLAINTEXT://127.0.0.1:{stable_port()},CONTROLLER://127.0.0.1:{controllers[id - 1]}",
-        )
-
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        nodes = list(pool.map(start, (1, 2, 3)))
-    yield nodes
-    for node in nodes:
-        if node.alive():
-            node.process.kill()
-            node.stop()
+    """Three running nodes. An indirect parameter gives them more settings."""
+    with contextlib.closing(StaticFleet(tmp_path, getattr(request, "param", None))) as nodes:
+        yield list(nodes.start())

@@ -3,7 +3,7 @@
 import re
 import subprocess
 
-from harness.node_program import OTTLA
+from harness.cli import OTTLA
 
 
 def demo(*words):

@@ -7,7 +7,7 @@ import re
 import subprocess
 
 import pytest
-from harness.node_program import OTTLA
+from harness.cli import OTTLA
 from harness.raw_client import batch
 
 NAME = "a\x1b]0;x\x07\r\x7f\x9b\u202e\nforged"

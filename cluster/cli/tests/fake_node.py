@@ -7,7 +7,7 @@ import struct
 import subprocess
 import threading
 
-from harness.node_program import OTTLA
+from harness.cli import OTTLA
 
 NOW = 1_700_000_000_000
 OWN_PORT = 0  # a broker with this port is the fake node itself

@@ -181,7 +181,7 @@ def test_topics_can_be_created_again_when_there_is_space(node, disk):
         ]  # the metadata log's last page has space for some
         assert set(errors) <= {0, KAFKA_STORAGE_ERROR} and errors[-1] == KAFKA_STORAGE_ERROR
         writer.expect_all(client)
-        assert it.alive()
+        assert it.is_running()
         disk.empty()
 
         def is_created():

@@ -17,7 +17,8 @@ import sys
 import uuid
 
 import pytest
-from harness.node_program import OTTLA, Node
+from harness.cli import OTTLA
+from harness.node import Node
 
 
 @dataclasses.dataclass
@@ -220,7 +221,7 @@ class NodeShell:
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
-    node = Node(tmp_path_factory.mktemp("node"), "group.initial.rebalance.delay.ms=0", "log.retention.ms=-1")
+    node = Node(tmp_path_factory.mktemp("node"), {"log.retention.ms": -1}).start()
     yield node
     node.stop()
 
@@ -336,7 +337,7 @@ def test_a_terminal_is_asked_before_records_are_deleted(shell, answer, left):
 
 
 def test_an_internal_topic_is_deleted_only_with_yes(tmp_path):
-    node = Node(tmp_path, "offsets.topic.num.partitions=1")
+    node = Node(tmp_path, {"offsets.topic.num.partitions": 1}).start()
     try:
         shell = NodeShell(node, tmp_path)
         shell.output("ottla topic create t; ottla group reset g t --to 0")

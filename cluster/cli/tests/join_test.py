@@ -6,7 +6,8 @@ import socket
 import subprocess
 
 import pytest
-from harness.node_program import OTTLA, READY
+from harness.cli import OTTLA
+from harness.node import READY
 from harness.raw_client import RawClient, batch
 from harness.waiting import eventually
 
@@ -33,7 +34,7 @@ def ready(process):
     line = process.stdout.readline()
     found = READY.fullmatch(line)
     assert found, f"printed {line!r} and {log_of(process)}"
-    return int(found[1]), int(found[2]), found[4]
+    return int(found[1]), int(found[2]), found[3]
 
 
 def log_of(process):

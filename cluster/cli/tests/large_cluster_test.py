@@ -12,7 +12,7 @@ import time
 
 import pytest
 from fake_node import FakeNode, cluster_state, replica
-from harness.node_program import OTTLA, ottla, output_of
+from harness.cli import OTTLA, ottla, output_of
 from harness.raw_client import varint
 from harness.waiting import eventually
 

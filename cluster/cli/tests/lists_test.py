@@ -7,21 +7,21 @@ import signal
 import struct
 
 import pytest
-from harness.node_program import ottla, output_of
+from harness.cli import ottla, output_of
 from harness.raw_client import string
-from harness.secure_program import SecureNode
+from harness.secured import SecureNode
 from harness.waiting import eventually
 
 # No other node takes the groups and transactions of one that is away: they have one replica, and a paused node keeps
 # its session.
-UNREPLICATED = [
-    "offsets.topic.replication.factor=1",
-    "offsets.topic.num.partitions=3",
-    "transaction.state.log.replication.factor=1",
-    "transaction.state.log.min.isr=1",
-    "transaction.state.log.num.partitions=3",
-    "broker.session.timeout.ms=120000",
-]
+UNREPLICATED = {
+    "offsets.topic.replication.factor": 1,
+    "offsets.topic.num.partitions": 3,
+    "transaction.state.log.replication.factor": 1,
+    "transaction.state.log.min.isr": 1,
+    "transaction.state.log.num.partitions": 3,
+    "broker.session.timeout.ms": 120000,
+}
 NAMES = ("a", "b", "c")  # one for each partition of those topics
 
 

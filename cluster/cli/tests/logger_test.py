@@ -1,7 +1,7 @@
 """`ottla config show|set logger`, against fake nodes."""
 
 from fake_node import FakeNode
-from harness.node_program import ottla, output_of
+from harness.cli import ottla, output_of
 
 RESOURCE = b"\x08\x022"  # the type, and the name "2"
 

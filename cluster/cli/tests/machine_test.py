@@ -11,52 +11,44 @@ import subprocess
 import urllib.request
 
 import pytest
-from harness.node_program import OTTLA, ottla, output_of, stable_port
+from harness.cli import OTTLA, ottla, output_of
+from harness.node import Node, reserved_port
 from harness.raw_client import RawClient, batch
 from harness.waiting import eventually
 
-READY = re.compile(r"ottla \S+: (\d+) nodes? listens? at (.+), data in \S+, ready after \d+ ms\n")
 
+class Machine(Node):
+    """`ottla node --nodes COUNT`."""
 
-class Machine:
     def __init__(self, folder, count, words):
-        self.folder = folder
-        self.data = folder / "data"
-        self.count = count
-        self.words = ["--set", f"ottla.machine={folder.name}", "--set", "listeners=PLAINTEXT://127.0.0.1:0", *words]
-        self.process = None
+        settings = {
+            "ottla.machine": folder.name,
+            "listeners": "PLAINTEXT://127.0.0.1:0",
+            "ottla.metrics.listener": None,
+        }
+        super().__init__(folder, settings)
+        self.count, self.words = count, words
+
+    @property
+    def at(self):
+        return ["--bootstrap-server", self.address]
+
+    @property
+    def addresses(self):
+        return re.findall(r"(?:PLAINTEXT|SASL_SSL)://([\d.]+:\d+)", self.output())
 
     def command(self, *words):
-        return [OTTLA, "node", "--nodes", str(self.count), "--set", f"log.dirs={self.data}", *self.words, *words]
+        return super().command("--nodes", str(self.count), *self.words, *words)
 
-    def begin(self, *words):
-        with open(self.folder / "log", "w") as log:
-            self.process = subprocess.Popen(self.command(*words), stdout=subprocess.PIPE, stderr=log, text=True)
-        return self
-
-    def ready(self):
-        self.line = self.process.stdout.readline()
-        found = READY.fullmatch(self.line)
-        assert found and int(found[1]) == self.count, f"printed {self.line!r} and {self.log()}"
-        self.addresses = re.findall(r"(?:PLAINTEXT|SASL_SSL)://([\d.]+:\d+)", found[2])
-        self.at = ["--bootstrap-server", self.addresses[0]]
-        return self
-
-    def start(self, *words):
-        return self.begin(*words).ready()
-
-    def stop(self, number=signal.SIGTERM):
-        self.process.send_signal(number)
-        self.process.communicate(timeout=30)
-        return self.process.returncode
+    def is_listening(self):
+        is_listening = super().is_listening()
+        assert not is_listening or re.match(rf"ottla \S+: {self.count} nodes? listen", self.output()), self.output()
+        return is_listening
 
     def refused(self, *words, code=1):
         done = subprocess.run(self.command(*words), capture_output=True, text=True, timeout=60)
         assert (done.returncode, done.stdout) == (code, ""), done.stderr
         return done.stderr
-
-    def log(self):
-        return (self.folder / "log").read_text()
 
     def loop_threads(self):
         names = (path.read_text().strip() for path in pathlib.Path(f"/proc/{self.process.pid}/task").glob("*/comm"))
@@ -68,19 +60,17 @@ def machine(tmp_path):
     made = []
 
     def make(name, count, *words):
-        (tmp_path / name).mkdir()
         made.append(Machine(tmp_path / name, count, words))
         return made[-1]
 
     yield make
     for each in made:
-        if each.process is not None and each.process.poll() is None:
-            each.stop(signal.SIGKILL)
+        each.kill()
 
 
 def consecutive_ports(count):
     while True:
-        first = stable_port()
+        first = reserved_port()
         try:
             for port in range(first, first + count):
                 socket.create_server(("127.0.0.1", port)).close()
@@ -120,7 +110,7 @@ def test_the_nodes_of_a_machine_share_the_work_and_find_their_data_again(machine
     assert {len(each["replicas"]) for each in cluster["partitions"]} == {1}, "a second replica here would not help"
     assert cluster["problems"] == []
     assert re.search(r"MACHINE\n.* alpha\n.* alpha\n", output_of("cluster", *alpha.at))
-    pages = [urllib.request.urlopen(url).read().decode() for url in re.findall(r"http://\S+/metrics", alpha.line)]
+    pages = [urllib.request.urlopen(url).read().decode() for url in re.findall(r"http://\S+/metrics", alpha.output())]
     assert [re.search(r"^ottla_links (\d+)", page, re.M)[1] for page in pages] == ["1", "1"]
     assert alpha.stop() == 0
     assert "level=warn" not in alpha.log() and all(
@@ -211,8 +201,8 @@ def test_machines_bootstrap_a_cluster_together(machine):
         for id, port in ports.items()
     ]
     for _ in range(2):
-        for host in [host.begin() for host in machines]:
-            host.ready()
+        for host in [host.launch() for host in machines]:
+            eventually(host.is_listening, host.log)
         eventually(lambda: describe(*machines[0].at)["problems"] == [])
         cluster = describe(*machines[0].at)
         assert {node["id"]: node["address"] for node in cluster["nodes"]} == {
@@ -234,7 +224,7 @@ def test_one_invitation_admits_all_nodes_of_a_machine(machine, tmp_path):
 
     alpha = machine("alpha", 2, *listeners()).start("--secure")
     config = alpha.data / "node-1/ottla.secure/admin.properties"
-    assert f"the admin's credentials in {config}" in alpha.line
+    assert f"the admin's credentials in {config}" in alpha.output()
     admin = ["--command-config", str(config)]
     invited = ottla("invite", "--data", str(alpha.data), "--file", str(tmp_path / "token"))
     assert invited.returncode == 0, invited.stderr
@@ -264,7 +254,7 @@ def test_the_process_ends_when_one_of_its_nodes_fails(machine):
 
 
 def test_a_signal_stops_nodes_that_wait_for_their_cluster(machine):
-    alpha = machine("alpha", 2, "--join", f"127.0.0.1:{stable_port()}").begin()
+    alpha = machine("alpha", 2, "--join", f"127.0.0.1:{reserved_port()}").launch()
     eventually(lambda: "waits for a node of the cluster" in alpha.log())
     assert alpha.stop() == 0
 

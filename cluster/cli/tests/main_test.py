@@ -4,7 +4,7 @@ import re
 import subprocess
 
 import pytest
-from harness.node_program import OTTLA, ottla
+from harness.cli import OTTLA, ottla
 
 COMMANDS = (
     "node, run, produce, consume, work, cluster, console, balance, scrub, mirror, backup, restore,"

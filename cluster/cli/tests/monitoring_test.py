@@ -6,8 +6,8 @@ import socket
 import subprocess
 import time
 
-from harness.fleet import get
-from harness.node_program import OTTLA, ottla
+from harness.cli import OTTLA, ottla
+from harness.node import get
 from harness.waiting import eventually
 
 THROTTLE = "ottla.replication.catch.up.bytes.per.second"
@@ -15,7 +15,7 @@ THROTTLE = "ottla.replication.catch.up.bytes.per.second"
 
 def test_a_node_is_live_and_not_ready_while_it_waits_for_the_others(fleet):
     nodes = fleet()
-    node = nodes[1].start()
+    node = nodes[1].launch()
     eventually(lambda: node.probe("live") == (200, "live\n"))
     assert node.probe("ready") == (503, "the node has not joined its cluster yet\n")
     address = f"127.0.0.1:{node.probe_port}"
@@ -24,7 +24,7 @@ def test_a_node_is_live_and_not_ready_while_it_waits_for_the_others(fleet):
     done = ottla("health", address)
     assert (done.returncode, done.stderr) == (1, "ottla: the node has not joined its cluster yet\n")
     assert ottla("health", "--live", address).returncode == 0
-    nodes[2].start(), nodes[3].start()
+    nodes[2].launch(), nodes[3].launch()
     assert ottla("health", "--wait", "30", address).stdout == "ready\n"
 
     # Other nodes do not count.
@@ -46,7 +46,6 @@ def test_a_node_is_ready_only_when_its_replicas_are_in_the_isr(fleet):
     assert nodes.total('ottla_replica_lag_seconds{follower="3"}') > 0
 
     nodes[3].start()
-    eventually(lambda: nodes.running() and "listens" in nodes[3].log().split("stopped")[-1])
     assert nodes[3].probe("ready") == (503, "the node's replicas are catching up\n"), "it is ready too early"
     eventually(lambda: nodes.total("ottla_replica_throttled_seconds_total") > 0)
     nodes[3].stop()
@@ -182,10 +181,10 @@ def test_systemd_hears_of_readiness_and_its_watchdog_is_fed(fleet, tmp_path):
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
         systemd.bind(f"\0ottla-test-notify-{nodes[1].port}")
         systemd.settimeout(30)
-        nodes[1].start({"NOTIFY_SOCKET": f"@ottla-test-notify-{nodes[1].port}", "WATCHDOG_USEC": "200000"})
+        nodes[1].launch(environment={"NOTIFY_SOCKET": f"@ottla-test-notify-{nodes[1].port}", "WATCHDOG_USEC": "200000"})
         waiting = [systemd.recv(1000).decode() for _ in range(6)]
         assert waiting == ["STATUS=the node has not joined its cluster yet"] + ["WATCHDOG=1"] * 5
-        nodes[2].start(), nodes[3].start()
+        nodes[2].launch(), nodes[3].launch()
         while not systemd.recv(1000).startswith(b"READY=1"):
             pass
         assert nodes[1].is_ready()

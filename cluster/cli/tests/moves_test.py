@@ -6,7 +6,7 @@ import subprocess
 import time
 
 import pytest
-from harness.node_program import OTTLA
+from harness.cli import OTTLA
 from harness.waiting import eventually
 
 THROTTLE = "ottla.replication.catch.up.bytes.per.second"
@@ -39,7 +39,7 @@ def refusal(nodes, *words):
 def test_a_new_node_gets_its_share_and_a_second_plan_is_empty(fleet):
     nodes = fleet(count=4)
     for id in (1, 2, 3):
-        nodes[id].start()
+        nodes[id].launch()
     for id in (1, 2, 3):
         nodes[id].await_ready()
     fill(nodes, "orders", "--partitions", "40")
@@ -65,7 +65,7 @@ def test_a_drain_survives_the_controllers_death_and_its_node_gets_no_new_topics(
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as drain:
         assert drain.stdout.readline().startswith("Already moving:")
         nodes[controller].stop(signal.SIGKILL)
-        nodes[controller].start()
+        nodes[controller].launch()
         assert "Node 5 has no replicas" in drain.stdout.read()
     assert drain.returncode == 0
     nodes[controller].await_ready()

@@ -10,7 +10,8 @@ import threading
 import time
 
 import pytest
-from harness.node_program import OTTLA, READY
+from harness.cli import OTTLA
+from harness.node import READY
 from harness.raw_client import Closed, RawClient, batch
 from harness.waiting import eventually
 
@@ -23,9 +24,10 @@ def misused(*arguments):
 
 
 def test_prints_its_address_and_stops_on_sigterm(node, tmp_path):
-    it = node("node.id=7", "ottla.metrics.listener=127.0.0.1:0")
-    assert it.ready[1] == "7" and it.ready[4] == f"{tmp_path}/data"
-    assert re.fullmatch(r"http://127\.0\.0\.1:\d+/metrics", it.ready[3])
+    it = node("node.id=7", "listeners=PLAINTEXT://127.0.0.1:0", "ottla.metrics.listener=127.0.0.1:0")
+    addresses = r"listens at PLAINTEXT://127\.0\.0\.1:\d+, metrics at http://127\.0\.0\.1:\d+/metrics"
+    data = re.escape(f"{tmp_path}/data")
+    assert re.match(rf"ottla \S+: node 7 {addresses}, data in {data}, ready after \d+ ms\n", it.output())
     with it.client() as client:
         assert client.create_topic("t") == 0
     assert it.stop() == 0

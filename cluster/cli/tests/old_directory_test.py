@@ -6,7 +6,7 @@ import signal
 import subprocess
 
 import pytest
-from harness.node_program import output_of
+from harness.cli import output_of
 from harness.raw_client import batch
 from harness.waiting import eventually
 

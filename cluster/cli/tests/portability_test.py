@@ -5,8 +5,9 @@ import socket
 import subprocess
 import time
 
-from harness.fleet import get, preloading, samples
-from harness.node_program import OTTLA, Node
+from harness.cli import OTTLA
+from harness.node import Node
+from harness.preloads import preloading
 
 
 def test_a_disk_that_ignores_case_has_one_spelling_of_a_topic_at_a_time(tmp_path):
@@ -29,10 +30,10 @@ def test_a_disk_that_ignores_case_has_one_spelling_of_a_topic_at_a_time(tmp_path
 
 
 def test_a_node_sleeps_while_it_waits_for_the_rest_of_a_connection_preface(tmp_path):
-    node = Node(tmp_path, "ottla.metrics.listener=127.0.0.1:0")
+    node = Node(tmp_path).start()
 
     def cpu_seconds():
-        return samples(get(node.ready[3])[1])["process_cpu_seconds_total"]
+        return node.metrics()["process_cpu_seconds_total"]
 
     try:
         with socket.create_connection(("127.0.0.1", node.port), timeout=30) as client:

@@ -4,7 +4,7 @@ import os
 import re
 
 import pytest
-from harness.node_program import OTTLA, ottla, output_of
+from harness.cli import OTTLA, ottla, output_of
 
 
 @pytest.fixture(autouse=True)

@@ -8,13 +8,14 @@ import subprocess
 import time
 
 import pytest
-from harness.node_program import OTTLA, Node
+from harness.cli import OTTLA
+from harness.node import Node
 from harness.waiting import eventually
 
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
-    node = Node(tmp_path_factory.mktemp("node"), "num.partitions=1")
+    node = Node(tmp_path_factory.mktemp("node"), {"num.partitions": 1}).start()
     yield node
     node.stop()
 

@@ -5,7 +5,7 @@ import pty
 import signal
 import subprocess
 
-from harness.node_program import OTTLA
+from harness.cli import OTTLA
 from harness.waiting import eventually
 
 
@@ -35,7 +35,7 @@ def files(folder, pattern="*"):
 
 def is_shut_out(node):
     records = files(node.data / "orders-0", "*.log")
-    assert node.start().process.wait(30) != 0
+    assert node.launch().process.wait(30) != 0
     assert records and files(node.data / "orders-0", "*.log") == records
     return "ottla quorum recover --follow 2000000003" in " ".join(node.log().split())
 
@@ -76,7 +76,7 @@ def test_the_survivor_serves_its_records_and_the_cluster_grows_again(fleet):
     nodes[1].wipe()
     assert "is not the id of a recovery" in refusal(nodes[2].data, "--follow", "3", "--yes")
     assert recover(nodes[2].data, "--follow", "2000000003", "--yes")[0] == 0
-    nodes[1].start(), nodes[2].start()
+    nodes[1].launch(), nodes[2].launch()
     nodes[1].await_ready(), nodes[2].await_ready()
     eventually(lambda: "Nothing is wrong" in nodes.run("cluster", check=False).stdout)
     survivor.stop()

@@ -30,7 +30,7 @@ def damage(node, topic, position):
 
 def small_disk(cleanup, node, name="data"):
     disk = cleanup.enter_context(contextlib.closing(SmallDisk(node.folder / name)))
-    node.command = lambda command=node.command: [*disk.enter, *command()]
+    node.before = [*disk.enter, *node.before]
     return disk
 
 
@@ -87,7 +87,7 @@ def test_a_leader_with_a_truncated_log_says_that_it_waits_and_loses_nothing(flee
     damage(leader, "orders", 100)
     for journal in leader.data.glob("ottla.journal.*"):  # its copies would repair the damage
         journal.unlink()
-    leader.start()
+    leader.launch()
     eventually(lambda: "recovery has truncated it" in nodes.run("scrub", "--status", check=False).stdout)
     assert f"orders-0 is damaged on node {leader.id}" in report(nodes)
     # Neither of these may end the wait.
@@ -155,7 +155,7 @@ def test_the_replicas_of_a_failed_disk_are_rebuilt(fleet):
 def test_a_new_node_gets_its_share_unless_that_is_paused_and_pinned_partitions_stay(fleet):
     nodes = fleet({"ottla.balance.delay.ms": 500, "ottla.balance.dead.node.ms": 1000}, count=4)
     for id in (1, 2, 3):
-        nodes[id].start()
+        nodes[id].launch()
     for id in (1, 2, 3):
         nodes[id].await_ready()
     assert nodes.run("balance", "--pause") == "Automatic moves are paused.\n"

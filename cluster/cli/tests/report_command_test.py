@@ -7,8 +7,8 @@ import subprocess
 import tarfile
 
 import pytest
-from harness.node_program import OTTLA, ottla, output_of
-from harness.secure_program import SecureNode
+from harness.cli import OTTLA, ottla, output_of
+from harness.secured import SecureNode
 
 
 def files_of(archive):
@@ -17,12 +17,12 @@ def files_of(archive):
 
 
 def test_a_report_describes_the_cluster_and_this_machine(node, tmp_path):
-    started = node("ottla.metrics.listener=127.0.0.1:0", "num.partitions=2")
+    started = node("num.partitions=2")
     at = ["--bootstrap-server", f"127.0.0.1:{started.port}"]
     output_of("topic", "create", "orders", "--set", "retention.ms=12345678", *at)
     output_of("group", "reset", "billing", "orders", "--to", "earliest", *at)
     archive = tmp_path / "report.tar.gz"
-    given = ["--data", tmp_path / "data", "--log", tmp_path / "log", "--metrics", started.ready[3]]
+    given = ["--data", tmp_path / "data", "--log", tmp_path / "log", "--metrics", started.metrics_url]
     done = ottla("report", "--output", archive, *given, *at)
     assert (done.returncode, done.stderr) == (0, "")
     assert stat.S_IMODE(archive.stat().st_mode) == 0o600

@@ -7,7 +7,7 @@ import subprocess
 import urllib.request
 
 import pytest
-from harness.node_program import stable_port
+from harness.node import reserved_port
 from suite import PROGRAM
 
 PIPES = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
@@ -79,7 +79,7 @@ def test_run_names_a_missing_command():
 @pytest.mark.parametrize("options", [[], ["--set", "ottla.secure=true"]], ids=["plain", "secure"])
 @pytest.mark.thorough
 def test_the_command_has_the_input_and_the_cluster_at_a_port_that_is_free_afterwards(options):
-    port = stable_port()
+    port = reserved_port()
     script = "ottla produce t; ottla consume t; echo $KAFKA_BOOTSTRAP_SERVERS; ottla fault pause 1; ottla fault report"
     for _ in range(2):
         done = ottla("run", "--port", str(port), "--topic", "t", *options, "--", "sh", "-ec", script, input="tea\n")

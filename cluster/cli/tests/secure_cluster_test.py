@@ -12,9 +12,9 @@ import subprocess
 import threading
 
 import pytest
-from harness.fleet import shifted_clock, with_environment
-from harness.node_program import OTTLA, ottla
-from harness.secure_program import SecureNode
+from harness.cli import OTTLA, ottla
+from harness.preloads import shifted_clock, with_environment
+from harness.secured import SecureNode
 from harness.waiting import eventually
 
 
@@ -25,9 +25,7 @@ class Cluster:
         self.first_node = self.new()
 
     def new(self):
-        folder = self.folder / f"machine-{len(self.nodes) + 1}"
-        folder.mkdir()
-        self.nodes.append(SecureNode(folder))
+        self.nodes.append(SecureNode(self.folder / f"machine-{len(self.nodes) + 1}"))
         return self.nodes[-1]
 
     def invite(self, by=None):
@@ -53,15 +51,14 @@ class Cluster:
             command, input=input, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60
         ).stdout
 
-    def log_of_start(self, node, wanted, *words):
-        """Starts a node that will not get in, and returns whether it logs `wanted`."""
-        command = [OTTLA, "node", "--set", f"log.dirs={node.data}", "--set", f"listeners={node.listeners}", *words]
-        with open(node.folder / "log", "w") as log:
-            node.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log)
-        found = eventually(lambda: wanted in (node.folder / "log").read_text())
-        node.process.kill()
-        assert node.process.communicate()[0] == b"", "it has become ready"
-        return found
+    def expect_refusal(self, node, reason, *words):
+        """Starts a node that will not get in, and waits until it logs the reason."""
+        (node.folder / "log").write_text("")
+        try:
+            node.launch(*words).wait_for_line(reason)
+        finally:
+            node.kill()
+        assert node.output() == "", "it has become ready"
 
 
 @pytest.fixture
@@ -69,8 +66,7 @@ def cluster(tmp_path):
     it = Cluster(tmp_path)
     yield it
     for node in it.nodes:
-        if node.process is not None and node.process.poll() is None:
-            node.stop(signal.SIGKILL)
+        node.kill()
 
 
 def has_ca_keys(node):
@@ -116,7 +112,7 @@ def test_three_nodes_stay_available_without_the_first(cluster):
     second = cluster.grow()
     assert not has_ca_keys(second), "it is not a voter until there is a third node"
     third = cluster.grow(by=second)
-    assert [node.ready[1] for node in cluster.nodes] == ["1", "2", "3"]
+    assert [node.id for node in cluster.nodes] == [1, 2, 3]
     eventually(lambda: has_ca_keys(second) and has_ca_keys(third))
     assert all(
         path.stat().st_mode & 0o077 == 0 for path in [third.admin_config.parent, *third.admin_config.parent.iterdir()]
@@ -136,7 +132,7 @@ def test_three_nodes_stay_available_without_the_first(cluster):
     with concurrent.futures.ThreadPoolExecutor() as pool:
         waiting = pool.submit(second.start)
         try:
-            assert cluster.log_of_start(first, "node 1 was removed")
+            cluster.expect_refusal(first, "node 1 was removed")
         finally:
             third.start()
         waiting.result()
@@ -158,18 +154,18 @@ def test_an_invitation_works_once_and_only_for_its_cluster(cluster):
     assert "TLS: self-signed certificate" in refused(token, f"127.0.0.1:{other_cluster.port}")
     assert "not that of the node that is wanted" in refused(token, f"127.0.0.1:{second.port}")
     assert "the invitation was used already" in refused(token.strip() + "x")
-    assert "invitation is not valid" in (cluster.first_node.folder / "log").read_text()
+    assert "invitation is not valid" in cluster.first_node.log()
     assert "not complete" in refused(token[:40])
     (cluster.folder / "shared").mkdir()
     (cluster.folder / "shared").chmod(0o1777)
     assert "a directory of its own" in newcomer.refused(
         "--join", address, "--token-file", file, "--set", f"log.dirs={cluster.folder}/shared"
     )
-    newcomer.start("--join", address, before=["env", f"OTTLA_TOKEN={token}"])
+    newcomer.start("--join", address, environment={"OTTLA_TOKEN": token})
     assert "the invitation was used already" in cluster.new().refused("--join", address, "--token-file", file)
     newcomer.stop()
     (cluster.folder / "token").unlink()
-    assert newcomer.start("--join", address, "--token-file", file).ready[1] == "3", "the same command brings it back"
+    assert newcomer.start("--join", address, "--token-file", file).id == 3, "the same command brings it back"
 
 
 def test_nodes_that_join_at_once_get_different_ids(cluster):
@@ -177,10 +173,10 @@ def test_nodes_that_join_at_once_get_different_ids(cluster):
     starts = []
     for _ in range(4):
         address = cluster.invite()[1]
-        starts.append((cluster.new(), ["env", "OTTLA_TOKEN=" + (cluster.folder / "token").read_text()]))
+        starts.append((cluster.new(), {"OTTLA_TOKEN": (cluster.folder / "token").read_text()}))
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        nodes = pool.map(lambda start: start[0].start("--join", address, before=start[1]), starts)
-        assert sorted(node.ready[1] for node in nodes) == ["2", "3", "4", "5"]
+        nodes = pool.map(lambda start: start[0].start("--join", address, environment=start[1]), starts)
+        assert sorted(node.id for node in nodes) == [2, 3, 4, 5]
 
 
 def test_the_cluster_reports_a_node_whose_host_cannot_be_resolved(cluster):
@@ -194,8 +190,8 @@ def test_foreign_nodes_get_no_link(cluster):
     cluster.first_node.start("--secure")
     join = ("--join", f"127.0.0.1:{cluster.first_node.port}")
     plain = cluster.new()
-    plain.listeners = f"PLAINTEXT://127.0.0.1:{plain.port}"
-    assert cluster.log_of_start(plain, "wants an invitation", *join)
+    plain.settings["listeners"] = f"PLAINTEXT://127.0.0.1:{plain.port}"
+    cluster.expect_refusal(plain, "wants an invitation", *join)
     # This one has the very name of a node, but from the CA for clients.
     second = cluster.grow()
     second.stop()
@@ -210,7 +206,7 @@ def test_foreign_nodes_get_no_link(cluster):
         check=True,
     )
     own.write_text(forged.stdout + own.read_text().split("-----END CERTIFICATE-----\n")[1])
-    assert cluster.log_of_start(second, "waits")
+    cluster.expect_refusal(second, "waits")
     shutil.copy(cluster.first_node.admin_config.parent / "address", second.admin_config.parent)
     assert "TLS: " in ottla("invite", "--data", second.data).stderr
 
@@ -223,12 +219,12 @@ def test_a_removed_node_stays_out_also_when_another_gets_its_id(cluster):
     eventually(lambda: "unregistered node 2" in cluster.admin("cluster", "remove", "2"))
     second.process.send_signal(signal.SIGCONT)
     assert second.process.wait(30) == 1
-    assert "ottla: node 2 was removed" in (second.folder / "log").read_text()
+    assert "ottla: node 2 was removed" in second.log()
     assert "the invitation was used already" in cluster.new().refused(*its_invitation)
     second.stop(signal.SIGKILL)
     replacement = cluster.grow("--set", "node.id=2")
     replacement.stop()
-    assert cluster.log_of_start(second, "node 2 was removed")
+    cluster.expect_refusal(second, "node 2 was removed")
     shutil.copy(cluster.first_node.admin_config.parent / "address", second.admin_config.parent)
     assert "only a node of the cluster" in ottla("invite", "--data", second.data).stderr
     replacement.start()
@@ -268,7 +264,7 @@ def test_everything_connects_two_years_later(cluster):
     second.stop(), first.stop()
     # The first has the CA key. The second has to request its certificate, and loads it while it runs.
     for node in (first, second):
-        node.start(before=later)
+        node.start(environment=shifted_clock("+2y"))
         eventually(lambda: "orders" in cluster.admin("topic", "list", at=node, before=later))
 
 
@@ -276,7 +272,7 @@ def test_an_invited_node_may_be_a_broker_alone_but_no_controller_alone(cluster):
     cluster.first_node.start("--secure", "--set", "node.id=5")
     assert "none can be only a controller" in cluster.new().refused("--secure", "--set", "process.roles=controller")
     broker = cluster.grow("--set", "process.roles=broker", "--set", "broker.id=1")
-    assert broker.ready[1] == "1"
+    assert broker.id == 1
     broker.create("orders", cluster.first_node.admin_config)
 
 
@@ -285,8 +281,8 @@ def test_nodes_can_connect_when_max_connections_is_reached(cluster):
     with contextlib.ExitStack() as stack:
         clients = [stack.enter_context(socket.create_connection(("127.0.0.1", node.port), 20)) for _ in range(5)]
         assert "connection was lost" in cluster.admin("topic", "list")
-        assert "max.connections is reached" in (node.folder / "log").read_text()
-        assert cluster.grow().ready[1] == "2"
+        assert "max.connections is reached" in node.log()
+        assert cluster.grow().id == 2
         assert not ended(clients), "the new node has not waited for their slots"
 
 

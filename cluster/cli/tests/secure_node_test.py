@@ -1,14 +1,14 @@
 """`ottla node --secure`: certificates, an admin and ACLs from the first start on."""
 
 import re
-import signal
 import socket
 import ssl
 import subprocess
 
 import pytest
-from harness.node_program import OTTLA, ottla, stable_port
-from harness.secure_program import SecureNode
+from harness.cli import OTTLA, ottla
+from harness.node import reserved_port
+from harness.secured import SecureNode
 from harness.waiting import eventually
 
 
@@ -16,13 +16,12 @@ from harness.waiting import eventually
 def node(tmp_path):
     it = SecureNode(tmp_path)
     yield it
-    if it.process is not None and it.process.poll() is None:
-        it.stop(signal.SIGKILL)
+    it.kill()
 
 
 def test_is_secure_from_its_first_start_on(node, tmp_path):
     node.start("--secure", "--name", "kafka.example")
-    assert f"the admin's credentials in {node.admin_config}" in node.ready[0]
+    assert f"the admin's credentials in {node.admin_config}" in node.output()
     node.create("orders.eu")
     assert node.topics() == {"orders.eu"}
     for path in [node.data, node.admin_config.parent, *node.admin_config.parent.iterdir()]:
@@ -81,7 +80,7 @@ def test_is_secure_from_its_first_start_on(node, tmp_path):
     assert "there is no topic orders.new, and this user may not create it" in done.stderr
     # The log shows what was refused, also by the controller and by TLS.
     assert ottla("topic", "create", "mine", "--command-config", billing).returncode != 0
-    log = (node.folder / "log").read_text()
+    log = node.log()
     assert "user=User:billing client=127.0.0.1 operation=CREATE on=TOPIC name=mine" in log
     assert re.search(r'msg="a TLS handshake failed" client=127.0.0.1 why="\S+ alert bad certificate"', log)
 
@@ -96,7 +95,7 @@ def test_closes_its_own_data_directories_to_other_users_and_no_others(node, tmp_
     assert "it has notes" in node.refused("--secure", "--set", f"log.dirs={foreign}")
 
     def start():
-        return node.start("--secure", "--set", f"log.dirs={empty},{new}", expects=re.compile(".* ready after .*\n"))
+        return node.start("--secure", "--set", f"log.dirs={empty},{new}")
 
     def modes():
         return [path.stat().st_mode & 0o777 for path in (empty, new, foreign, shared)]
@@ -112,11 +111,11 @@ def test_stays_secure_regardless_of_its_settings(node):
     node.start("--secure")
     node.create("t")
     node.stop()
-    open_port = stable_port()
-    node.listeners += f",PLAINTEXT://127.0.0.1:{open_port}"
+    open_port = reserved_port()
+    node.settings["listeners"] = f"SASL_SSL://{node.address},PLAINTEXT://127.0.0.1:{open_port}"
     node.start("--set", "super.users=User:ANONYMOUS", "--set", "allow.everyone.if.no.acl.found=true")
     assert node.topics() == {"t"}
-    assert (node.folder / "log").read_text().count("does not follow this setting") == 2
+    assert node.log().count("does not follow this setting") == 2
     done = ottla("topic", "list", "--bootstrap-server", f"127.0.0.1:{open_port}", "--json")
     assert '"t"' not in done.stdout
     done = ottla("topic", "create", "mine", "--bootstrap-server", f"127.0.0.1:{open_port}")
@@ -124,19 +123,19 @@ def test_stays_secure_regardless_of_its_settings(node):
     node.stop()
     # Without its certificates it would accept unauthenticated nodes.
     node.admin_config.parent.rename(node.folder / "elsewhere")
-    node.listeners = f"PLAINTEXT://127.0.0.1:{open_port}"
+    node.settings["listeners"] = f"PLAINTEXT://127.0.0.1:{open_port}"
     assert "start the node with --secure" in node.refused()
 
 
 def test_an_open_node_becomes_secure_and_keeps_its_data(node):
-    secure, node.listeners = node.listeners, f"PLAINTEXT://127.0.0.1:{node.port}"
-    node.start(expects=re.compile("ottla .* listens at PLAINTEXT.*\n"))
+    node.settings["listeners"] = f"PLAINTEXT://127.0.0.1:{node.port}"
+    assert "listens at PLAINTEXT" in node.start().output()
     assert ottla("topic", "create", "old", "--bootstrap-server", f"127.0.0.1:{node.port}").returncode == 0
     node.stop()
     assert "as SASL_SSL://0.0.0.0:9092" in node.refused("--secure")
-    node.start(expects=re.compile("ottla .* listens at PLAINTEXT.*\n"))  # it is as open as before
+    assert "listens at PLAINTEXT" in node.start().output()  # it is as open as before
     node.stop()
-    node.listeners = secure
+    del node.settings["listeners"]
     node.start("--secure")
     assert node.topics() == {"old"}
 
@@ -199,11 +198,10 @@ def test_a_new_certificate_needs_no_restart(node):
     whole = file.read_text()
     # Another data directory stands for the operator's own tools.
     other = SecureNode(node.folder / "other")
-    other.folder.mkdir()
     other.start("--secure")
     other.stop()
     file.write_text(whole.split("-----BEGIN PRIVATE KEY-----")[0])  # no key: the old one stays
-    eventually(lambda: "the old one stays" in (node.folder / "log").read_text(), seconds=30)
+    node.wait_for_line("the old one stays")
     assert served() == before
     file.write_text((other.admin_config.parent / "server.pem").read_text())
     eventually(lambda: served() != before, seconds=30)

@@ -7,7 +7,8 @@ import signal
 import subprocess
 
 import pytest
-from harness.node_program import OTTLA, Node, ottla, output_of
+from harness.cli import OTTLA, ottla, output_of
+from harness.node import Node
 from harness.waiting import eventually
 
 pytestmark = pytest.mark.slow
@@ -18,9 +19,8 @@ def test_thirty_processes_survive_the_loss_of_a_tenth(node, tmp_path):
     nodes = {1: first}
 
     def join(number):
-        (tmp_path / str(number)).mkdir()
-        joined = Node(tmp_path / str(number), f"ottla.join=127.0.0.1:{first.port}")
-        nodes[int(joined.ready[1])] = joined
+        joined = Node(tmp_path / str(number), {"ottla.join": first.address}).start()
+        nodes[joined.id] = joined
 
     def at():
         return "--bootstrap-server", ",".join(f"127.0.0.1:{each.port}" for each in nodes.values())

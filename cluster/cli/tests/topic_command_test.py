@@ -4,7 +4,7 @@ import json
 
 import pytest
 from fake_node import FakeNode, cluster_state, replica
-from harness.node_program import ottla, output_of
+from harness.cli import ottla, output_of
 from harness.raw_client import batch
 from harness.waiting import eventually
 

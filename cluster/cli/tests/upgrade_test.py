@@ -6,8 +6,8 @@ import signal
 import subprocess
 
 import suite
+from harness.cli import OTTLA
 from harness.fleet import NEXT_RELEASE
-from harness.node_program import OTTLA
 from harness.waiting import eventually
 
 LEVELS = pathlib.Path(__file__).resolve().parent / "testdata/levels"

@@ -8,8 +8,8 @@ import struct
 import time
 
 import pytest
+from harness.cli import ottla
 from harness.fleet import Fleet
-from harness.node_program import ottla
 from harness.waiting import eventually
 from recover_test import files, recover
 
@@ -59,7 +59,7 @@ def unmounted(directory):
 
 
 def refused_start(node):
-    assert node.start().process.wait(30) > 0
+    assert node.launch().process.wait(30) > 0
     return words(node.log())
 
 
@@ -100,7 +100,7 @@ def test_two_foundings_refuse_and_report_each_other(tmp_path, settings):
         first = nodes[1]
         first.stop()
         with unmounted(first.a), unmounted(first.b):
-            first.start()
+            first.launch()
             eventually(lambda: first.probe("live")[0] == 200 and first.metrics()["ottla_foreign_nodes"] > 0)
             eventually(lambda: nodes[2].metrics()["ottla_foreign_nodes"] + nodes[3].metrics()["ottla_foreign_nodes"])
             eventually(lambda: "belongs to another cluster than node 1" in words(first.run("cluster").stdout))
@@ -139,7 +139,7 @@ def test_a_folder_that_was_moved_to_the_other_disk_is_used(tmp_path, count):
         # The controller has learnt of the move: it misses the replicas when their new disk is gone.
         node.stop()
         with unmounted(node.b):
-            node.start()
+            node.launch()
             eventually(lambda: "partitions=2" in node.log().rpartition("a data directory is missing")[2])
             node.stop()
 
@@ -164,7 +164,7 @@ def test_a_moved_folder_is_used_although_its_disk_was_not_mounted_at_first(tmp_p
         node.stop()
         move_folders(node.a, node.b)
         with unmounted(node.b):
-            node.start()
+            node.launch()
             eventually(lambda: "a data directory is missing" in node.log())
             node.stop()
         node.start().await_ready()

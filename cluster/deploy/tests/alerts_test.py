@@ -15,8 +15,10 @@ import yaml
 from containers import DEPLOY, KEYED, RECORDS, run
 from full_disk_test import SmallDisk
 from harness import fetched
-from harness.fleet import Fleet, get, hanging_syncs, shifted_clock
-from harness.node_program import OTTLA, Node, stable_port
+from harness.cli import OTTLA
+from harness.fleet import Fleet
+from harness.node import Node, get, reserved_port
+from harness.preloads import hanging_syncs, shifted_clock
 from harness.protocol import send_from_new_producers
 from harness.raw_client import RawClient, batch, string
 from harness.waiting import eventually
@@ -107,8 +109,8 @@ def nodes(network, tmp_path_factory):
         for node in fleet:
             disk = fleet.disks[node.id] = cleanup.enter_context(contextlib.closing(SmallDisk(node.folder / "disk")))
             node.data = node.folder / "disk"
-            node.settings["listeners"] += f",SSL://127.0.0.1:{stable_port()}"
-            node.command = lambda disk=disk, command=node.command: [*disk.enter, *command()]
+            node.settings["listeners"] += f",SSL://127.0.0.1:{reserved_port()}"
+            node.before = disk.enter
         cleanup.enter_context(contextlib.closing(fleet)).start()
         options = ["--config.file=prometheus.yml", "--storage.tsdb.path=series", "--web.listen-address=127.0.0.1:9090"]
         log = cleanup.enter_context(open(folder / "log", "w"))
@@ -217,7 +219,7 @@ def test_a_majority_is_killed(nodes, fire):
     for node in nodes[1], nodes[2]:
         node.stop(signal.SIGKILL)
     fire()
-    nodes[1].start(), nodes[2].start()
+    nodes[1].launch(), nodes[2].launch()
     nodes[1].await_ready(), nodes[2].await_ready()
 
 
@@ -229,7 +231,7 @@ def test_a_replica_that_lacks_records_is_elected(nodes, fire):
     nodes.run("produce", "lossy", *KEYED, input=RECORDS)
     assert "UncleanElection" not in firing()
     nodes[3].stop(signal.SIGKILL)
-    nodes[2].start()
+    nodes[2].launch()
     fire()
     nodes[3].start().await_ready()
     eventually(lambda: "RecordsLost" in firing())
@@ -278,7 +280,7 @@ def test_a_second_disk_fails(nodes, fire):
 
 def restart(node, environment=None):
     node.stop()
-    node.start(environment).await_ready()
+    node.start(environment=environment).await_ready()
 
 
 @causes("CleanerBehind")
@@ -385,26 +387,25 @@ def running(*words):
 
 @causes("MirrorLag", "MirrorStalled")
 def test_a_mirror_is_too_slow_and_then_loses_its_source(nodes, fire):
-    (folder := nodes[1].folder / "source").mkdir()
-    source = Node(folder)
-    address = f"127.0.0.1:{source.port}"
+    source = Node(nodes[1].folder / "source").start()
+    address = source.address
     run(OTTLA, "produce", "mirrored", "--bootstrap-server", address, input="tea\n" * 300_000)
     with running("mirror", "--from", address, "--throttle", "1000", "--bootstrap-server", nodes.address):
-        fire(lambda: "MirrorLag" in firing() and source.alive() and source.stop())
+        fire(lambda: "MirrorLag" in firing() and source.is_running() and source.stop())
     nodes.run("topic", "delete", "mirrored")
 
 
 @causes("TokenKeysStale", "AuditIncomplete")
 def test_a_node_has_no_token_issuer_and_too_few_replicas_for_its_audit_log(nodes, fire):
     (folder := nodes[1].folder / "pair").mkdir()
-    settings = {"sasl.oauthbearer.jwks.endpoint.url": f"http://127.0.0.1:{stable_port()}/keys"}
+    settings = {"sasl.oauthbearer.jwks.endpoint.url": f"http://127.0.0.1:{reserved_port()}/keys"}
     settings |= {"sasl.enabled.mechanisms": "OAUTHBEARER", "sasl.oauthbearer.expected.audience": "kafka"}
     settings |= {"sasl.oauthbearer.expected.issuer": "shop"}
     settings |= {"ottla.audit.enable": "true", "min.insync.replicas": 2}
     with contextlib.closing(Fleet(folder, settings, count=2, voter_count=1)) as pair:
         pair[1].probe_port = 9405
         for node in pair:
-            node.settings["listeners"] += f",SASL_PLAINTEXT://127.0.0.1:{stable_port()}"
+            node.settings["listeners"] += f",SASL_PLAINTEXT://127.0.0.1:{reserved_port()}"
         pair.start().run("topic", "create", "orders")
         eventually(lambda: "orders" in pair.run("audit", check=False).stdout)
         # With one voter, the topic has one replica, on either node.
@@ -418,7 +419,7 @@ def test_a_node_has_no_token_issuer_and_too_few_replicas_for_its_audit_log(nodes
 def test_backups_lack_the_schemas_and_then_fail(nodes, fire):
     archive = nodes[1].folder / "archive"
     options = ["--interval=1s", "--metrics=127.0.0.1:9405", "--topics=saved", "--bootstrap-server", nodes.address]
-    options += [f"--schema-registry=http://127.0.0.1:{stable_port()}"]
+    options += [f"--schema-registry=http://127.0.0.1:{reserved_port()}"]
     nodes.run("topic", "create", "saved")
 
     def take_the_archive_away():

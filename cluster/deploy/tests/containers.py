@@ -12,8 +12,8 @@ import subprocess
 import tarfile
 import threading
 
-from harness.fleet import get
-from harness.node_program import OTTLA
+from harness.cli import OTTLA
+from harness.node import get
 from harness.waiting import eventually
 
 DEPLOY = pathlib.Path(__file__).parents[1]

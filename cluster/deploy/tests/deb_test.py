@@ -9,7 +9,7 @@ import subprocess
 
 import pytest
 from containers import DEPLOY, package, run
-from harness.node_program import OTTLA
+from harness.cli import OTTLA
 from harness.waiting import eventually
 
 UNIT = DEPLOY / "debian/ottla.service"

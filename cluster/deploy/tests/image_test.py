@@ -8,8 +8,8 @@ import signal
 
 import pytest
 from containers import DEPLOY, KEYED, RECORDS, VALUES, run
-from harness.fleet import get
-from harness.node_program import OTTLA
+from harness.cli import OTTLA
+from harness.node import get
 from harness.waiting import eventually
 
 

@@ -3,7 +3,7 @@
 import tarfile
 
 from containers import DEPLOY, ROOT, package, run
-from harness.node_program import OTTLA
+from harness.cli import OTTLA
 
 
 def test_the_linters_accept_the_workflows_and_the_scripts():

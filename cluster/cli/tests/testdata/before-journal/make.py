@@ -13,7 +13,7 @@ from harness.waiting import eventually  # noqa: E402
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.append(str(HERE.parents[4] / "bindings-tests"))
-from harness.node_program import Node  # noqa: E402
+from harness.node import Node  # noqa: E402
 
 SETTINGS = ["transaction.state.log.num.partitions=1", "log.cleaner.backoff.ms=100", "log.initial.task.delay.ms=0"]
 TOPICS = {
@@ -31,7 +31,7 @@ def write(producer, topic, words):
 
 
 def make(folder, number):
-    node = Node(folder, *SETTINGS)
+    node = Node(folder, dict(setting.split("=") for setting in SETTINGS)).start()
     try:
         client = {"bootstrap.servers": f"127.0.0.1:{node.port}", "log_level": 0}
         admin, producer = AdminClient(client), Producer(client | {"enable.idempotence": True})
