@@ -1,4 +1,4 @@
-"""Turns the results of a benchmark into report.md and charts: `python report.py DIRECTORY` does it again."""
+"""Turns the results of a benchmark into report.md and a chart: `python report.py DIRECTORY` does it again."""
 
 import contextlib
 import dataclasses
@@ -6,7 +6,6 @@ import importlib
 import json
 import os
 import pathlib
-import re
 import statistics
 import sys
 import textwrap
@@ -98,10 +97,6 @@ def sections(results):
     return found
 
 
-def chart_name(section):
-    return re.sub(r"\W+", "-", section.lower().replace("'", "")) + ".svg"
-
-
 def table(head, rows, text_columns=1):
     rule = ["---"] * text_columns + ["--:"] * (len(head) - text_columns)
     return "\n".join("| " + " | ".join(map(str, row)) + " |" for row in [head, rule, *rows])
@@ -140,7 +135,7 @@ def render(results, folder):
     lost = list(losses(results))
     parts.append(table(["case", "to", SUBJECT, "the other"], lost, 2) if lost else "In no scenario of this run.")
     for section, scenarios in sections(results).items():
-        parts += [f"## {section}", f"![Chart of the tables below]({chart_name(section)})"]
+        parts.append(f"## {section}")
         for scenario in scenarios:
             keys = scenario["metrics"]
             head = [f"`{scenario['name']}`", *(f"{METRICS[key].label}, {METRICS[key].unit}" for key in keys)]
@@ -174,11 +169,11 @@ def chart(path, width, height):
         figure.savefig(path, metadata={"Date": None, "Creator": None})
 
 
-def draw(panels, path, caption=""):
+def draw(panels, path, caption):
     """A bar chart for each (scenario, metric), two in a row. Lines show the spread, and marked figures are pale."""
     columns = min(2, len(panels))
     rows = -(-len(panels) // columns)
-    with chart(path, 4.2 * columns, 1.55 * rows + 0.25 * bool(caption)) as figure:
+    with chart(path, 4.2 * columns, 1.55 * rows + 0.25) as figure:
         for index, (scenario, key) in enumerate(panels):
             axes, bars, metric = figure.add_subplot(rows, columns, index + 1), figures(scenario, key), METRICS[key]
             for place, bar in enumerate(bars):
@@ -194,8 +189,7 @@ def draw(panels, path, caption=""):
             axes.set_yticks(range(len(bars)), [bar.peer for bar in bars])
             axes.tick_params(length=0)
             axes.spines[["top", "right", "bottom"]].set_visible(False)
-        if caption:
-            figure.supxlabel(caption, fontsize=8.5)
+        figure.supxlabel(caption, fontsize=8.5)
 
 
 def summary(results):
@@ -207,8 +201,6 @@ def summary(results):
 
 def write(results, folder):
     (folder / "report.md").write_text(render(results, folder), encoding="utf-8")
-    for section, scenarios in sections(results).items():
-        draw([(scenario, key) for scenario in scenarios for key in scenario["metrics"]], folder / chart_name(section))
     (folder / "summary.svg").unlink(missing_ok=True)
     if panels := summary(results):
         draw(panels, folder / "summary.svg", f"{results['machine']}; clients on the same machine")

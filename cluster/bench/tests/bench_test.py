@@ -25,7 +25,7 @@ def peers_by_scenario(done, out):
     assert done.returncode == 0, done.stdout + done.stderr
     results = json.loads((out / "results.json").read_text())
     for scenario in results["scenarios"]:
-        assert (out / report.chart_name(scenario["section"])).exists()
+        assert f"### {scenario['title']}" in (out / "report.md").read_text()
         assert all(figure.low > 0 for key in scenario["metrics"] for figure in report.figures(scenario, key))
     return {scenario["name"]: list(scenario["samples"]) for scenario in results["scenarios"]}
 
