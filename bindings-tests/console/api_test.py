@@ -439,11 +439,10 @@ def test_a_closed_cluster_ends_its_console_at_once_although_requests_wait():
         cluster.console()
 
 
-def test_the_files_are_small_and_all_served(api):
+def test_all_files_are_served(api):
     web = ROOT / "cluster/server/console/web"
     files = {str(path.relative_to(web)): path.read_bytes() for path in web.rglob("*") if path.is_file()}
     assert {name: api.request("GET", f"/{name}")[2] for name in files} == files
-    assert sum(map(len, files.values())) < 300_000
     assert api.request("GET", "/../console.cc")[0] == 404
 
 

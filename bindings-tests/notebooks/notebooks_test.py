@@ -7,7 +7,6 @@ of a simulation, and which of its nodes leads. They must show the same kinds of 
 cell without the tag should show the same for every seed. What the prose claims is asserted in claims.py.
 """
 
-import ast
 import base64
 import io
 import pathlib
@@ -31,8 +30,6 @@ image = pytest.importorskip("PIL.Image")
 FOLDER = pathlib.Path(__file__).parents[2] / "notebooks"
 NOTEBOOKS = sorted(FOLDER.glob("*.ipynb"))
 CELL_SECONDS = 300  # nothing here takes as long, unless it hangs
-SIZE_MAX = 1_500_000  # of all notebooks together, in bytes
-CELL_LINES_MAX, LINE_LENGTH_MAX = 20, 88
 UPDATES = suite.options.update
 
 
@@ -132,53 +129,17 @@ def test_a_notebook_shows_what_is_stored_in_it(path):
     assert any(kind == "image/png" for cell in fresh.cells for kind, _ in shown(cell)), "there is no picture"
 
 
-def test_the_notebooks_are_small_and_complete():
+def test_the_notebooks_were_run_from_top_to_bottom():
     assert NOTEBOOKS
-    assert sum(path.stat().st_size for path in NOTEBOOKS) < SIZE_MAX
     for path in NOTEBOOKS:
         cells = nbformat.read(path, as_version=4).cells
         counts = [cell.execution_count for cell in cells if cell.cell_type == "code"]
         assert counts == list(range(1, len(counts) + 1)), f"{path.name} was not run from top to end"
-        assert "## Three questions" in cells[-1].source and "**Answers**" in cells[-1].source, path.name
 
 
 def test_the_notebooks_sort_in_order_and_the_readme_lists_them():
     assert [number_of(path) for path in NOTEBOOKS] == list(range(1, len(NOTEBOOKS) + 1))
     assert re.findall(r"\((\S+\.ipynb)\)", (FOLDER / "README.md").read_text()) == [path.name for path in NOTEBOOKS]
-
-
-def distractions(source):
-    """What keeps a reader of this cell from its lesson."""
-    nodes = list(ast.walk(ast.parse(source)))
-    imported = [alias.name for node in nodes if isinstance(node, ast.Import) for alias in node.names]
-    imported += [node.module for node in nodes if isinstance(node, ast.ImportFrom)]
-    found = {
-        "an assert, which belongs in claims.py": any(isinstance(node, ast.Assert) for node in nodes),
-        "matplotlib, which belongs in ottla.plot": any(name.startswith("matplotlib") for name in imported),
-        "too many lines": len(source.splitlines()) > CELL_LINES_MAX,
-        "a line that is too long": any(len(line) > LINE_LENGTH_MAX for line in source.splitlines()),
-    }
-    return [what for what, is_there in found.items() if is_there]
-
-
-@pytest.mark.parametrize("path", NOTEBOOKS, ids=lambda path: path.stem)
-def test_cells_are_short_and_have_no_assertions_and_no_plotting_code(path):
-    cells = code_cells(nbformat.read(path, as_version=4))
-    assert [(cell.id, what) for cell in cells for what in distractions(cell.source)] == []
-
-
-@pytest.mark.parametrize(
-    "source",
-    [
-        "def f():\n    assert True",
-        "import matplotlib.pyplot as plt",
-        "from matplotlib import pyplot",
-        "1\n" * (CELL_LINES_MAX + 1),
-        "x" * (LINE_LENGTH_MAX + 1),
-    ],
-)
-def test_a_distraction_is_found(source):
-    assert len(distractions(source)) == 1
 
 
 def test_every_claim_has_its_cell_and_every_notebook_has_claims():

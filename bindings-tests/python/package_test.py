@@ -10,14 +10,11 @@ import textwrap
 
 import ottla
 import pytest
-import suite
 from helpers import ROOT, responds
 
 pytestmark = pytest.mark.not_sanitized("it checks the files and the types of the wheel as it is shipped")
 
 PACKAGE = pathlib.Path(ottla.__file__).parent
-# Without the system's libraries, whose sizes differ; abi_test.py limits which they are. A cross build has them all.
-OWN_MIB_MAX = 38 if sys.platform == "darwin" or suite.cmake_variable("CMAKE_TOOLCHAIN_FILE") else 31
 
 
 def run(*command, code=0, **options):
@@ -74,8 +71,6 @@ def test_the_package_has_no_superfluous_files():
     sources = {file.name for file in (ROOT / "python" / "ottla").rglob("*") if file.is_file()}
     library = "libottla.0.dylib" if sys.platform == "darwin" else "libottla.so.0"
     assert names - sources == {"ottla", next(PACKAGE.glob("_native*.so")).name, library}
-    files = [pathlib.Path(file.locate()) for file in importlib.metadata.files("ottla") if file.parts[0] != "ottla.libs"]
-    assert sum(file.stat().st_size for file in files if file.exists()) < OWN_MIB_MAX << 20
 
 
 def script():

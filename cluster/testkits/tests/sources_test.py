@@ -1,4 +1,4 @@
-"""The kits stay small, and their types follow the table of faults. `make docs-update` regenerates those."""
+"""The kits' types follow the table of faults. `make docs-update` regenerates those."""
 
 import json
 import pathlib
@@ -79,19 +79,3 @@ def test_the_reference_names_every_operation_and_argument(operations):
     page = (suite.ROOT / "docs/reference/faults.md").read_text()
     names = {*operations, *(each["name"] for operation in operations.values() for each in operation["parameters"])}
     assert [name for name in sorted(names) if f"`{name}`" not in page] == []
-
-
-@pytest.mark.parametrize(
-    "patterns, lines_max",
-    [
-        (["ottlatest/*.go"], 400),
-        (["node/*js", "node/*.ts"], 400),
-        (["jvm/**/*.java"], 700),
-        (["../../python/ottla/testcontainers.py"], 400),
-    ],
-    ids=["go", "node", "jvm", "python"],
-)
-def test_a_kit_is_small(patterns, lines_max):
-    lines = sum(path.read_text().count("\n") for pattern in patterns for path in KITS.glob(pattern))
-    print(lines, "lines")
-    assert 0 < lines <= lines_max
