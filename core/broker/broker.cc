@@ -272,7 +272,6 @@ void Broker::Parts::make_coordinators() {
                                  .entropy = options.entropy,
                                  .sink = options.sink,
                                  .turn_work_max = options.turn_work_max,
-                                 .time_advances = options.time_advances,
                                  .memory_size_max = memory.of(MemoryShare::coordinators),
                                  .request_budget = &budget},
       now, wall);
@@ -290,7 +289,6 @@ void Broker::Parts::make_coordinators() {
                                                                                  .markers = marker_channel,
                                                                                  .sink = options.sink,
                                                                                  .turn_work_max = options.turn_work_max,
-                                                                                 .time_advances = options.time_advances,
                                                                                  .memory = &groups->memory()},
                                                 now, wall);
   transaction_checks =

@@ -105,6 +105,7 @@ CoordinatorShards::Shard* CoordinatorShards::shard(const TopicImage& topic, Part
       .budget = &budget_,
       .memory = options_.memory,
       .kind = options_.topic == kOffsetsTopic ? StateKind::groups : StateKind::transactions,
+      .time_advances = replica->log().segments.time_advances(),
       .on_activity = [this, index] { activate(index, shards_.at(index)); }};
   Shard& made = shards_[index];
   made.number = replica->number();

@@ -13,7 +13,6 @@ GroupCoordinators::GroupCoordinators(const Options& options, Instant now, Timest
                 .topics_changed = Offset(0),
                 .entropy = options.entropy,
                 .sink = options.sink,
-                .time_advances = options.time_advances,
                 .request_budget = options.request_budget}),
       shards_({.self = options.self,
                .topic = kOffsetsTopic,

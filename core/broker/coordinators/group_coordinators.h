@@ -24,7 +24,6 @@ class GroupCoordinators final : private CoordinatorShardFactory {
     Entropy* entropy = nullptr;
     LogSink* sink = nullptr;
     int64_t turn_work_max = kTurnWorkDefault;
-    const TimeAdvances* time_advances = nullptr;
     size_t memory_size_max = SIZE_MAX;
     TurnBudget* request_budget = nullptr;
   };

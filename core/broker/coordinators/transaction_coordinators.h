@@ -25,7 +25,6 @@ class TransactionCoordinators final : private CoordinatorShardFactory, private P
     MarkerChannel* markers = nullptr;
     LogSink* sink = nullptr;
     int64_t turn_work_max = kTurnWorkDefault;
-    const TimeAdvances* time_advances = nullptr;
     CoordinatorMemory* memory = nullptr;
   };
   // The coordinator of a transactional id, or the error for its request.

@@ -10,7 +10,6 @@
 #include "core/foundation/base/entropy.h"
 #include "core/foundation/base/log_sink.h"
 #include "core/foundation/base/turn_budget.h"
-#include "core/foundation/model/time_advances.h"
 #include "core/metadata/delta.h"
 #include "core/metadata/image.h"
 
@@ -42,7 +41,6 @@ struct GroupContext {
   Offset topics_changed{0};
   Entropy* entropy = nullptr;
   LogSink* sink = nullptr;
-  const TimeAdvances* time_advances = nullptr;  // only in a test cluster
   TurnBudget* request_budget = nullptr;
   // The topics that were created after the metadata offset `created_after`, the oldest first. Each comes with the end
   // offset of the image that created it.

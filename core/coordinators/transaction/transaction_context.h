@@ -6,7 +6,6 @@
 #include "core/coordinators/transaction/marker_channel.h"
 #include "core/foundation/base/log_sink.h"
 #include "core/foundation/base/time.h"
-#include "core/foundation/model/time_advances.h"
 #include "core/metadata/image.h"
 
 namespace ottla {
@@ -32,8 +31,7 @@ struct TransactionContext {
   MarkerChannel* markers = nullptr;
   ProducerIdSource* producer_ids = nullptr;
   LogSink* sink = nullptr;
-  const TimeAdvances* time_advances = nullptr;  // only in a test cluster
-  bool is_clock_trusted = true;                 // otherwise nothing expires
+  bool is_clock_trusted = true;  // otherwise nothing expires
 };
 
 }  // namespace ottla

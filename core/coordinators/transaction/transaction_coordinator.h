@@ -173,7 +173,7 @@ class TransactionCoordinator final : public CoordinatorShard {
   void complete(const std::string& id);
 
   // Expiration
-  [[nodiscard]] Duration age(Timestamp stamped) const { return age_of(stamped, wall_, context_.time_advances); }
+  [[nodiscard]] Duration age(Timestamp stamped) const { return writer_.age_of(stamped, wall_); }
   bool expire_some_ids();
 
   TransactionContext& context_;

@@ -1,8 +1,8 @@
-// The time by which tests have aged the contents of a cluster (advance_time). No clock is shifted, because clients
-// stamp their records with the real one. Whatever expires by age adds the advances that happened after it was written.
+// Records how far tests have advanced a cluster's time (advance_time). No clock is shifted, because clients stamp their
+// records with the real time. Instead, the age of an item includes all advances that happened after it was written.
 //
-//   Records are found by their position in the log, because clients choose their timestamps.
-//   The coordinators' state is found by its timestamps, because brokers set those.
+//   LogSegments::added_age()     looks records up by their position, because clients choose their timestamps
+//   CoordinatorWriter::age_of()  looks a coordinator's state up by its timestamps, because brokers set those
 //
 // The nodes of a test cluster share one TimeAdvances on their loop, and it outlives their restarts. Other nodes have
 // none.
@@ -68,10 +68,5 @@ class TimeAdvances {
   size_t count_ = 0;
   uint64_t round_ = 0;
 };
-
-// The age of something that a broker has stamped. `advances` may be null.
-inline Duration age_of(Timestamp stamped, Timestamp wall, const TimeAdvances* advances) {
-  return advances == nullptr ? wall - stamped : wall - stamped + advances->added_since(stamped);
-}
 
 }  // namespace ottla

@@ -24,6 +24,7 @@
 
 #include "core/foundation/base/log_sink.h"
 #include "core/foundation/base/time.h"
+#include "core/foundation/model/time_advances.h"
 #include "core/protocol/record/batch_builder.h"
 #include "core/protocol/record/control_records.h"
 #include "core/protocol/record/decompression_scratch.h"
@@ -47,6 +48,7 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
     TurnBudget* budget = nullptr;  // shared with other runtimes, and renewed by their owner; null: one of its own
     CoordinatorMemory* memory = nullptr;  // shared too, and outlives them; null: there is no limit
     StateKind kind = StateKind::groups;
+    const TimeAdvances* time_advances = nullptr;  // only in a test cluster; outlives the runtime
     // Called before the runtime gains or loses its leadership, or fails. The owner calls set_time() then.
     std::function<void()> on_activity = {};
   };
@@ -107,6 +109,10 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
   ErrorCode write(const CoordinatorRecords& records, const ProducerIdAndEpoch& transaction) override;
   void respond(ReplyPtr reply) override;
   [[nodiscard]] LeaderEpoch epoch() const override { return epoch_; }
+  [[nodiscard]] Duration age_of(Timestamp stamped, Timestamp wall) const override {
+    return wall - stamped +
+           (options_.time_advances == nullptr ? Duration() : options_.time_advances->added_since(stamped));
+  }
   TurnBudget& budget() override { return options_.budget != nullptr ? *options_.budget : own_budget_; }
   CoordinatorMemory& memory() override { return options_.memory != nullptr ? *options_.memory : own_memory_; }
   ErrorCode admit(const StateAdmission& admission, size_t size) override;

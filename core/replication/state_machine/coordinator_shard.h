@@ -114,6 +114,8 @@ class CoordinatorWriter {
   virtual void respond(ReplyPtr reply) = 0;
   // The epoch in which this node leads the partition.
   [[nodiscard]] virtual LeaderEpoch epoch() const = 0;
+  // Returns the age of a timestamp that a broker has set. In a test cluster, it includes the time that was advanced.
+  [[nodiscard]] virtual Duration age_of(Timestamp stamped, Timestamp wall) const = 0;
   // For work that nobody waits for, such as expiration. What does not fit continues in the next tick.
   virtual TurnBudget& budget() = 0;
   virtual CoordinatorMemory& memory() = 0;

@@ -257,7 +257,7 @@ bool CommittedOffsets::expire(OffsetKey& from, const OffsetUsage& use, Timestamp
     }
     ++count;
     const Timestamp since = use.empty_since != Timestamp::none() ? use.empty_since : committed.committed_at;
-    const auto age = [&](Timestamp stamped) { return age_of(stamped, wall, context_.time_advances); };
+    const auto age = [&](Timestamp stamped) { return writer_.age_of(stamped, wall); };
     const bool is_expired = committed.expires_at
                                 ? age(committed.committed_at) >= *committed.expires_at - committed.committed_at
                                 : age(since) >= context_.settings.offset_retention;

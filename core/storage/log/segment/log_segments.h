@@ -41,6 +41,7 @@ class LogSegments {
   // Records that `epoch` starts at the log end. Leaders and followers do so even if nothing is appended in the epoch.
   LogResult<> begin_epoch(LeaderEpoch epoch);
 
+  [[nodiscard]] const TimeAdvances* time_advances() const { return host_.time_advances; }  // null outside test clusters
   // Returns the time that tests have added to the ages of the records (time_advances.h), or null if there is none.
   [[nodiscard]] const RecordAges* record_ages() const;
   // Returns the time that tests have added to the age of one record. The result may be too high while the log is
