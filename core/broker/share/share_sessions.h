@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "core/broker/runtime/output.h"
 #include "core/broker/share/share_partition_leader.h"
 
 namespace ottla {
