@@ -83,6 +83,8 @@ class MetadataLogReplay {
   SalvageResult read_manifest() {
     const auto entries = disk_.list("");
     if (!entries.ok()) return Failure(describe(entries.error(), ""));
+    if (std::ranges::count(*entries, kOldCheckpointFile, &DirectoryEntry::name) > 0)
+      return Failure(std::string(kOldFormatError));
     Marks marks;
     const auto journal =
         read_journal(disk_, marks, find_journal_files(*entries), disk_.status(kCleanShutdownFile).ok());

@@ -173,7 +173,6 @@ inline constexpr size_t kProducerSnapshotSizeMax = 64 * kMiB;
 inline constexpr size_t kIndexFileSizeMax = 128 * kMiB;     // segment.index.bytes may ask for less
 inline constexpr size_t kAbortedIndexSizeMax = 512 * kMiB;  // enough for a segment full of aborted transactions
 inline constexpr size_t kSideFileSizeMax = 1024 * kMiB;     // a side file grows by 32 MiB for each TiB of its partition
-inline constexpr size_t kReplacementNoteSizeMax = 4 * kKiB;
 inline constexpr size_t kJournalFilesMax = 6;         // with more, which failed logs keep, a journal copies no batches
 inline constexpr size_t kJournalRoundSizeMax = kMiB;  // of the batches that one frame copies
 inline constexpr size_t kPartitionsPerDirectoryMax = 1'000'000;

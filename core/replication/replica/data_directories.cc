@@ -250,6 +250,8 @@ Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirector
     };
     auto started = LogDirectory::start(disk, jobs, sink, marks, entropy, std::move(logs), now);
     if (!started.ok()) {
+      if (started.error() == IoError::unsupported && disk.status(kOldCheckpointFile).ok())
+        return refuse(disk, kOldFormatError);
       return fail(disk, started.error(), "");
     }
     if (index > 0 && (*started)->find(metadata_partition()) != nullptr) {

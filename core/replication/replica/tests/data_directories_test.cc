@@ -102,6 +102,12 @@ TEST_F(DataDirectories, must_belong_to_the_given_cluster_and_node) {
   EXPECT_FALSE(cause_.has_value());
 }
 
+TEST_F(DataDirectories, one_in_the_format_from_before_the_journal_is_refused) {
+  write(0, kMetaPropertiesFile, kText);
+  write(0, "ottla.checkpoint", "otck");
+  EXPECT_THAT(open({0}), HasSubstr("a format that this version cannot read"));
+}
+
 TEST_F(DataDirectories, new_ones_get_the_cluster_id_of_the_others) {
   ASSERT_EQ(open({0}), "");
   const std::string cluster = opened_.cluster_id;

@@ -14,9 +14,6 @@
 namespace ottla {
 namespace {
 
-// Ottla had this file before it had a journal.
-constexpr std::string_view kOldCheckpointFile = "ottla.checkpoint";
-
 class DirectoryRecovery {
  public:
   DirectoryRecovery(LogHost& host, std::function<bool(const LogManifest&)> is_elsewhere)
@@ -24,6 +21,7 @@ class DirectoryRecovery {
 
   IoResult<RecoveredDirectory> run(size_t sync_all_above) {
     OTTLA_TRY(entries_, disk_.list(""));
+    if (has(kOldCheckpointFile)) return Failure(IoError::unsupported);
     std::vector<JournalFile> files = find_journal_files(entries_);
     if (has(kHighWatermarkFile)) OTTLA_TRY_DONE(remove_own_files(std::exchange(files, {})));
     const bool was_stopped = has(kCleanShutdownFile);
@@ -173,23 +171,14 @@ class DirectoryRecovery {
     return {};
   }
 
-  // The old checkpoint is the better one: it has a checksum, and it knows topics by their ids.
   IoResult<> read_checkpoints(std::map<TopicPartition, LogManifest>& logs) {
-    if (has(kOldCheckpointFile) && !has(kHighWatermarkFile)) {
-      OTTLA_TRY(const auto bytes, read_if_readable(disk_, kOldCheckpointFile, limits::kCheckpointFileSizeMax));
-      auto body = open_framed_file("otck", 3, limits::kCheckpointFileSizeMax, bytes.value_or(Bytes()));
-      if (body.ok()) {
-        read_old_checkpoint(*body, logs);
-        return IoResult<>();
-      }
-      report_damaged(kOldCheckpointFile, body.error());
-    }
     for (const std::string_view file : {kRecoveryPointFile, kLogStartFile}) {
       OTTLA_TRY(const auto bytes, read_if_readable(disk_, file, limits::kCheckpointFileSizeMax));
       if (!bytes.has_value()) continue;
       const auto lines = decode_offset_checkpoint(*bytes);
       if (!lines.ok()) {
-        report_damaged(file, lines.error());
+        host_.marks.hit(Mark::checkpoint_damaged);
+        host_.sink.warn("ignoring a damaged checkpoint", {{"file", file}, {"flaw", text(lines.error())}});
         continue;
       }
       is_checkpoint_read_ = true;
@@ -199,30 +188,6 @@ class DirectoryRecovery {
       }
     }
     return {};
-  }
-
-  void read_old_checkpoint(ByteReader& body, std::map<TopicPartition, LogManifest>& logs) {
-    constexpr size_t kEntrySizeMin = 103;
-    is_checkpoint_read_ = true;
-    (void)body.number<uint16_t>();  // flags
-    for (size_t left = body.count(kEntrySizeMin); left > 0; --left) {
-      const TopicPartition partition{std::string(body.bytes(body.number<uint16_t>()).text()),
-                                     PartitionIndex(body.number<int32_t>())};
-      const BytesView topic_id = body.bytes(sizeof(TopicId::bytes));
-      std::array<Offset, 10> fields;
-      for (Offset& field : fields) field = std::max(Offset(body.number<int64_t>()), Offset(0));
-      const auto log = logs.find(partition);
-      if (log == logs.end() || body.failed()) continue;
-      std::ranges::copy(topic_id, log->second.topic_id.bytes.begin());
-      log->second.status.log_start = fields[0];
-      log->second.import_end = fields[1];
-      log->second.status.high_watermark = fields[4];
-    }
-  }
-
-  void report_damaged(std::string_view file, FormatError error) {
-    host_.marks.hit(Mark::checkpoint_damaged);
-    host_.sink.warn("ignoring a damaged checkpoint", {{"file", file}, {"flaw", text(error)}});
   }
 
   // A log for which this fails keeps its copies, and its load tries again.
@@ -260,8 +225,7 @@ class DirectoryRecovery {
       OTTLA_TRY_DONE(disk_.sync_directory(""));
     }
     bool has_removed = false;
-    for (const std::string_view file :
-         {kCleanShutdownFile, kRecoveryPointFile, kLogStartFile, kCleanerFile, kOldCheckpointFile}) {
+    for (const std::string_view file : {kCleanShutdownFile, kRecoveryPointFile, kLogStartFile, kCleanerFile}) {
       if (has(file)) OTTLA_TRY_DONE(disk_.unlink(file));
       has_removed |= has(file);
     }

@@ -6,7 +6,7 @@
 //   has its manifest    is missing          is forgotten if it was being removed, or is in another data directory.
 //                                           Otherwise the directory is made again, and the load reports the damage
 //   has lost a record   is there            is imported at its first use
-//   does not know it    is there            is imported, with what the checkpoints of Kafka or of an earlier format say
+//   does not know it    is there            is imported, with what Kafka's checkpoints say
 //
 // Apache Kafka does not update the journal, so after Kafka all logs are imported. An imported log may lack records,
 // unless the shutdown was clean.
@@ -29,7 +29,8 @@ struct RecoveredDirectory {
 };
 
 // Opens the host's journal and sets `started_clean`. From here on a crash counts as an unclean shutdown. With copies for
-// `sync_all_above` logs or more, it syncs the whole disk instead of each file.
+// `sync_all_above` logs or more, it syncs the whole disk instead of each file. Fails with `unsupported`, and changes
+// nothing, if the directory has kOldCheckpointFile.
 IoResult<RecoveredDirectory> recover_directory(LogHost& host, size_t sync_all_above,
                                                const std::function<bool(const LogManifest&)>& is_elsewhere);
 

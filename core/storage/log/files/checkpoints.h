@@ -24,6 +24,10 @@ inline constexpr std::string_view kCleanerFile = "cleaner-offset-checkpoint";
 inline constexpr std::string_view kCleanShutdownFile = ".kafka_cleanshutdown";
 inline constexpr std::string_view kLeaderEpochFile = "leader-epoch-checkpoint";
 inline constexpr std::string_view kPartitionMetadataFile = "partition.metadata";
+// Only development builds from before the journal wrote this file. A directory that has it is refused.
+inline constexpr std::string_view kOldCheckpointFile = "ottla.checkpoint";
+inline constexpr std::string_view kOldFormatError =
+    "was written in a format that this version cannot read (it has ottla.checkpoint); use a new data directory";
 inline constexpr std::string_view kSideFile = "ottla.sums";
 
 // --- Names

@@ -5,8 +5,8 @@
 //   8   2   version
 //   10  ..  the body
 //
-//   FramedFileWriter file("otck", 1, out);   out.append(...), append_be(out, ...)   file.finish();
-//   OTTLA_TRY(ByteReader body, open_framed_file("otck", 1, size_max, bytes));
+//   FramedFileWriter file("otsm", 2, out);   out.append(...), append_be(out, ...)   file.finish();
+//   OTTLA_TRY(ByteReader body, open_framed_file("otsm", 2, size_max, bytes));
 #pragma once
 
 #include <string_view>

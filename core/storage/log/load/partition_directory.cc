@@ -5,24 +5,10 @@
 
 #include "core/foundation/io/whole_file.h"
 #include "core/foundation/model/limits.h"
-#include "core/storage/log/files/framed_file.h"
 #include "core/storage/log/segment/segment_scan.h"
 
 namespace ottla {
 namespace {
-
-// Removes the segments that a compacted one has replaced. They may hold a value whose tombstone is gone.
-IoResult<> unlink_originals(const PartitionDirectory& directory, Offset base, Offset end, PartitionFiles& files) {
-  // A process that was killed may have left the compacted file's name in the cache alone.
-  OTTLA_TRY_DONE(directory.sync());
-  const auto is_original = [&](Offset segment) { return segment > base && segment < end; };
-  for (const Offset segment : files.segments) {
-    if (is_original(segment)) OTTLA_TRY_DONE(unlink_segment(directory.disk, directory.name, segment));
-  }
-  std::erase_if(files.segments, is_original);
-  std::erase_if(files.snapshots, is_original);
-  return directory.sync();
-}
 
 // Kafka's compaction had made a segment durable and given it its ".swap" name. Some of its originals may be gone, so the
 // replacement is finished. A file that is not whole was never durable, and replaces nothing.
@@ -37,29 +23,19 @@ IoResult<> finish_swap(Offset base, const PartitionDirectory& directory, Partiti
   if (scan.stop() != SegmentScan::Stop::end) return {};
   directory.marks.hit(Mark::swap_to_finish);
   OTTLA_TRY_DONE(file->sync());
-  OTTLA_TRY_DONE(unlink_originals(directory, base, scan.content().end(), files));
+  // A process that was killed may have left the compacted file's name in the cache alone.
+  OTTLA_TRY_DONE(directory.sync());
+  // The originals must go, because they may hold a value whose tombstone is gone.
+  const auto is_original = [&](Offset segment) { return segment > base && segment < scan.content().end(); };
+  for (const Offset segment : files.segments) {
+    if (is_original(segment)) OTTLA_TRY_DONE(unlink_segment(directory.disk, directory.name, segment));
+  }
+  std::erase_if(files.segments, is_original);
+  std::erase_if(files.snapshots, is_original);
+  OTTLA_TRY_DONE(directory.sync());
   const auto at = std::ranges::lower_bound(files.segments, base);
   if (at == files.segments.end() || *at != base) files.segments.insert(at, base);
   return directory.disk.rename(swap, log);
-}
-
-// Before the journal, Ottla's compaction left a note with the end and the size of the new file and of the old one.
-IoResult<> apply_replacement_note(const Leftover& note, const PartitionDirectory& directory, PartitionFiles& files) {
-  constexpr size_t kNoteEntrySize = 20;
-  OTTLA_TRY(const auto bytes,
-            read_if_readable(directory.disk, directory.path(note.file), limits::kReplacementNoteSizeMax));
-  auto body = open_framed_file("otrm", 1, limits::kReplacementNoteSizeMax, bytes.value_or(Bytes()));
-  const Offset base = note.name.base;
-  if (!body.ok() || !std::ranges::binary_search(files.segments, base)) return {};
-  OTTLA_TRY(const FileStatus segment, directory.disk.status(directory.path(base, kLogSuffix)));
-  const bool is_renamed = !directory.disk.status(directory.path(base, kCleanedLogSuffix)).ok();
-  for (size_t index = 0, count = body->count(kNoteEntrySize); index < count; ++index) {
-    const Offset end(body->number<int64_t>());
-    const auto size = body->number<int64_t>();
-    (void)body->number<uint32_t>();
-    if (size == segment.size && (is_renamed || index > 0)) return unlink_originals(directory, base, end, files);
-  }
-  return {};
 }
 
 IoResult<std::optional<TopicId>> read_topic_id(const PartitionDirectory& directory) {
@@ -103,9 +79,8 @@ IoResult<PartitionFiles> list_partition_directory(const PartitionDirectory& dire
 IoResult<> resolve_leftovers(const PartitionDirectory& directory, bool is_import, PartitionFiles& files) {
   if (files.leftovers.empty()) return {};
   for (const Leftover& leftover : files.leftovers) {
-    if (!is_import || leftover.name.state != kSwapSuffix) continue;
-    if (leftover.name.suffix == kLogSuffix) OTTLA_TRY_DONE(finish_swap(leftover.name.base, directory, files));
-    if (leftover.name.suffix == kIndexSuffix) OTTLA_TRY_DONE(apply_replacement_note(leftover, directory, files));
+    if (is_import && leftover.name.state == kSwapSuffix && leftover.name.suffix == kLogSuffix)
+      OTTLA_TRY_DONE(finish_swap(leftover.name.base, directory, files));
   }
   // A new file counts only under its final name, and a ".deleted" one left the log before it got that name.
   for (const Leftover& leftover : std::exchange(files.leftovers, {})) {

@@ -53,7 +53,7 @@ struct PartitionFiles {
 
 IoResult<PartitionFiles> list_partition_directory(const PartitionDirectory& directory);
 // Removes the leftovers and corrects `files`. Without a journal that says what the segments are (`is_import`), it first
-// finishes a compaction that Kafka or an earlier format of Ottla has begun.
+// finishes a compaction that Kafka has begun.
 IoResult<> resolve_leftovers(const PartitionDirectory& directory, bool is_import, PartitionFiles& files);
 
 // Reads partition.metadata and returns the topic's id. `wanted` is the expected one; zero: any. A file that is missing

@@ -711,4 +711,17 @@ TEST(Journal, of_a_later_version_ends_the_start) {
   EXPECT_EQ(world.start().error(), IoError::unsupported);
 }
 
+TEST(Journal, a_directory_from_before_it_ends_the_start_and_stays_unchanged) {
+  LogWorld origin(13, settings_of(true), small_journal());
+  origin.create();
+  DiskImage image = DiskImage::of(origin.disk);
+  for (const JournalFile& file : journal_files(origin)) image.files.erase(file.name());
+  image.files["ottla.checkpoint"] = "otck";
+  image.files[std::string(kCleanShutdownFile)] = "{}";
+  LogWorld world(1);
+  image.write_to(world.disk);
+  EXPECT_EQ(world.start().error(), IoError::unsupported);
+  EXPECT_EQ(DiskImage::of(world.disk).files, image.files);
+}
+
 }  // namespace ottla::log_testing::journal_tests

@@ -2,9 +2,7 @@
 // what its log is afterwards.
 #include <gtest/gtest.h>
 
-#include "core/foundation/base/hex.h"
 #include "core/foundation/io/whole_file.h"
-#include "core/storage/log/files/framed_file.h"
 #include "core/storage/log/tests/load/recovery_testing.h"
 
 namespace ottla::log_testing {
@@ -331,48 +329,6 @@ TEST_F(Recovery, kafkas_checkpoints_may_be_missing_or_damaged) {
     }
     EXPECT_EQ(count(Mark::checkpoint_damaged), has_journal ? 0U : 2U);
     EXPECT_EQ(count(Mark::imported), has_journal ? 0U : 4U);
-  }
-}
-
-// The format without a journal has "ottla.checkpoint", and a note beside a segment that compaction has replaced.
-TEST_F(Recovery, an_import_reads_the_checkpoint_and_the_replacement_note_of_the_format_without_a_journal) {
-  fill();
-  const std::string first = names(kLogSuffix)[0];
-  const std::string second = names(kLogSuffix)[1];
-  const Offset merged_end = log().segments[2].base();
-  recovery_testing::unlink_journal(world.disk);
-  ASSERT_TRUE(world.disk.unlink("t-0/" + std::string(kSideFile)).ok());
-
-  BytesBuffer merged;
-  for (const std::string& path : {first, second}) merged.append(read_whole_file(world.disk, path, 1 << 20).value());
-  ASSERT_TRUE(replace_file(world.disk, first, merged.view()).ok());
-  BytesBuffer note;
-  FramedFileWriter note_file("otrm", 1, note);
-  append_be(note, uint32_t{1});
-  append_be(note, merged_end.value());
-  append_be(note, static_cast<int64_t>(merged.size()));
-  append_be(note, uint32_t{0});
-  note_file.finish();
-  ASSERT_TRUE(replace_file(world.disk, "t-0/00000000000000000000.index.swap", note.view()).ok());
-
-  BytesBuffer checkpoint;
-  FramedFileWriter checkpoint_file("otck", 3, checkpoint);
-  checkpoint.append(*hex_decode("00000000000100017400000000"));  // no flags, and one partition: t-0
-  const TopicId topic_id = LogWorld::topic_id("t");
-  checkpoint.append(BytesView(topic_id.bytes));
-  // The log start is the first field, and the high watermark the fifth.
-  for (const int64_t field : {2, 30, 0, 30, 25, 0, 0, -1, 0, -1}) append_be(checkpoint, field);
-  checkpoint_file.finish();
-  ASSERT_TRUE(replace_file(world.disk, "ottla.checkpoint", checkpoint.view()).ok());
-
-  expected.erase(expected.begin(), expected.lower_bound(2));
-  for (int start = 0; start < 2; ++start) {
-    world.crash();
-    EXPECT_EQ(world.read(world.ready()).values, expected);
-    EXPECT_EQ(log().last_high_watermark(), Offset(25));
-    EXPECT_FALSE(world.disk.status(second).ok());
-    EXPECT_FALSE(world.disk.status("ottla.checkpoint").ok());
-    EXPECT_TRUE(names(kSwapSuffix).empty());
   }
 }
 
