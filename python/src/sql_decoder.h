@@ -1,4 +1,5 @@
-// Decodes the keys and values of records into the columns of a stream or table. ottla/sql/serialization/decoding.py is its only user.
+// Decodes the keys and values of records into the columns of a stream or table.
+// ottla/sql/serialization/decoding.py is its only user.
 #pragma once
 
 #include <pybind11/pybind11.h>
