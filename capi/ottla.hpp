@@ -80,7 +80,7 @@ class Options {
 
   Options& set(std::string_view name, std::string_view value) {
     for (const std::string_view text : {name, value}) {
-      if (text.find('\0') != text.npos) throw std::invalid_argument("a setting's name or value has a null byte in it");
+      if (text.find('\0') != text.npos) throw std::invalid_argument("a setting's name or value contains a null byte");
     }
     throw_if(ottla_options_set(shared_->handle.get(), std::string(name).c_str(), std::string(value).c_str()));
     return *this;

@@ -373,7 +373,7 @@ TEST_F(CClient, names_the_partitions_that_a_topic_has) {
     producer.send("t", {.value = "x", .partition = 3}, 1);
     FAIL();
   } catch (const ottla::Error& error) {
-    EXPECT_THAT(error.what(), HasSubstr("topic t has no partition 3; it has 3, counted from 0"));
+    EXPECT_THAT(error.what(), HasSubstr("topic t has no partition 3; it has 3, numbered from 0"));
   }
   EXPECT_EQ(queue.poll(0).size(), 0U);
 }

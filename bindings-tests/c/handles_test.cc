@@ -45,7 +45,8 @@ TEST(CHandlesDeathTest, a_destroyed_handle_ends_the_process) {
   const char* text = nullptr;
   EXPECT_DEATH(ottla_error_destroy(ottla_cluster_bootstrap_servers(none, &text)),
                "ottla_cluster_bootstrap_servers: this ottla_cluster");
-  EXPECT_DEATH(ottla_cluster_destroy(none), "ottla_cluster_destroy: this ottla_cluster was destroyed or never was one");
+  EXPECT_DEATH(ottla_cluster_destroy(none),
+               "ottla_cluster_destroy: this ottla_cluster was destroyed or is not a valid handle");
   EXPECT_DEATH(ottla_options_destroy(reinterpret_cast<ottla_options*>(junk)), "this ottla_options was destroyed");
 }
 

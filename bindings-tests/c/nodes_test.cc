@@ -48,7 +48,7 @@ TEST_F(CNodes, are_paused_killed_and_started_again) {
   EXPECT_FALSE(ErrorPtr(ottla_cluster_resume_node(cluster.get(), 2)));
   EXPECT_FALSE(ErrorPtr(ottla_cluster_kill_node(cluster.get(), 2)));
   EXPECT_EQ(state(2), OTTLA_NODE_KILLED);
-  EXPECT_THAT(message_of(ErrorPtr(ottla_cluster_resume_node(cluster.get(), 2))), HasSubstr("node 2 does not run"));
+  EXPECT_THAT(message_of(ErrorPtr(ottla_cluster_resume_node(cluster.get(), 2))), HasSubstr("node 2 is not running"));
   EXPECT_FALSE(ErrorPtr(ottla_cluster_start_node(cluster.get(), 2)));
   EXPECT_EQ(state(2), OTTLA_NODE_RUNNING);
 }
@@ -62,7 +62,7 @@ TEST_F(CNodes, elect_another_controller_when_it_is_stopped) {
   ASSERT_FALSE(ErrorPtr(ottla_cluster_controller(cluster.get(), kNodeTimeoutMs, &second)));
   EXPECT_EQ(state(second), OTTLA_NODE_RUNNING);
   EXPECT_THAT(message_of(ErrorPtr(ottla_cluster_rolling_restart(cluster.get(), kNodeTimeoutMs))),
-              HasSubstr("does not run"));
+              HasSubstr("is not running"));
   EXPECT_FALSE(ErrorPtr(ottla_cluster_start_node(cluster.get(), first)));
   EXPECT_FALSE(ErrorPtr(ottla_cluster_rolling_restart(cluster.get(), kNodeTimeoutMs)));
 }
@@ -80,7 +80,7 @@ TEST_F(CNodes, are_added_while_the_earlier_bootstrap_servers_stay_valid) {
 
 TEST_F(CNodes, have_links_that_are_cut_and_heal) {
   EXPECT_FALSE(ErrorPtr(ottla_cluster_cut_link(cluster.get(), 1, 3)));
-  EXPECT_THAT(message_of(ErrorPtr(ottla_cluster_cut_link(cluster.get(), 3, 1))), HasSubstr("is cut already"));
+  EXPECT_THAT(message_of(ErrorPtr(ottla_cluster_cut_link(cluster.get(), 3, 1))), HasSubstr("is already cut"));
   EXPECT_FALSE(ErrorPtr(ottla_cluster_heal_link(cluster.get(), 3, 1)));
   EXPECT_THAT(message_of(ErrorPtr(ottla_cluster_heal_link(cluster.get(), 1, 3))), HasSubstr("is not cut"));
 }
@@ -91,7 +91,7 @@ TEST_F(CNodes, are_waited_for_until_every_replica_is_in_sync) {
   EXPECT_FALSE(ErrorPtr(ottla_cluster_kill_node(cluster.get(), 3)));
   const ErrorPtr late(ottla_cluster_wait(cluster.get(), 0));
   EXPECT_EQ(ottla_error_code(late.get()), OTTLA_ERROR_TIMED_OUT);
-  EXPECT_THAT(message_of(late), HasSubstr("t-0: node 3, which has a replica, does not run"));
+  EXPECT_THAT(message_of(late), HasSubstr("t-0: node 3, which has a replica, is not running"));
   EXPECT_FALSE(ErrorPtr(ottla_cluster_start_node(cluster.get(), 3)));
   EXPECT_FALSE(ErrorPtr(ottla_cluster_wait(cluster.get(), kNodeTimeoutMs)));
 }

@@ -174,7 +174,7 @@ TEST(CLogDeathTest, destroying_its_own_cluster_ends_the_process) {
         const ClusterPtr cluster = log.open();
         ::pause();
       },
-      "ottla_cluster_destroy: the cluster's own log cannot destroy it");
+      "ottla_cluster_destroy: the cluster's log callback cannot destroy it");
 }
 
 TEST(CLog, gets_more_lines_at_lower_levels) {

@@ -91,7 +91,7 @@ def test_the_reference_has_every_operation_with_its_arguments(api):
             "not found. (schema registry error 40401)",
         ),
         ("produce", {"topic": "T", "value": "x" * (2 << 20)}, 409, "max.request.size allows 1048576"),
-        ("reset_offsets", {"group": "g", "topic": "T", "to": "7"}, 409, "has the offsets 0 to 0"),
+        ("reset_offsets", {"group": "g", "topic": "T", "to": "7"}, 409, "has offsets 0 to 0"),
         ("list_offsets", {"timestamps": [1] * 40_000}, 400, "timestamps: expects at most 16"),
         ("fault/melt", {"node": 1}, 400, "kill, stop, restart"),
         ("fault/kill", {"node": 4}, 400, "there is no node 4"),

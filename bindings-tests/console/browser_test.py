@@ -324,7 +324,7 @@ def test_a_mirror_shows_its_source_and_its_problem(nodes, tab):
         with ottla.Mirror(source, nodes.kafka, schemas=False).start():
             tab.go("/mirrors").sees("mirroredmirroring0", source.bootstrap_servers).audit()
             source.delete_topic("mirrored")
-            tab.sees("stalled", "the source has no such topic any more")
+            tab.sees("stalled", "the topic no longer exists at the source")
     nodes.kafka.delete_topic("mirrored")
 
 
@@ -362,7 +362,7 @@ def test_a_killed_leader_shows_and_a_lost_console_greys_the_page_and_recovers(tm
         tab = open_tab(nodes[1].console + "/#/topics/orders").sees("led by node 2")
         nodes[2].stop(signal.SIGKILL)
         tab.sees("Node 2 is down. Writes go on").lacks("led by node 2")
-        tab.audit().go("/").sees("degraded", "Start node 2 again", "Node 2 left the ISR of orders-0").audit()
+        tab.audit().go("/").sees("degraded", "Restart node 2.", "Node 2 left the ISR of orders-0").audit()
         tab.sees("The chart lacks the past of node 2")
         nodes[1].stop(signal.SIGKILL)
         tab.sees("This page shows the state of", "The console does not respond").sees(

@@ -60,7 +60,7 @@ def test_a_cluster_is_broken_and_healed_from_outside(tmp_path):
         ("inject --delay 3", "--delay: expects a duration such as 300ms"),
         ("kill one", "NODE: expects a number, not one"),
         ("kill", "NODE is required"),
-        ("melt", 'has no command "melt", only inject'),
+        ("melt", 'has no command "melt"; its commands are inject'),
     ],
 )
 def test_a_wrong_command_line_is_refused(line, message):
@@ -83,9 +83,9 @@ def test_a_production_node_refuses(tmp_path):
     with started(tmp_path, listeners) as node:
         node.address = f"127.0.0.1:{port}"
         for line in ("kill 1", f"kill 1 --console {node.url}", f"requests --console {node.url}"):
-            assert "faults are only for `ottla node --dev`" in node.fault(line, code=1)
+            assert "faults require `ottla node --dev`" in node.fault(line, code=1)
         joining = ["node", "--dev", 1, "--data", tmp_path / "other", "--join", node.address]
-        assert "--dev: is a cluster of its own" in program(*joining, code=2)
+        assert "--dev: runs a standalone cluster" in program(*joining, code=2)
 
 
 def test_a_read_only_console_and_a_get_change_nothing(tmp_path):

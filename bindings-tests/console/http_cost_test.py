@@ -324,10 +324,10 @@ def test_what_is_small_in_the_cluster_and_large_in_the_console(target):
 
     target.call("create_topic", topic="wide", partitions=140)
     reset = {"group": LONG_GROUP, "topic": "wide", "to": "earliest"}
-    assert "too long names" in target.operate("reset_offsets", **reset)[1]
+    assert "names too long" in target.operate("reset_offsets", **reset)[1]
     for partition in range(140):
         target.call("reset_offsets", **reset, partition=partition)
-    assert "too long names" in target.operate("describe_group", group=LONG_GROUP)[1]
+    assert "names too long" in target.operate("describe_group", group=LONG_GROUP)[1]
 
     assert register(target, "large", "JSON", {"properties": {f"p{at}": {} for at in range(10_000)}})
     ids = [register(target, f"small{at}", "JSON", {"$ref": "large", "title": str(at)}, ["large"]) for at in range(20)]

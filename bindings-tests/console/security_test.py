@@ -182,7 +182,7 @@ def test_ottla_console_gives_its_credentials_only_to_the_browser_that_has_its_li
     with running("console", "--command-config", config, "--port", 0, folder=tmp_path) as process:
         assert Api(process.url, logs_in=False).status("list_users", {}) == 401
         assert "admin" in str(Api(process.url).list_users())
-        with pytest.raises(Refused, match="was used already"):
+        with pytest.raises(Refused, match="has already been used"):
             Api(process.url)
         assert Api(process.stdout.readline().split()[-1]).session()["faults"] is False
 

@@ -86,7 +86,7 @@ def command(program, *words):
         sentence(summary),
         usage,
         [argument(*entry) for heading in ("Positionals", "Options") for entry in entries(text, heading)],
-        re.findall(r"--[a-z-]+", "".join(re.findall(r"^Also takes (.*?);", text, re.M))),
+        re.findall(r"--[a-z-]+", "".join(re.findall(r"^Also accepts (.*?);", text, re.M))),
         [command(program, *words, name) for name, _ in entries(text, "Subcommands")],
     )
 

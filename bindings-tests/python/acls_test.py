@@ -274,7 +274,7 @@ def test_a_worker_needs_only_to_read_its_group_and_its_topic(secure, caplog):
         assert error_name(work) == "GROUP_AUTHORIZATION_FAILED"
         secure.allow(READ, GROUP, "workers")
         assert error_name(work) == "TOPIC_AUTHORIZATION_FAILED"
-        assert "cannot give a new group its settings" in caplog.text
+        assert "cannot configure a new group" in caplog.text
         secure.allow(READ, TOPIC, "orders")
         assert work() == b"tea"
 

@@ -203,7 +203,7 @@ def test_moves_go_on_after_a_timeout_and_can_be_cancelled():
         for _ in range(4):
             cluster.topic("orders").send(os.urandom(900_000))
             cluster.flush()
-        with pytest.raises(ottla.Error, match="not complete yet. They go on"):
+        with pytest.raises(ottla.Error, match="not complete yet. They continue in the background"):
             cluster.admin.drain(1, timeout=2)
         (move,) = cluster.admin.list_moves()
         assert (move["topic"], move["from"]) == ("orders", [1])

@@ -284,7 +284,7 @@ def test_a_timeout_says_what_it_waits_for_and_the_cluster_catches_up_later(clust
         ottla.connect(cluster.bootstrap_servers, acks=1, enable_idempotence=False) as kafka,
     ):
         write(kafka.topic("t"), b"b")
-        with pytest.raises(ottla.TimedOutError, match=r"time has advanced, but node \d waits for the .* of t-0"):
+        with pytest.raises(ottla.TimedOutError, match=r"time has advanced, but node \d is waiting for the .* of t-0"):
             cluster.advance_time(days=8, timeout=1)
     eventually(lambda: topic.partitions()[0].start_offset == 2)
 

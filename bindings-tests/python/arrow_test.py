@@ -136,9 +136,9 @@ def test_headers_may_be_sliced_lists_or_maps(topic):
 @pytest.mark.parametrize(
     "columns, error",
     [
-        ("'a' as key", "column value is not there"),
+        ("'a' as key", "column value is missing"),
         ("1 as value", "column value has the wrong type .* expects bytes or text"),
-        ("'a' as value, 'b' as keys", "column keys is no part of a record"),
+        ("'a' as value, 'b' as keys", "column keys is not part of a record"),
         ("'a' as value, date '2020-01-01' as timestamp", "column timestamp has the wrong type"),
         ("'a' as value, 1.5 as partition", "column partition has the wrong type"),
         ("'a' as value, ['h'] as headers", "column headers has the wrong type"),
@@ -384,7 +384,10 @@ def test_a_transaction_has_the_records_and_offsets_of_several_topics(kafka, topi
                     raise KeyError
         with pytest.raises(ottla.Error, match="only in a transaction"):
             out.send_offsets(name, {(name, 0): 9})
-        with pytest.raises(ottla.Error, match="expects one group"), producer.transaction() as out:
+        with (
+            pytest.raises(ottla.Error, match="can include only one group"),
+            producer.transaction() as out,
+        ):
             out.send_offsets(name, {(name, 0): 9})
             out.send_offsets("other", {(name, 0): 9})
     with kafka.transactional(name):  # it waits for the markers

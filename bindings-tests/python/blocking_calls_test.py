@@ -183,7 +183,7 @@ cluster.close()
 print(cluster.closed)
 """
     )
-    assert "INVALID_STATE" in (output := program.line()) and "own log" in output
+    assert "INVALID_STATE" in (output := program.line()) and "log callback" in output
     assert program.line() == "False True"
     assert program.line() == "True"
     program.end()

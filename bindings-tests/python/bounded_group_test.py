@@ -78,7 +78,7 @@ def test_a_part_of_the_partitions_is_not_the_end(kafka, name, caplog):
         with topic.consume(name):
             eventually(kafka.group(name).members)
             drained = pool.submit(drain, topic)
-            eventually(lambda: drained.done() or "waits for records that another member holds" in caplog.text)
+            eventually(lambda: drained.done() or "waiting for records held by another member" in caplog.text)
         assert drained.result(SECONDS) == list(range(100))
 
 
@@ -100,7 +100,7 @@ def test_two_jobs_do_not_wait_for_each_other_for_ever(kafka, servers, name, capl
     ):
         one, other = pool.map(run, [own, own], timeout=SECONDS)
     assert one | other == set(range(100))
-    assert ("is alive but does not commit" in caplog.text) != commits
+    assert ("is alive but has not committed" in caplog.text) != commits
 
 
 @pytest.mark.parametrize("partitions", [1, 3])

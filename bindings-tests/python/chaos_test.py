@@ -59,7 +59,7 @@ def test_its_end_heals_its_own_faults_and_no_others(cluster):
 def test_it_takes_no_second_node_down(cluster):
     cluster.nodes[0].kill()
     chaos = cluster.chaos(KILLS_NODE_2)
-    assert wait_for(cluster, chaos, "kill")[-1] == "chaos has skipped kill: a node has another fault"
+    assert wait_for(cluster, chaos, "kill")[-1] == "chaos skipped kill: a node has another fault"
     chaos.heal()
     assert [node.state for node in cluster.nodes] == ["killed", "running", "running"]
 
@@ -87,7 +87,7 @@ def test_batches_in_flight_are_stored_once_and_in_order(cluster):
 
 def test_healing_and_closing_end_it(cluster):
     wait_for(cluster, cluster.chaos(KILLS_NODE_2), "is killed")
-    with pytest.raises(ottla.Error, match="under chaos already"):
+    with pytest.raises(ottla.Error, match="chaos is already running"):
         cluster.chaos()
     cluster.heal()
     assert cluster.faults() == []

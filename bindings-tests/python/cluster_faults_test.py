@@ -259,7 +259,7 @@ def test_a_refusal_says_why(one, three, topic, name):
         (lambda: three.move_leader("nothing"), "no topic"),
         (lambda: three.move_leader(topic, 1), "the topic has 1 partition"),
         (lambda: three.move_leader(topic, to=4), "no node 4"),
-        (lambda: three.unclean_election(topic), "no replica is behind .* make a follower slow"),
+        (lambda: three.unclean_election(topic), "no replica is behind .* slow down a follower"),
         (lambda: three.unclean_election("__consumer_offsets"), "internal"),
     ]:
         with pytest.raises(ottla.Error, match=reason):

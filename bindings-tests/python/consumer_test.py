@@ -81,7 +81,7 @@ def test_partitions_are_assigned_manually(kafka, numbers):
             consumer.commit()
         with pytest.raises(ottla.Error, match="INVALID_STATE: this consumer does not have .*-7"):
             consumer.seek((numbers.name, 7), 0)
-        with pytest.raises(ottla.Error, match="only a member of a group can subscribe"):
+        with pytest.raises(ottla.Error, match="only a group member can subscribe"):
             consumer.subscribe(numbers.name)
 
 
@@ -203,7 +203,7 @@ def test_another_subscription_replaces_the_first(kafka, numbers):
         consumer.subscribe([other.name])
         assert poll_until(consumer, 1) == [77]
         assert consumer.assignment() == {(other.name, 0)}
-        with pytest.raises(ottla.Error, match="subscribes or assigns partitions manually, not both"):
+        with pytest.raises(ottla.Error, match="can subscribe or assign partitions manually, but not both"):
             consumer.assign([])
 
 

@@ -180,7 +180,7 @@ def test_a_backup_keeps_a_group_and_a_topic_that_it_may_no_longer_describe(targe
 
 def test_a_topic_of_the_target_is_never_touched(source, target, tmp_path):
     target.topic("paid").send(b"own").result()
-    with pytest.raises(ottla.TopicExistsError, match="has paid already"):
+    with pytest.raises(ottla.TopicExistsError, match="already has paid"):
         ottla.Mirror(source, target, topics="paid").start()
     with pytest.raises(ottla.Error, match="are the same cluster"):
         ottla.Mirror(target, target).start()
@@ -262,7 +262,7 @@ def test_each_side_of_a_move_has_its_own_schema_ids(source, target):
     assert (price.id, refund.id) == (2, 1_000_001)
     warnings = ottla.Mirror(source, target).promote()["warnings"]
     [warning] = [text for text in warnings if "whose mirror is still empty" not in text]
-    assert "copied as a deleted version, so that its id 2 answers" in warning
+    assert "copied as a deleted version, so that its id 2 still resolves" in warning
     assert target.subject("shared").schema().id == refund.id
     with urllib.request.urlopen(f"{target.schema_registry_url}/schemas/ids/2") as page:
         assert b"price" in page.read()
@@ -291,7 +291,9 @@ def test_verify_finds_an_id_that_names_two_schemas(source, target):
     target.subject("other-value").register('"string"')
     ottla.Mirror(source, target, schemas=False).start().close()
     [difference] = ottla.Mirror(source, target).verify()["differences"]
-    assert difference == "schema 1 of subject orders-value is another schema at the target, of subject other-value"
+    assert (
+        difference == "schema 1 of subject orders-value is a different schema at the target, under subject other-value"
+    )
 
 
 def test_a_deleted_topic_keeps_its_schema(source, target, tmp_path):
@@ -326,7 +328,9 @@ def test_a_restore_ends_by_naming_what_it_has_left_out_or_changed(target, tmp_pa
     words = [PATH, "restore", tmp_path, "--bootstrap-server", target.bootstrap_servers]
     output = subprocess.run(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=True).stdout
     ending = output.partition("ottla: ")[2]
-    assert "left out 1 ACL, which --acls copies" in ending and "orders (1 of 3)" in ending and "Restored" not in ending
+    assert (
+        "left out 1 ACL; use --acls to copy ACLs" in ending and "orders (1 of 3)" in ending and "Restored" not in ending
+    )
     settings = {each["name"]: each["value"] for each in target.admin.describe_settings("topic", "orders")}
     assert settings["min.insync.replicas"] == "2"
     with ottla.Cluster(secure=True) as secure:
@@ -431,14 +435,18 @@ def test_a_copier_ends_with_its_parent(script, source, tmp_path):
     [
         (lambda kafka, path: ottla.Mirror(7, kafka).start(), TypeError, "source: expects a Cluster"),
         (lambda kafka, path: ottla.Mirror("nowhere", kafka).start(), ottla.Error, "expects host:port"),
-        (lambda kafka, path: ottla.Mirror(kafka, kafka, topics="*").status(), ottla.Error, "not a regular expression"),
+        (
+            lambda kafka, path: ottla.Mirror(kafka, kafka, topics="*").status(),
+            ottla.Error,
+            "not a valid regular expression",
+        ),
         (lambda kafka, path: ottla.Mirror(kafka, kafka, topics=[]), ValueError, "at least one"),
         (lambda kafka, path: ottla.Mirror(kafka, kafka).promote(), ottla.Error, "no mirror topics"),
         (lambda kafka, path: ottla.Archive(path).backup(kafka, keep="a month"), ottla.Error, "such as 30s"),
         (lambda kafka, path: ottla.Archive(path).restore(kafka), ottla.Error, "there is no backup"),
         (lambda kafka, path: ottla.Archive(path).restore(kafka, until=5), TypeError, "until: expects"),
         (lambda kafka, path: ottla.Archive("gs://bucket").backups(), ottla.Error, "a directory, or s3://"),
-        (lambda kafka, path: ottla.Archive("s3://key:secret@bucket").backups(), ottla.Error, "variables AWS_"),
+        (lambda kafka, path: ottla.Archive("s3://key:secret@bucket").backups(), ottla.Error, "AWS_. variables"),
         (lambda kafka, path: ottla.Cluster(restore=path / "missing"), ottla.Error, "is missing"),
     ],
 )

@@ -109,7 +109,7 @@ def test_wrong_calls_are_refused(three):
     for operation, arguments, message in [
         ("melt", {}, "there is no operation melt, only .*heal"),
         ("kill", {}, "kill: needs the argument node"),
-        ("kill", {"node": "one"}, 'expects the number of a node, not "one"'),
+        ("kill", {"node": "one"}, 'expects a node number, not "one"'),
         ("kill", {"nodes": 1}, "has no argument nodes, only node"),
         ("remove", {"id": 99}, "there is no fault 99"),
     ]:

@@ -55,7 +55,7 @@ except ottla.Error as error:
 
 def test_many_nodes_get_the_descriptors_that_the_process_may_have():
     assert run_with_descriptors(1024, 4096) == ""
-    assert "40 nodes need at least 1280 file descriptors, and the process may have 1024" in run_with_descriptors(
+    assert "40 nodes need at least 1280 file descriptors, but the process is limited to 1024" in run_with_descriptors(
         1024, 1024
     )
 

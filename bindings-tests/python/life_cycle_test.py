@@ -42,7 +42,7 @@ def test_a_stopped_leader_has_handed_over_and_shut_down_cleanly(three):
     assert (leader.state, leader.alive) == ("stopped", False)
     assert (three.data_directory / f"node-{leader.number}/.kafka_cleanshutdown").exists()
     assert leader.number not in three.topic("orders").partitions()[0].isr
-    with pytest.raises(ottla.Error, match="does not run"):
+    with pytest.raises(ottla.Error, match="is not running"):
         leader.stop()
     send(three, range(100, 200))
     three.heal()
@@ -61,7 +61,7 @@ def test_a_power_cut_takes_nothing_from_stopped_nodes(nodes):
         for node in cluster.nodes:
             node.stop()
         for call in (cluster.add_node, lambda: cluster.controller):
-            with pytest.raises(ottla.Error, match="too few nodes run to have a controller"):
+            with pytest.raises(ottla.Error, match="too few nodes are running to elect a controller"):
                 call()
         assert cluster.fault("power_cut")["lost"] == []
         cluster.heal()
@@ -150,7 +150,11 @@ def test_a_rolling_restart_stops_no_node_while_a_replica_is_behind():
 
 
 def test_a_rolling_restart_needs_all_nodes_and_links(three):
-    for fault, problem in {"kill": "node 3 does not run", "pause": "node 3 is paused", "cut": "a link is cut"}.items():
+    for fault, problem in {
+        "kill": "node 3 is not running",
+        "pause": "node 3 is paused",
+        "cut": "a link is cut",
+    }.items():
         three.fault(fault, node=3)
         with pytest.raises(ottla.Error, match=problem):
             three.rolling_restart()
@@ -196,7 +200,7 @@ def test_one_node_grows_into_a_cluster_that_can_do_without_it(secure):
 @pytest.mark.parametrize("secure", [False, True])
 def test_a_directory_grows_from_one_node_as_the_errors_say(tmp_path, secure):
     with ottla.Cluster(tmp_path, secure=secure) as cluster:
-        with pytest.raises(ottla.Error, match="move all but ottla.secure into a new folder node-1"):
+        with pytest.raises(ottla.Error, match="move everything except ottla.secure into a new folder node-1"):
             cluster.add_node()
         send(cluster, range(100))
     entries = [entry for entry in tmp_path.iterdir() if entry.name != "ottla.secure"]
@@ -206,7 +210,7 @@ def test_a_directory_grows_from_one_node_as_the_errors_say(tmp_path, secure):
     with ottla.Cluster(tmp_path, nodes=2, secure=secure) as cluster:
         cluster.add_node()
         cluster.create_topic("everywhere", replication_factor=3).send(b"tea").result()
-    with pytest.raises(ottla.SettingError, match="has the data of at least 3 nodes"):
+    with pytest.raises(ottla.SettingError, match="holds the data of at least 3 nodes"):
         ottla.Cluster(tmp_path, nodes=2, secure=secure)
     with ottla.Cluster(tmp_path, nodes=3, secure=secure) as cluster:
         cluster.rolling_restart()

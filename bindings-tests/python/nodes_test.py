@@ -58,10 +58,10 @@ def test_all_nodes_can_be_killed_and_started_again(cluster):
 
 def test_a_node_in_the_wrong_state_or_with_a_wrong_number_is_refused(cluster):
     node = cluster.nodes[0]
-    with pytest.raises(ottla.Error, match="node 1 runs already"):
+    with pytest.raises(ottla.Error, match="node 1 is already running"):
         node.restart()
     node.kill()
-    with pytest.raises(ottla.Error, match="node 1 does not run"):
+    with pytest.raises(ottla.Error, match="node 1 is not running"):
         node.kill()
     node.restart()
     with pytest.raises(ottla.Error, match="there is no node 4; the cluster has nodes 1 to 3"):
@@ -128,7 +128,7 @@ def test_a_cut_link_heals_at_the_end_of_its_block(cluster):
 def test_a_node_can_be_cut_off_from_all_others(cluster):
     topic = create(cluster, "cut-off")
     cut = cluster.cut(cluster.leader("cut-off"))
-    with pytest.raises(ottla.Error, match="the link between nodes . and . is cut already"):
+    with pytest.raises(ottla.Error, match="the link between nodes . and . is already cut"):
         cluster.cut(cluster.leader("cut-off"))
     cut.heal()
     cut.heal()

@@ -207,7 +207,7 @@ def test_no_job_is_lost_and_no_confirmed_one_returns_while_nodes_fail(partitions
                 try:
                     queue.commit()
                 except ottla.Error as error:
-                    assert "may come again" in str(error)
+                    assert "may be redelivered" in str(error)
                     continue
                 confirmed.add(job.value)
                 pauses.append(time.monotonic() - asked_at)

@@ -148,7 +148,7 @@ def test_jobs_that_are_held_too_long_go_to_another_worker(servers, jobs, name, c
             loop = iter(queue)
             next(loop)
             assert rest(jobs) == [(0, 2), (1, 2), (2, 1), (3, 1)]
-            with pytest.raises(ottla.Error, match="some jobs may come again"):
+            with pytest.raises(ottla.Error, match="some jobs may be redelivered"):
                 queue.commit()
             assert list(loop) == [], "a job was started without its lock"
     assert f"2 jobs from offset 0 of {name}-0" in caplog.text and "max.poll.interval.ms" in caplog.text

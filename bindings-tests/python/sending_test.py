@@ -351,7 +351,7 @@ def test_a_refusal_for_size_names_the_limit_and_its_setting(setting):
                 send()
         with pytest.raises(ottla.Error, match=f"max.request.size allows {2**22}"):
             small.send(bytes(2**22))
-        with pytest.raises(ottla.Error, match=f"at most {50 * 2**20}, whatever max.request.size is"):
+        with pytest.raises(ottla.Error, match=f"at most {50 * 2**20}, regardless of max.request.size"):
             small.send(bytes(50 * 2**20))
 
 

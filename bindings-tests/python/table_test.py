@@ -172,9 +172,9 @@ def test_a_column_that_cannot_be_json_or_the_key_is_named(orders):
         orders.send_many(polars.DataFrame({"id": [1], "picture": [b"x"]}))
     with pytest.raises(ottla.Error, match="column place.since has a type that cannot become JSON"):
         orders.send_many(polars.DataFrame({"place": [{"since": datetime.timedelta(1)}]}))
-    with pytest.raises(ottla.Error, match="column id has neither text nor integers, so it cannot be the key"):
+    with pytest.raises(ottla.Error, match="column id is neither text nor integer, so it cannot be the key"):
         orders.send_many(polars.DataFrame({"id": [1.5]}), key="id")
-    with pytest.raises(ottla.Error, match="column eye is not there"):
+    with pytest.raises(ottla.Error, match="column eye is missing"):
         orders.send_many(polars.DataFrame({"id": [1]}), key="eye")
     assert list(orders.read()) == []
 
@@ -193,7 +193,7 @@ def test_a_column_may_have_the_times_of_the_records(orders):
     orders.send_many(frame, timestamp="at")
     found = {record.value["id"]: record.timestamp for record in orders.read()}
     assert (found[0], found[1]) == (moment, moment + datetime.timedelta(milliseconds=1)) and found[2] > before
-    with pytest.raises(ottla.Error, match="column id has no timestamps, so it cannot be the timestamp"):
+    with pytest.raises(ottla.Error, match="column id does not hold timestamps, so it cannot be the timestamp"):
         orders.send_many(frame, timestamp="id")
     with pytest.raises(TypeError, match="timestamp: expects the name of a field"):
         orders.send_many([{"id": 1}], timestamp=moment)

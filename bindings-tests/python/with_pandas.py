@@ -82,13 +82,13 @@ class Counts:
 @pytest.mark.parametrize("value", ["json", Counts])
 @pytest.mark.parametrize("way", [{}, {"key": lambda row: None}])
 def test_columns_of_the_same_name_are_refused(kafka, value, way):
-    with pytest.raises((ValueError, ottla.Error), match=r"total is there twice|same name: \['total"):
+    with pytest.raises((ValueError, ottla.Error), match=r"total appears twice|same name: \['total"):
         sent(kafka, pyarrow.table([[1], [2]], names=["total", "total"]), value, **way)
 
 
 @pytest.mark.parametrize("way", [{}, {"key": lambda row: None}])
 def test_fields_of_the_same_name_are_refused(kafka, way):
-    with pytest.raises((ValueError, ottla.Error), match=r"a\.b is there twice|duplicate field"):
+    with pytest.raises((ValueError, ottla.Error), match=r"a\.b appears twice|duplicate field"):
         sent(kafka, pyarrow.table({"a": pyarrow.StructArray.from_arrays([[1], [2]], ["b", "b"])}), **way)
 
 

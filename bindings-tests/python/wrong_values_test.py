@@ -65,7 +65,7 @@ def things(kafka):
         (
             'plain.send(b"x", partition=7)',
             LookupError,
-            "topic wrong-values has no partition 7; it has 2, counted from 0",
+            "topic wrong-values has no partition 7; it has 2, numbered from 0",
         ),
         ('plain.send(b"x", timestamp="soon")', ValueError, "timestamp: expects milliseconds, a datetime"),
         (
@@ -84,7 +84,7 @@ def things(kafka):
             "key: expects a function that takes a value, or the name of a field, not 5",
         ),
         ('plain.read(last="3")', TypeError, "last: expects a whole number of 1 or more, not '3'"),
-        ("plain.read(partition=7)", LookupError, "topic wrong-values has no partition 7; it has 2, counted from 0"),
+        ("plain.read(partition=7)", LookupError, "topic wrong-values has no partition 7; it has 2, numbered from 0"),
         (
             "plain.read(start=1.5)",
             TypeError,

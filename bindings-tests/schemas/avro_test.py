@@ -57,13 +57,13 @@ LIST = record(next=["null", "R"])
         ('{"type": "array"}', 'lacks "items"'),
         (record(a="Strng"), 'the field R.a has the unknown type "Strng"'),
         (record(a=["int", "int"]), 'the field R.a has "int" twice in a union'),
-        (record(a=["int", ["long"]]), "a union in a union"),
+        (record(a=["int", ["long"]]), "a union inside a union"),
         (record("a-b"), 'the invalid name "a-b"'),
         (record("int"), "a primitive type"),
         (record("n" * 600), "at most 512 bytes"),
         (record(a=fixed(1), b=fixed(2)), "the type F has two different definitions"),
         (record(a=("int", {"order": "up"})), "expects ascending, descending or ignore"),
-        ({**record(), "fields": [{"name": "a", "type": "int"}] * 2}, "the field R.a comes twice"),
+        ({**record(), "fields": [{"name": "a", "type": "int"}] * 2}, "the field R.a appears twice"),
         (enum("A", "A"), "the symbol A twice"),
         (enum("A", default="B"), "expects one of its symbols"),
         (fixed(-1), 'no valid "size"'),
@@ -215,7 +215,7 @@ def test_the_encoder_takes_the_branch_that_keeps_the_value(driver, definition, v
         (record(a="int"), '{"a":1,"b":2}', 'has the unknown member "b"'),
         (record(a="int"), "{}", "the field a is missing"),
         (record(a=array("int")), '{"a":[1,1.5]}', "the field a[1] is 1.5; expects an integer"),
-        (["null", record(a="int")], '{"a":2147483648}', "the field a is 2147483648; expects an integer of 32 bits"),
+        (["null", record(a="int")], '{"a":2147483648}', "the field a is 2147483648; expects a 32-bit integer"),
         ("double", str(2**53 + 1), "that a double holds exactly"),
         ("double", str(2**64 + 1), "that a double holds exactly"),
         ("float", "1e39", "the range of a float"),
@@ -235,8 +235,8 @@ def test_the_encoder_refuses_what_it_would_change(driver, definition, value, mes
 @pytest.mark.parametrize(
     ("definition", "payload", "message"),
     [
-        (record(a="boolean"), b"\2", "the field a is no boolean"),
-        (record(a={"type": "map", "values": "string"}), b"\2\2k\2\xff\0", 'the field a["k"] is no text'),
+        (record(a="boolean"), b"\2", "the field a is not a boolean"),
+        (record(a={"type": "map", "values": "string"}), b"\2\2k\2\xff\0", 'the field a["k"] is not text'),
         ("int", long(2**31), "expects an int"),
         ("long", b"\xff" * 11, "more than 64 bits"),
         ("string", long(-1), "a negative length"),
@@ -285,5 +285,5 @@ def test_branches_that_fail_late_take_bounded_time(driver):
 
 def test_small_records_cannot_multiply_a_large_default(driver):
     many = of(array(record(a=(array("null"), {"default": [None] * 1000}), b="int")))
-    with refused("takes its default too often"):
+    with refused("uses its default too often"):
         driver.decode(many, long(5000) + bytes(5001), writer=of(array(record(b="int"))))

@@ -85,10 +85,10 @@ def test_the_meaning_includes_the_references(driver):
         ("7", "#: is 7; expects a schema"),
         (closed(a={"type": "int"}), '#/properties/a/type: is "int"; expects "object"'),
         ({"required": True}, "#/required: is true; expects an array"),
-        ({"minLength": -1}, "#/minLength: is -1; expects an integer from 0 on"),
+        ({"minLength": -1}, "#/minLength: is -1; expects a non-negative integer"),
         ({"multipleOf": 0}, "#/multipleOf: is 0; expects a number above 0"),
         ({**DRAFT_2020, "items": [STRING]}, "has prefixItems for tuples"),
-        (ref("a"), 'leads nowhere; expects "$defs" in #'),
+        (ref("a"), 'cannot be resolved; expects "$defs" in #'),
         ({"$ref": "http://127.0.0.1:1/a#/b"}, 'add a reference with the name "http://127.0.0.1:1/a"'),
         ({"$ref": "file:///etc/passwd"}, "nothing is fetched"),
         ({"anyOf": [STRING, {"$ref": "#"}]}, "leads into a loop of $ref"),
@@ -183,7 +183,7 @@ def test_a_pattern_that_cannot_be_run_prevents_only_validation(driver):
         (
             union(A=variant("a"), B=variant("b")),
             union(A=variant("a"), C=variant("c"), B=variant("b")),
-            "$: no branch of the reader's oneOf takes all that the writer allows",
+            "$: no branch of the reader's oneOf accepts everything that the writer allows",
         ),
     ],
 )
@@ -236,7 +236,7 @@ def test_decoding_keeps_every_member_that_the_schema_describes(driver, document)
     ("members", "message"),
     [
         (AT, "$.id: is missing"),
-        (f'{AT},"id":{2**63}', "expects an integer that fits 64 bits"),
+        (f'{AT},"id":{2**63}', "expects an integer that fits in 64 bits"),
         (f'{AT},"id":1,"weights":{{"a":{2**53 + 1}}}', "$.weights.a: is 9007199254740993; expects a number that"),
         ('"id":1,"at":"2026-01-31T23:59:00"', "expects a timestamp with a time zone"),
         ('"id":1,"at":"2026-01-31T23:59:00.0000001Z"', "would be rounded"),

@@ -333,7 +333,7 @@ def test_an_encoder_drops_and_rounds_nothing(driver, fields, value, reason):
     [
         ("int32 a = 1;", b"\x10\x01", "no field with the number 2"),
         ("int32 a = 1;", b"\x0a\x00", "M.a has a value that is not of the type int32"),
-        ("int32 a = 1;", b"\x08\x01\x00", "no field's tag"),
+        ("int32 a = 1;", b"\x08\x01\x00", "not a field tag"),
         ("string a = 1;", b"\x0a\x01\xff", "M.a is not UTF-8"),
         ("repeated fixed32 a = 1;", b"\x0a\x03abc", "M.a ends inside a value"),
         ("2 required int32 a = 1;", b"", "M.a is required"),

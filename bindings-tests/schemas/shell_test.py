@@ -152,7 +152,7 @@ def test_lines_are_stored_in_confluents_wire_format(shell, name, schema, payload
     assert shell("consume", "orders", "--group", "billing") == '{"id":7}\n'
     assert shell("consume", "orders", "--raw").encode("latin-1") == framed(id, payload) + b"\n"
     error = shell.fails("produce", "orders", input='{"id": 8}\n{"id": "x"}\n{"id": 9}\n')
-    assert "line 2: the value does not fit version 1 of subject orders-value" in error
+    assert "line 2: the value does not match version 1 of subject orders-value" in error
     assert shell("consume", "orders") == '{"id":7}\n{"id":8}\n'
 
 
@@ -241,7 +241,7 @@ def test_a_record_that_does_not_decode_is_printed_and_reported(shell):
     shell.store("orders", framed(id, b"\x80"), framed(id, b"\x02"))
     done = shell.run("consume", "orders")
     assert (done.returncode, done.stdout) == (1, framed(id, b"\x80") + b'\n{"id":1}\n')
-    assert b"partition orders-0, offset 0: the value does not decode: schema id 1: " in done.stderr
+    assert b"partition orders-0, offset 0: the value cannot be decoded: schema id 1: " in done.stderr
 
 
 def test_a_follower_decodes_a_schema_that_came_after_its_start(shell):
@@ -280,7 +280,7 @@ def test_topics_without_schemas_leave_the_registry_alone(shell):
 def test_the_option_names_another_registry(shell, tmp_path):
     shell.add("orders-value", record(ID))
     with new_shell(tmp_path, **{"ottla.schema.registry.listener": "off"}) as bare:
-        assert "the cluster names no schema registry" in bare.fails("schema", "list")
+        assert "the cluster advertises no schema registry" in bare.fails("schema", "list")
         other = ("--schema-registry", shell.cluster.schema_registry_url)
         bare("produce", "orders", *other, input='{"id": 1}\n')
         assert bare("consume", "orders", *other) == '{"id":1}\n'
@@ -295,7 +295,10 @@ def test_a_cluster_with_schemas_but_without_a_registry_warns_once(tmp_path):
         written = bare.run("produce", "orders", "--key-separator", ";", input="a;\0\0\0\0\1\2\n")
         read = bare.run("consume", "orders")
         for done in (written, read):
-            assert (done.returncode, done.stderr.count(b"the cluster has schemas, but its registry is off")) == (0, 1)
+            assert (done.returncode, done.stderr.count(b"the cluster has schemas, but its registry is disabled")) == (
+                0,
+                1,
+            )
         assert read.stdout.decode() == bare("consume", "orders", "--raw") == "\0\0\0\0\1\2\n"
 
 
@@ -327,7 +330,7 @@ def test_a_secure_cluster_takes_the_clients_credentials(tmp_path):
 def test_add_show_list_and_delete(shell):
     file = shell.file(record(ID))
     assert shell("schema", "add", "a/b", file) == "Added version 1 of subject a/b, with id 1.\n"
-    assert shell("schema", "add", "a/b", file) == "This is version 1 of subject a/b already, with id 1.\n"
+    assert shell("schema", "add", "a/b", file) == "This is already version 1 of subject a/b, with id 1.\n"
     shell.add("a/b", record(ID, NOTE))
     shell.add(":.eu:events", PROTO, name="o.proto")
     assert json.loads(shell("schema", "show", "a/b")) == record(ID, NOTE)
@@ -345,7 +348,7 @@ def test_add_show_list_and_delete(shell):
     assert shell("schema", "list", "a", "--deleted", "--json") == ""
     assert "there is no subject a/b" in shell.fails("schema", "show", "a/b")
     assert "error 40401" in shell.fails("schema", "delete", "a/b", "--permanent")
-    assert "--type is avro" in shell.fails("schema", "add", "a/b", shell.file(record(ID), "order.txt"))
+    assert "set --type to avro" in shell.fails("schema", "add", "a/b", shell.file(record(ID), "order.txt"))
     assert "error 42201" in shell.fails("schema", "add", "a/b", shell.file("{"))
 
 
@@ -417,7 +420,7 @@ def test_an_import_copies_what_follows_a_refusal(target):
     }
     with other_registry(lambda path: (200, pages[path]) if path in pages else (404, {"error_code": 40401})) as (url, _):
         error = target.fails("schema", "import", url)
-    assert "version 1 of subject a is not imported" in error and "the config of a is not imported" in error
+    assert "version 1 of subject a was not imported" in error and "the config of a was not imported" in error
     assert target.rest("GET", "/subjects") == ["b"]
     assert target.rest("GET", "/config/b")["compatibilityLevel"] == "NONE"
     assert target.add("a", '"long"') == 3  # it is not left in the mode IMPORT

@@ -181,7 +181,7 @@ def test_the_reason_reaches_send_many_and_the_shell(cluster):
         topic.send_many([b"tea"])
     command = [OTTLA, "produce", "reasons", "--raw", "--bootstrap-server", cluster.bootstrap_servers]
     done = subprocess.run(command, input="tea\n", capture_output=True, text=True, timeout=60)
-    assert done.returncode != 0 and "line 1 is not stored: INVALID_RECORD: The value names no schema" in done.stderr
+    assert done.returncode != 0 and "line 1 was not stored: INVALID_RECORD: The value names no schema" in done.stderr
 
 
 def test_a_batch_may_not_name_countless_schemas(cluster):

@@ -144,7 +144,7 @@ ottla_error* export_records(const char* function, ottla_reader* reader, RecordSt
   if (ottla_error* error = check(reader, function)) return error;
   if (reader->follow) {
     return fail(ErrorCode::invalid_argument,
-                std::string(function) + ": a reader with follow=true has no end, so it is no table");
+                std::string(function) + ": a reader with follow=true has no end, so it cannot be read as a table");
   }
   state.reader.reset(reader);
   stream->get_schema = get_record_schema;

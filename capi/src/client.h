@@ -50,7 +50,8 @@ template <class Start>
 [[nodiscard]] ottla_error* start_operation(ottla_queue* queue, uint64_t tag, const char* function, Start&& start) {
   if (ottla_error* error = check(queue, function)) return error;
   if (queue->events->reserve() == 0) {
-    return fail(ErrorCode::queue_full, std::string(function) + ": too many results wait in the queue; take them first");
+    return fail(ErrorCode::queue_full,
+                std::string(function) + ": too many results are waiting in the queue; take them first");
   }
   start(Waiter(queue->events, tag));
   return nullptr;

@@ -44,7 +44,7 @@ ottla_error* get_text(const ottla_cluster* handle, const char* function, const c
 
 ottla_error* reject_in_log_callback(const char* function, const char* what) {
   return fail(ErrorCode::invalid_state,
-              std::string(function) + ": the cluster's own log cannot " + what + "; do that in another thread");
+              std::string(function) + ": the cluster's log callback cannot " + what + "; do that in another thread");
 }
 
 // Does something with the nodes of an open cluster. Only one caller at a time does.
@@ -225,7 +225,7 @@ ottla_error* ottla_cluster_close(ottla_cluster* cluster) noexcept {
 void ottla_cluster_destroy(ottla_cluster* cluster) noexcept {
   if (cluster != nullptr && cluster->is_alive() && cluster->is_in_this_process() &&
       cluster->cluster->is_logging_here()) {
-    ottla::capi::abort_on_misuse(__func__, "the cluster's own log cannot destroy it");
+    ottla::capi::abort_on_misuse(__func__, "the cluster's log callback cannot destroy it");
   }
   ottla::capi::destroy(cluster, __func__);
 }

@@ -24,7 +24,7 @@ void abort_on_misuse(const char* function, const std::string& why) {
 }
 
 void abort_on_invalid_handle(const char* function, const char* type_name) {
-  abort_on_misuse(function, std::string("this ") + type_name + " was destroyed or never was one");
+  abort_on_misuse(function, std::string("this ") + type_name + " was destroyed or is not a valid handle");
 }
 
 ottla_error* forked_handle_error(const char* function, const char* type_name, pid_t owner) {

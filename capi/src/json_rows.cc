@@ -279,7 +279,7 @@ Result<JsonCell, ClientError> JsonCell::make(const ArrowSchema& schema, const st
     const std::string part_path = (path.empty() ? "" : path + ".") + (name == nullptr ? "" : name);
     OTTLA_TRY(JsonCell part, make(*schema.children[i], part_path, names_non_finite));
     if (!names.insert(part.name_).second)
-      return Failure(column_error(part_path, "is there twice; rename one, or leave it out"));
+      return Failure(column_error(part_path, "appears twice; rename one, or leave it out"));
     cell.parts_.push_back(std::move(part));
   }
   return cell;
@@ -389,18 +389,18 @@ Result<void, ClientError> JsonRows::read_schema(const ArrowSchema& schema) {
   OTTLA_TRY(table_, JsonCell::make(schema, "", is_binary));
   if (!key_name_.empty()) {
     key_ = table_->find(key_name_);
-    if (key_ == nullptr) return Failure(column_error(key_name_, "is not there"));
+    if (key_ == nullptr) return Failure(column_error(key_name_, "is missing"));
     if (!key_->is_text() && !key_->is_integer()) {
-      return Failure(
-          column_error(key_name_, "has neither text nor integers, so it cannot be the key; cast it to text"));
+      return Failure(column_error(key_name_, "is neither text nor integer, so it cannot be the key; cast it to text"));
     }
   }
   if (!timestamp_name_.empty()) {
     timestamp_ = table_->find(timestamp_name_);
-    if (timestamp_ == nullptr) return Failure(column_error(timestamp_name_, "is not there"));
+    if (timestamp_ == nullptr) return Failure(column_error(timestamp_name_, "is missing"));
     if (!timestamp_->is_timestamp()) {
-      return Failure(column_error(timestamp_name_,
-                                  "has no timestamps, so it cannot be the timestamp; name one with dates and times"));
+      return Failure(column_error(
+          timestamp_name_,
+          "does not hold timestamps, so it cannot be the timestamp; choose a column with dates and times"));
     }
   }
   return {};
@@ -418,7 +418,7 @@ Result<void, ClientError> JsonRows::add_value(const ArrowArray& batch, int64_t r
   if (text_.find(kUnprintable) != text_.npos) {
     return refuse(
         "column " + table_->unprintable_field(row) +
-        " has NaN, an infinity or a date outside the years 0 to 9999, which JSON cannot express; make it null");
+        " has NaN, an infinity or a date outside the years 0 to 9999, which JSON cannot express; replace it with null");
   }
   const auto time = timestamp_ == nullptr ? std::nullopt : timestamp_->timestamp(row + batch.offset);
   if (time && time->ms() < 0) return refuse("its timestamp is before 1970, which a record cannot have");

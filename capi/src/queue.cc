@@ -21,7 +21,7 @@ ottla_error* ottla_queue_fd(ottla_queue* queue, int32_t* fd) noexcept {
   *fd = 0;
   if (ottla_error* error = check(queue, __func__)) return error;
   const int number = queue->events->descriptor();
-  if (number < 0) return fail(ErrorCode::out_of_resources, std::string(__func__) + ": no descriptor is left");
+  if (number < 0) return fail(ErrorCode::out_of_resources, std::string(__func__) + ": out of file descriptors");
   *fd = number;
   return nullptr;
 }

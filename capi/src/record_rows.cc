@@ -32,10 +32,10 @@ RecordRows::RecordRows(ArrowArrayStream& stream, Encoding key, Encoding value)
 Result<void, ClientError> RecordRows::read_schema(const ArrowSchema& schema) {
   std::set<std::string> names;
   for (const ArrowColumn& column : table_.emplace(schema, "").parts()) {
-    if (!names.insert(column.path()).second) return Failure(column_error(column.path(), "is there twice"));
+    if (!names.insert(column.path()).second) return Failure(column_error(column.path(), "appears twice"));
     OTTLA_TRY_DONE(read_column(column));
   }
-  if (!names.contains("value")) return Failure(column_error("value", "is not there; it has the records' values"));
+  if (!names.contains("value")) return Failure(column_error("value", "is missing; it must hold the records' values"));
   for (Payload* payload : {&key_, &value_}) {
     if (payload->column == nullptr || payload->column->kind() != ArrowColumn::Kind::text) payload->encoding = {};
   }
@@ -62,7 +62,7 @@ Result<void, ClientError> RecordRows::read_column(const ArrowColumn& column) {
                "timestamps, or milliseconds since 1970");
   }
   if (name == "offset") return {};
-  return Failure(column_error(name, "is no part of a record; expects value, key, timestamp, headers and partition"));
+  return Failure(column_error(name, "is not part of a record; expects value, key, timestamp, headers and partition"));
 }
 
 Result<void, ClientError> RecordRows::bind(const ArrowArray& batch) { return table_->bind(batch, batch.length); }
@@ -97,7 +97,7 @@ Result<void, ClientError> RecordRows::add_row(int64_t row, Timestamp now) {
   if (value_.encoding.schema) OTTLA_TRY_DONE(encode(value_, record.value));
   if (timestamp_ != nullptr && !timestamp_->is_null(row)) {
     const auto ms = timestamp_->milliseconds(row);
-    if (!ms) return Failure(column_error("timestamp", "has a time before 1970 or too far ahead for a record"));
+    if (!ms) return Failure(column_error("timestamp", "has a time before 1970 or too far in the future for a record"));
     record.timestamp = Timestamp::from_ms(*ms);
   }
   if (headers_ != nullptr) OTTLA_TRY_DONE(add_headers(row));

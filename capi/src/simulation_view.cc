@@ -32,7 +32,8 @@ std::string exact_ms(Duration time) {
 Duration read_ms(const char* name, std::string_view text) {
   constexpr double kMsMax = 1e9;
   const double ms = parse_double(text).value_or(-1);
-  if (!(ms >= 0 && ms <= kMsMax)) admin::Arguments::refuse(name, "milliseconds from 0 on, not " + std::string(text));
+  if (!(ms >= 0 && ms <= kMsMax))
+    admin::Arguments::refuse(name, "a non-negative number of milliseconds, not " + std::string(text));
   return Duration::from_ns(std::llround(ms * 1e6));
 }
 
@@ -87,7 +88,7 @@ class Replay {
  public:
   Replay(const admin::Arguments& given, const std::function<bool()>& must_stop) : must_stop_(must_stop) {
     const auto seed = JsonValue::of_digits(given.text("seed", "1")).unsigned_integer();
-    if (!seed) admin::Arguments::refuse("seed", "the digits of a number from 0 on");
+    if (!seed) admin::Arguments::refuse("seed", "a non-negative number, as a string of digits");
     sim::LabOptions options{.seed = *seed, .node_count = given.count("nodes", 3, 1, limits::kProcessNodesMax)};
     for (const auto& [name, value] : given.settings("settings")) options.settings[name] = value.value_or("");
     for (const std::string& text : given.texts("steps")) steps_.push_back(read_step(text));
@@ -184,9 +185,8 @@ class Replay {
  private:
   void check_time() const {
     if (monotonic_now() < deadline_ && !must_stop_()) return;
-    throw admin::Error(
-        ErrorCode::invalid_state,
-        "this simulation takes too long to replay; the console has stopped at " + exact_ms(lab_->now()) + " ms");
+    throw admin::Error(ErrorCode::invalid_state, "this simulation takes too long to replay; the console stopped at " +
+                                                     exact_ms(lab_->now()) + " ms");
   }
   void run_to(Duration time) {
     do {

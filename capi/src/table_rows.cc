@@ -30,9 +30,9 @@ ClientError TableRows::stream_error() {
 Result<void, ClientError> TableRows::open() {
   ArrowSchema schema{};
   if (stream_.get_schema(&stream_, &schema) != 0) return Failure(stream_error());
-  Result<void, ClientError> read =
-      Failure(ClientError{ErrorCode::invalid_argument,
-                          "this is no table: it has no columns; send a single column as a list of its values"});
+  Result<void, ClientError> read = Failure(
+      ClientError{ErrorCode::invalid_argument,
+                  "this is not a table, because it has no columns; send a single column as a list of its values"});
   if (std::string_view(schema.format) == "+s") read = read_schema(schema);
   schema.release(&schema);
   return read;

@@ -422,7 +422,7 @@ void TypedColumn::integer(int64_t value) {
   Node& node = *next_;
   if (node.layout == Layout::json) return write_json([&] { json_.integer(value); });
   if (value < node.lowest || value > node.highest) [[unlikely]] {
-    return fail("field " + std::string(node.name) + " is " + std::to_string(value) + ", which is no valid " +
+    return fail("field " + std::string(node.name) + " is " + std::to_string(value) + ", which is not a valid " +
                 (node.type->kind == DataType::Kind::time ? "time of day" : "date"));
   }
   if (!grow(kCellSize)) return;

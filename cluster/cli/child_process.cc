@@ -72,7 +72,7 @@ std::vector<std::string> command_after_dashes(const CLI::App& subcommand, const 
   if (command.empty()) command = {"--"};
   if (command[0] != "--") {
     throw CLI::ValidationError(command[0],
-                               "is no option of ottla " + subcommand.get_name() + "; the command follows after --");
+                               "is not an option of ottla " + subcommand.get_name() + "; put the command after --");
   }
   command[0] = program;
   return command;

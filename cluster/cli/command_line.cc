@@ -79,7 +79,7 @@ class CommandLineReader {
       if (has("-h") || has("--help") || (path_.empty() && has("--version"))) return std::move(normalized_);
     }
     if (command_->get_require_subcommand_min() > 0)
-      throw UsageError(title() + " needs a command: " + listed_subcommands() + "; --help says more");
+      throw UsageError(title() + " needs a command: " + listed_subcommands() + "; see --help");
     refuse_other_meanings();
     while (next_ < words_.size()) normalized_.push_back(words_[next_++]);
     return std::move(normalized_);
@@ -128,7 +128,7 @@ class CommandLineReader {
     if (is_short && rest.size() > 1 && rest[0] == '=') throw UsageError(name + ": expects a space before its value");
     if (rest.empty() && next_ == words_.size()) throw UsageError(name + ": expects a value");
     const std::string value = rest.empty() ? words_[next_++] : rest.substr(is_short ? 0 : 1);
-    if (value.empty() && chooses_target(*option)) throw UsageError(name + ": expects a value that is not empty");
+    if (value.empty() && chooses_target(*option)) throw UsageError(name + ": expects a non-empty value");
     normalized_.push_back(our_name);
     normalized_.push_back(ours == our_name ? value : ours.substr(our_name.size() + 1) + value);
   }
@@ -149,7 +149,8 @@ class CommandLineReader {
     }
     if (path_ == "produce" && has("-t") && argument_count_ > 0 && !has("-l"))
       throw UsageError(
-          "kcat would send the file as one record, but ottla sends a record for each line; -l asks for that");
+          "kcat would send the file as one record, but ottla sends one record per line; pass -l if that is what you "
+          "want");
     if (path_ != "group reset" || has("--execute") || has("--dry-run")) return;
     // With these, Kafka's tool changes nothing by default.
     for (const char* option : {"--reset-offsets", "--to-earliest", "--to-latest", "--to-offset", "--shift-by"}) {
@@ -166,7 +167,7 @@ class CommandLineReader {
     if (find_subcommand(program_, word) != nullptr) return suggest("ottla " + word);
     if (find_option(command_, "--" + word) != nullptr) return suggest(title() + " --" + word);
     const std::string nearest = nearest_name(word == "ls" ? "list" : word, subcommand_names(*command_));
-    return nearest.empty() ? text + ", only " + listed_subcommands() : suggest(title() + " " + nearest);
+    return nearest.empty() ? text + "; its commands are " + listed_subcommands() : suggest(title() + " " + nearest);
   }
 
   [[nodiscard]] std::string unknown_option(const std::string& name) const {
@@ -176,7 +177,7 @@ class CommandLineReader {
     for (size_t at = next_ - 1; needs_command && at < words_.size(); ++at) {
       const std::string& word = words_[at];
       if (const auto advice = find_advice(path_, word)) return text + std::string(*advice);
-      if (find_subcommand(*command_, word) != nullptr) return text + "options follow the command " + word;
+      if (find_subcommand(*command_, word) != nullptr) return text + "put options after the command " + word;
       if (!path_.empty() && word.starts_with("--") && find_subcommand(*command_, word.substr(2)) != nullptr)
         return text + "did you mean `" + title() + " " + word.substr(2) + "`?";
     }
@@ -186,7 +187,7 @@ class CommandLineReader {
     if (const std::string nearest = nearest_name(bare, long_option_names(command_)); !nearest.empty())
       return text + "did you mean --" + nearest + "?";
     if (needs_command) return text + "it needs a command first: " + listed_subcommands();
-    return text + (command_->get_allow_extras() ? "the command follows after --" : "--help lists its options");
+    return text + (command_->get_allow_extras() ? "put the command after --" : "--help lists its options");
   }
 
   const CLI::App& program_;

@@ -31,7 +31,7 @@ void name_outer_options(CLI::App& program) {
     }
     for (CLI::App* inner : command->get_subcommands(all)) {
       if (!inner->get_fallthrough() || names.empty()) continue;
-      inner->footer("Also takes " + names + "; `ottla " + command->get_name() + " --help` explains them.");
+      inner->footer("Also accepts " + names + "; see `ottla " + command->get_name() + " --help`.");
     }
   }
 }

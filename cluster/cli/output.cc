@@ -88,7 +88,7 @@ bool is_output_closed(Duration wait) {
 void ask_for_confirmation() {
   (void)std::fflush(stdout);
   if (::isatty(STDIN_FILENO) == 0)
-    throw CommandError("there is no terminal to ask for confirmation; expects --yes. Nothing was changed");
+    throw CommandError("there is no terminal to ask for confirmation; pass --yes. Nothing was changed");
   (void)std::fputs("Type yes to continue: ", stderr);
   char answer[8] = {};
   if (std::fgets(answer, sizeof answer, stdin) == nullptr || std::string_view(answer) != "yes\n")

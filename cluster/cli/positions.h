@@ -20,8 +20,8 @@ struct PositionRange {
   int64_t shift = 0;  // offsets to add to the start
 };
 inline constexpr const char* kOffsetOptionHelp =
-    "beginning, end, an offset, -N before the end, +N after the beginning, FIRST:END, or s@MS and e@MS for the "
-    "times to start and stop at";
+    "beginning, end, an offset, -N before the end, +N after the beginning, FIRST:END, or s@MS and e@MS for the start "
+    "and stop times";
 // The values of --offset.
 PositionRange read_offset_options(const std::vector<std::string>& values);
 

@@ -71,7 +71,7 @@ std::string find_profile(const std::string& name) {
 
 void add_profile(const std::string& name, const std::vector<Property>& properties) {
   const std::string path = profile_path(name);
-  if (std::filesystem::exists(path)) throw CommandError("profile " + name + " exists already; edit " + path);
+  if (std::filesystem::exists(path)) throw CommandError("profile " + name + " already exists; edit " + path);
   std::string text;
   for (const Property& property : properties)
     text += property.name + "=" + escape_property_value(property.value) + "\n";

@@ -28,7 +28,7 @@ void check(const Result<void, SettingError>& result) {
 void add_client_options(CLI::App& command, RecordClientOptions& options) {
   add_connection_options(command, options.bootstrap, options.config);
   add_registry_option(command, options.registry);
-  command.add_option("-X,--set", options.settings, "a setting of Kafka's producers or consumers, as name=value")
+  command.add_option("-X,--set", options.settings, "A Kafka producer or consumer setting, as name=value.")
       ->allow_extra_args(false);
 }
 
@@ -56,7 +56,7 @@ std::shared_ptr<SharedClient> connect_to_cluster(const ClientSettings& settings,
   auto client = SharedClient::start(settings.client());
   if (!client.ok()) throw CommandError(client.error().text);
   const auto connected = (*client)->connect(monotonic_now() + kConnectTimeout);
-  if (!connected.ok()) throw CommandError(connected.error().text + "; " + option + " names other nodes");
+  if (!connected.ok()) throw CommandError(connected.error().text + "; use " + option + " to try other nodes");
   return std::move(client).value();
 }
 

@@ -40,13 +40,13 @@ RecordFormat::RecordFormat(std::string_view format) {
     if (found == "%T")
       throw CommandError("--format: %T is the timestamp in kcat, but the topic's length in rpk; the timestamp is %d");
     if (found.find_first_of("tpodksvhKSV%{}", 1) != 1)
-      throw CommandError("--format: " + found + " is no placeholder" + expects);
+      throw CommandError("--format: " + found + " is not a placeholder" + expects);
     if (format.substr(at + 2).starts_with('{'))
       throw CommandError("--format: " + found + " takes no modifiers; %{ prints a brace, and --json prints any bytes");
     literals_.push_back(unescape("--format", format.substr(0, at)));
     placeholders_ += found[1];
   }
-  if (placeholders_.empty()) throw CommandError("--format has no placeholder" + expects + ". --json prints JSON");
+  if (placeholders_.empty()) throw CommandError("--format has no placeholder" + expects + ". For JSON, use --json");
   literals_.push_back(unescape("--format", format));
 }
 

@@ -39,7 +39,7 @@ NewTopic read_topic_option(const std::string& text) {
   int32_t count = 0;
   if (!CLI::detail::lexical_cast(text.substr(colon + 1), count) || count < 1) {
     throw OperationError(ErrorCode::bad_setting,
-                         "--topic " + text + ": expects a name, or a name and its partitions as in orders:3");
+                         "--topic " + text + ": expects a name, or a name and a partition count, such as orders:3");
   }
   return {.name = text.substr(0, colon), .partition_count = count};
 }
@@ -49,7 +49,8 @@ std::vector<NewTopic> read_topic_options(const std::vector<std::string>& texts) 
   for (const std::string& text : texts) {
     const NewTopic& topic = topics.emplace_back(read_topic_option(text));
     if (std::ranges::find(topics, topic.name, &NewTopic::name)->partition_count == topic.partition_count) continue;
-    throw OperationError(ErrorCode::bad_setting, "--topic " + text + ": it is named before, with other partitions");
+    throw OperationError(ErrorCode::bad_setting,
+                         "--topic " + text + ": already given with a different partition count");
   }
   return topics;
 }
@@ -60,8 +61,7 @@ ClusterOptions embedded_options(const TestClusterOptions& given) {
   for (const auto& [name, value] : loaded.given) {
     if (name != "ottla.join" && name != "controller.quorum.voters" && name != "controller.quorum.bootstrap.servers")
       continue;
-    throw OperationError(ErrorCode::bad_setting,
-                         name + ": a cluster for tests has no other nodes; expects --nodes instead");
+    throw OperationError(ErrorCode::bad_setting, name + ": a test cluster has no other nodes; use --nodes instead");
   }
   for (const std::string& warning : loaded.warnings) print_error(warning, 0);
   // The tests own the terminal, and the faults that they cause are no news to them.
@@ -136,7 +136,7 @@ std::future<void> watch_end_of_tests(int input) {
     (void)::sigwait(&signals, &number);
     stop.set_value();
     std::this_thread::sleep_for(kStopTimeMax);
-    ::_exit(print_error("the cluster has not stopped within 30 seconds", kNodeFailed));
+    ::_exit(print_error("the cluster did not stop within 30 seconds", kNodeFailed));
   }).detach();
   return requested;
 }
@@ -145,13 +145,13 @@ std::future<void> watch_end_of_tests(int input) {
 
 void add_settings_options(CLI::App& command, SettingsSource& source) {
   command.add_option("--config", source.file, "A file of settings in Kafka's properties syntax.")->type_name("FILE");
-  command.add_option("--set", source.assignments, "One setting, which overrides the file's. May be repeated.")
+  command.add_option("--set", source.assignments, "A setting that overrides the file. May be repeated.")
       ->type_name("NAME=VALUE")
       ->allow_extra_args(false);
   command.add_flag_callback(
       "--env", [&source] { source.environment = environment_of_process(); },
-      "Takes settings from the variables KAFKA_* and OTTLA_*, as the image apache/kafka does: KAFKA_NODE_ID is "
-      "node.id. They override the file's, and --set overrides them.");
+      "Take settings from the KAFKA_* and OTTLA_* variables, as the apache/kafka image does: KAFKA_NODE_ID sets "
+      "node.id. They override the file, and --set overrides them.");
 }
 
 CLI::Option* add_topic_option(CLI::App& command, std::vector<std::string>& topics) {

@@ -65,7 +65,7 @@ void ShownRows::print(const TextTable& table, std::string_view rows) const {
   std::fputs(table.text().c_str(), stdout);
   if (!is_cut()) return;
   const std::string note = wrapped("... ", std::to_string(indexes_.size()) + " of " + std::to_string(count_) + " " +
-                                               std::string(rows) + ". --all shows all.");
+                                               std::string(rows) + ". Use --all to see the rest.");
   std::fputs(note.c_str(), stdout);
   // A filter such as grep would drop the note, and its user would take a row that is not shown for missing.
   if (is_read_by_program() && ::isatty(STDERR_FILENO) != 0) std::fputs(note.c_str(), stderr);

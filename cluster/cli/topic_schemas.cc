@@ -19,8 +19,8 @@ std::optional<T> TopicSubject::found(Result<T, ClientError> result) const {
   if (result.ok()) return std::move(*result);
   if (result.error().code == ErrorCode::resource_not_found) return std::nullopt;
   throw CommandError("cannot look up the subject " + name_ + ": " + std::string(error_name(result.error().code)) +
-                     ": " + result.error().text + "; --raw takes the bytes as they are, and " + kRegistryOption +
-                     " names another registry");
+                     ": " + result.error().text + "; use --raw for raw bytes, or " + kRegistryOption +
+                     " for another registry");
 }
 
 // A registry that nobody has used stays untouched, and need not be reachable.
@@ -31,8 +31,8 @@ bool TopicSubject::may_exist() const {
   static bool has_warned = false;
   if (!std::exchange(has_warned, true)) {
     (void)std::fprintf(stderr,
-                       "ottla: the cluster has schemas, but its registry is off or out of reach, so the bytes are "
-                       "taken as they are; %s names a registry, and --raw does without\n",
+                       "ottla: the cluster has schemas, but its registry is disabled or unreachable, so raw bytes are "
+                       "used; specify a registry with %s, or pass --raw\n",
                        kRegistryOption);
   }
   return false;

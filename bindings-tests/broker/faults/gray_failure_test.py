@@ -347,7 +347,7 @@ def test_clients_leave_a_leader_whose_syncs_hang(tmp_path, id, is_controller):
     with contextlib.closing(Fleet(tmp_path, SETTINGS)) as nodes:
         nodes[id].before = with_environment(hanging_syncs(flag))
         nodes.start()
-        expect_failover(nodes, id, is_controller, tmp_path, lambda: existing(flag), "hangs: a sync has not finished")
+        expect_failover(nodes, id, is_controller, tmp_path, lambda: existing(flag), "is hung: a sync has been running")
 
 
 @for_each_node
@@ -385,7 +385,7 @@ def test_clients_leave_a_leader_whose_second_directory_hangs(tmp_path, id, is_co
             assert not is_created_in_second("two")
         for name in names:
             assert is_created_in_second(name) and not is_created_in_second(f"after-{name}")
-        diagnosis = f"{second} on node {id} hangs: a sync has not finished"
+        diagnosis = f"{second} on node {id} is hung: a sync has been running"
         expect_failover(nodes, id, is_controller, tmp_path, hang, diagnosis, names, suite.stress(False, True))
 
 
@@ -442,7 +442,7 @@ def test_clients_leave_a_leader_that_is_cut_off(tmp_path, is_one_way, id, is_con
                 assert response["controller_id"] == -1, "the node is not isolated"
                 assert sorted(broker["node_id"] for broker in response["brokers"]) == [1, 2, 3]
 
-        expect_failover(nodes, id, is_controller, tmp_path, cut_off, f"Node {id} runs, but is cut off")
+        expect_failover(nodes, id, is_controller, tmp_path, cut_off, f"Node {id} is running, but is cut off")
 
 
 # --- A clock that is wrong, and a volume that is not mounted
@@ -494,4 +494,4 @@ def test_the_diagnosis_names_another_cluster_at_the_address_of_a_node(tmp_path):
         nodes[1].data = tmp_path / "unmounted"
         nodes[1].settings["node.id"] = 9  # with its old id, it would stop as soon as another node connects to it
         nodes[1].start().await_ready()
-        eventually(lambda: "runs at the address of node 1" in ottla(nodes[2].address, "cluster"))
+        eventually(lambda: "is running at the address of node 1" in ottla(nodes[2].address, "cluster"))

@@ -177,7 +177,7 @@ def test_existing_groups_take_members_after_a_failover_of_full_coordinators(tmp_
 
         eventually(lambda: commit(nodes, names("old", 0, 200), 50) == {"NONE"}, "the coordinators load")
         assert join_errors() == {"NONE"}
-        assert "The groups of anonymous clients hold most" in diagnosis(nodes)
+        assert "The groups of anonymous clients use the most" in diagnosis(nodes)
 
 
 def test_a_flood_of_transactional_ids_leaves_room_for_groups(tmp_path):
@@ -190,7 +190,7 @@ def test_a_flood_of_transactional_ids_leaves_room_for_groups(tmp_path):
         print(f"new transactional ids are refused after {2000 * rounds}")
         assert init_transactions(nodes, names("id", 0, 100)) == {"NONE"}
         eventually(lambda: commit(nodes, names("new", 0, 100), 1) == {"NONE"}, "new groups commit")
-        assert "The transactional ids of anonymous clients hold most" in diagnosis(nodes)
+        assert "The transactional ids of anonymous clients use the most" in diagnosis(nodes)
 
 
 def test_a_follower_that_catches_up_forgets_old_producers_at_once(tmp_path):
@@ -218,7 +218,7 @@ def test_short_lived_producers_stay_within_the_budget(tmp_path):
         print(f"{metrics['process_resident_memory_bytes'] / MIB:.0f} MiB after {count} producers: {dict(errors)}")
         assert {ERRORS[code] for code in errors} == {"NONE", "NOT_ENOUGH_REPLICAS"}
         assert metrics["process_resident_memory_bytes"] < budget
-        assert "makes new ones wait" in diagnosis(nodes)
+        assert "new producers have to wait" in diagnosis(nodes)
         # A producer that is remembered may repeat its batch, also after a restart.
         nodes[1].stop()
         nodes[1].start().await_ready()

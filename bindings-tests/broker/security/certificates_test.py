@@ -129,7 +129,7 @@ def test_rules_make_a_users_name_of_the_subject(made, tmp_path):
 
 
 def test_a_node_does_not_start_with_a_wrong_rule(tmp_path):
-    assert "is no rule" in refused_start(tmp_path, {"ssl.principal.mapping.rules": "RULE:x"})
+    assert "is not a rule" in refused_start(tmp_path, {"ssl.principal.mapping.rules": "RULE:x"})
 
 
 def test_a_client_without_a_requested_certificate_is_anonymous(secure):
@@ -310,7 +310,7 @@ def test_a_wrong_store_password_is_reported(tmp_path, made):
 def test_jks_is_refused_with_the_command_that_converts_it(tmp_path, made):
     certificate = key_store_of_keytool(tmp_path / "node.jks", "JKS")
     output = refused_start(tmp_path, store("key", tmp_path / "node.jks", "JKS"))
-    words = re.search(r"this converts it: keytool ([^\n\"]*)", output)[1].replace("FILE", "node.jks").split()
+    words = re.search(r"convert it with: keytool ([^\n\"]*)", output)[1].replace("FILE", "node.jks").split()
     keytool(*words, folder=tmp_path, typed=f"{PASSWORD}\n" * 3)
     converted = tmp_path / words[words.index("-destkeystore") + 1]
     with running(tmp_path, store("key", converted) | store("trust", made.authority.public, "PEM"), certificate) as node:
@@ -330,7 +330,7 @@ def test_a_running_node_takes_new_stores(tmp_path, made):
         assert is_served(node, "REQUIRED", made.billing)
         for file, successor in new.items():
             successor.replace(file)
-        node.wait_for_line("uses new certificates or keys", "REQUIRED")
+        node.wait_for_line("loaded new certificates or keys", "REQUIRED")
         node.trust = made.foreign.public
         assert is_served(node, "REQUIRED", made.impostor)
         assert not is_served(node, "REQUIRED", made.billing)

@@ -42,7 +42,7 @@ def issuer(tmp_path):
 @pytest.fixture
 def secure(tmp_path, issuer):
     with trusting(tmp_path, issuer, {"sasl.oauthbearer.clock.skew.seconds": 0}) as node:
-        node.wait_for_line("has fetched the keys")
+        node.wait_for_line("fetched the token issuer's keys")
         yield node
 
 
@@ -126,7 +126,7 @@ def write_through_rotations(folder, kind, confluent, seconds, lifetimes):
             assert [int(record.value) for record in ours.topic(topic).read()] == list(range(sent)), topic
         counted = node.metrics()
         assert not [line for line in node.lines("authentication failed") if "its session" not in line]
-        assert len(node.lines("has fetched the keys")) >= 1 + 2
+        assert len(node.lines("fetched the token issuer's keys")) >= 1 + 2
         assert counted["ottla_reauthentications_total"] >= 3 * (seconds * lifetimes // (seconds + 5))
         if suite.options.stress:  # on a busy machine, a request can arrive after the session in which it was sent
             assert disconnects == [] and counted["ottla_connections_closed_expired_total"] == 0
@@ -252,7 +252,7 @@ def test_a_key_that_the_issuer_has_dropped_ends_with_the_next_refresh(tmp_path, 
         assert log_in(node, old) == 0
         issuer.rotate()
         del issuer.keys[0]
-        node.wait_for_line("has fetched the keys", "key-1")
+        node.wait_for_line("fetched the token issuer's keys", "key-1")
         assert log_in(node, old) == AUTHENTICATION_FAILED
 
 
@@ -290,7 +290,7 @@ def test_the_last_good_keys_stay_whatever_the_issuer_sends(tmp_path, issuer):
         assert log_in(node, issuer.token()) == 0
         for why, fault in FAULTS.items():
             issuer.faults["keys"] = fault
-            node.wait_for_line("cannot fetch the keys", why)
+            node.wait_for_line("cannot fetch the token issuer's keys", why)
             assert log_in(node, issuer.token()) == 0, why
         issuer.rotate()
         assert log_in(node, issuer.token()) is None, "a client gives up after an error code"
@@ -309,7 +309,7 @@ def test_an_issuer_that_hangs_delays_only_the_clients_of_an_unknown_key(secure, 
         assert log_in(secure, known) == 0
         assert not waiting.done()
         assert waiting.result() is None
-    secure.wait_for_line("authentication failed", "has not sent its keys in time")
+    secure.wait_for_line("authentication failed", "did not send its keys in time")
 
 
 def test_a_node_starts_and_stops_while_its_issuer_hangs(tmp_path, issuer):
@@ -329,7 +329,7 @@ def test_a_provider_with_tls_needs_a_trusted_certificate(tmp_path):
         contextlib.closing(FakeIssuer(tmp_path, certificate=certificate)) as issuer,
         trusting(tmp_path, issuer) as node,
     ):
-        node.wait_for_line("cannot fetch the keys", "the TLS handshake failed")
+        node.wait_for_line("cannot fetch the token issuer's keys", "the TLS handshake failed")
         node.settings["ottla.oauthbearer.truststore.location"] = authority.public
         node.restart()
         settings = issuer.client_settings(node)
@@ -343,7 +343,7 @@ def test_a_provider_with_tls_needs_a_trusted_certificate(tmp_path):
 @pytest.mark.parametrize(
     ("url", "why"),
     [
-        ("http://issuer.example/keys", "everyone on the way could forge tokens"),
+        ("http://issuer.example/keys", "anyone on the network path could forge tokens"),
         ("keys.json", "as file:/etc/keys.json"),
         ("https://ann:secret@issuer.example/keys", "expects a URL without one"),
     ],
@@ -378,7 +378,7 @@ def test_our_client_says_why_it_has_no_token(secure, issuer):
     assert "needs sasl.mechanism=OAUTHBEARER" in refusal({"sasl.mechanism": "PLAIN"})
     for why, fault in {
         "no valid access_token": lambda request: request.reply(200, {"access_token": "a\1b"}),
-        "has expired already": lambda request: request.reply(200, {"access_token": "a", "expires_in": -1}),
+        "has already expired": lambda request: request.reply(200, {"access_token": "a", "expires_in": -1}),
         "in its response": endless,
         'status 401: "invalid_client"\n': lambda request: request.reply(
             401, {"error": "invalid_client", "error_description": f"{CLIENT_SECRET[:-1]} is wrong"}

@@ -83,14 +83,14 @@ def test_our_client_uses_only_its_cipher_suites_and_versions(secure, listener, n
 @pytest.mark.parametrize("suite", ["TLS_NO_SUCH_SUITE", OF_1_2_IN_OPENSSL, "TLS_RSA_WITH_NULL_SHA256"])
 def test_an_unknown_cipher_suite_is_an_error_that_names_it(secure, tmp_path, suite):
     settings = {"ssl.cipher.suites": f"{OF_1_3},{suite}"}
-    error = f'ssl.cipher.suites: "{suite}" is no cipher suite'
+    error = f'ssl.cipher.suites: "{suite}" is not a cipher suite'
     assert error in ottla(secure.address, secure.credentials.settings() | settings, "topic", "list").stderr
     assert error in refused_start(tmp_path, settings)
 
 
 def test_cipher_suites_must_fit_an_enabled_version(tmp_path):
     settings = {"ssl.cipher.suites": OF_1_3, "ssl.enabled.protocols": "TLSv1.2"}
-    assert "ssl.cipher.suites: none is for a version of TLS that is enabled" in refused_start(tmp_path, settings)
+    assert "ssl.cipher.suites: none of them works with an enabled TLS version" in refused_start(tmp_path, settings)
 
 
 # --- Authentication

@@ -90,14 +90,14 @@ def test_a_token_that_names_no_key_may_be_of_any_in_the_set(tmp_path):
 @pytest.mark.parametrize(
     ("claim", "value", "why"),
     [
-        ("iss", ISSUER + ".test", "another issuer"),
-        ("iss", None, "another issuer"),
+        ("iss", ISSUER + ".test", "an issuer other than"),
+        ("iss", None, "an issuer other than"),
         ("aud", "mail", "another audience"),
         ("aud", ["mail"], "another audience"),
         ("aud", None, "another audience"),
         ("exp", -60, "has expired"),
-        ("exp", None, "does not say when"),
-        ("nbf", 120, "does not count yet"),
+        ("exp", None, "has no expiration time"),
+        ("nbf", 120, "is not valid yet"),
         ("sub", None, "names no user"),
         ("sub", "alice", "authenticates by password"),
         ("sub", "admin", "authenticates by password"),
@@ -159,7 +159,7 @@ def test_a_running_node_takes_a_new_key_set_unless_it_is_broken(tmp_path_factory
         assert UNKNOWN_KEY in refusal(changed, new.token())
         write_key_set(changed.data.parent / "keys.json", new)
         replace(broken.data.parent / "keys.json", b'{"keys": [')
-        changed.wait_for_line("uses new certificates or keys")
+        changed.wait_for_line("loaded new certificates or keys")
         assert seen(changed, new.token()) == {"of-robot"}
         assert UNKNOWN_KEY in refusal(changed, old.token())
         broken.wait_for_line("the old one stays", "expects a key set")

@@ -147,7 +147,7 @@ def test_a_node_that_is_short_of_descriptors_refuses_nothing(tmp_path, monkeypat
             for _ in range(300):
                 others.enter_context(socket.create_connection(("127.0.0.1", nodes.ports[1])))
             peers.wait_for(
-                "the warning", lambda: any("takes no more clients" in warning for warning in nodes.new_warnings())
+                "the warning", lambda: any("not accepting more clients" in warning for warning in nodes.new_warnings())
             )
             produced = first.ask(bulk_client.produce_request(keys, records)).produced()
             assert {error for _, error, _ in produced} == {0}

@@ -15,7 +15,8 @@ BackupMetrics::BackupMetrics(const std::string& address, Duration interval)
   constexpr size_t kConnectionsMax = 64;
   const auto endpoint = read_endpoint(address);
   if (!endpoint || endpoint->port == 0)
-    throw CommandError("--metrics " + address + ": expects host:port, as 127.0.0.1:9405, or :9405 for all addresses");
+    throw CommandError("--metrics " + address +
+                       ": expects host:port, such as 127.0.0.1:9405, or :9405 for all addresses");
   auto listening = listen_at(std::string(endpoint->host), endpoint->port, {});
   if (!listening.ok()) throw CommandError("--metrics: " + listening.error().text);
   thread_ = Thread([this, listener = std::make_shared<FileDescriptor>(std::move(*listening))] {
@@ -60,13 +61,14 @@ std::string BackupMetrics::page() {
   std::string text;
   PrometheusPage page(text);
   page.one("ottla_backup_age_seconds", "gauge",
-           "Time since the newest backup began, or since the start if there is none yet.",
+           "Time since the newest backup began, or since startup if there is no backup yet.",
            std::max(wall_now() - last_success_, Duration()));
-  page.one("ottla_backup_interval_seconds", "gauge", "The age that the newest backup should not exceed.", interval_);
+  page.one("ottla_backup_interval_seconds", "gauge", "The target maximum age of the newest backup.", interval_);
   page.one("ottla_backup_problems", "gauge",
-           "What the newest backup could not copy, such as partitions. The log has the reasons.", problem_count_);
+           "Items, such as partitions, that the newest backup could not copy. The log gives the reasons.",
+           problem_count_);
   page.one("ottla_backups_total", "counter", "Backups that were written.", success_count_);
-  page.one("ottla_backup_failures_total", "counter", "Attempts that wrote no backup.", failure_count_);
+  page.one("ottla_backup_failures_total", "counter", "Backup attempts that failed to write a backup.", failure_count_);
   page.one("ottla_backup_bytes_total", "counter", "Bytes of batches that were added to the archive.", size_);
   return text;
 }

@@ -76,25 +76,24 @@ std::vector<ClientEndpoint> read_addresses(const std::string& text, const char* 
     addresses.push_back({std::string(endpoint->host), endpoint->port});
   }
   if (!addresses.empty()) return addresses;
-  throw CommandError(std::string(option) + " " + text + ": expects host:port, as 127.0.0.1:9092 or [::1]:9092");
+  throw CommandError(std::string(option) + " " + text + ": expects host:port, such as 127.0.0.1:9092 or [::1]:9092");
 }
 
 void add_connection_options(CLI::App& command, std::string& bootstrap, std::string& config) {
   command.add_option(kBootstrapOption, bootstrap,
-                     std::string("The addresses of some nodes, as host:port,... By default those of the file of "
-                                 "--command-config, those in the variable OTTLA_BOOTSTRAP, or ") +
+                     std::string("Node addresses, as host:port,... Defaults to those in the --command-config file, "
+                                 "then OTTLA_BOOTSTRAP, then ") +
                          kDefaultBootstrap + ".");
   CLI::Option* file = command.add_option(
       "--command-config", config,
-      "A client configuration file in Kafka's properties syntax, with TLS and SASL settings. By default "
-      "the one in the variable OTTLA_COMMAND_CONFIG, or the admin's if a secure node has its data in "
-      "./ottla-data.");
+      "A client configuration file in Kafka's properties syntax, with TLS and SASL settings. Defaults to "
+      "OTTLA_COMMAND_CONFIG, or to the admin's file if a secure node has its data in ./ottla-data.");
   file->type_name("FILE");
   command
       .add_option_function<std::string>(
           "--profile", [&config](const std::string& name) { config = find_profile(name); },
-          "A named configuration of `ottla profile`. If nothing else names a cluster, by default the one in the "
-          "variable OTTLA_PROFILE, or the current one.")
+          "A profile created with `ottla profile`. If no cluster is specified, defaults to OTTLA_PROFILE, then the "
+          "current profile.")
       ->type_name("PROFILE")
       ->excludes(file);
 }
@@ -161,11 +160,11 @@ ClientConfig find_client_config(const std::string& bootstrap, const std::string&
 
 void add_cluster_options(CLI::App& command, ConnectionOptions& connection_options) {
   add_connection_options(command, connection_options.bootstrap, connection_options.config);
-  command.add_flag("--json", connection_options.json, "Print JSON, for programs: an object on each line.");
+  command.add_flag("--json", connection_options.json, "Print JSON, one object per line.");
 }
 
 void add_all_option(CLI::App& command, ConnectionOptions& connection_options) {
-  command.add_flag("--all", connection_options.all, "Print long tables and lists in full. JSON is never cut.");
+  command.add_flag("--all", connection_options.all, "Print long tables and lists in full. JSON is never truncated.");
 }
 
 void print_message(const ConnectionOptions& connection_options, const std::string& text) {
@@ -203,14 +202,14 @@ ClusterClient::ClusterClient(const ConnectionOptions& connection_options)
     throw CommandError("cannot connect to " + bootstrap_ + ": " + host_.connect_error());
   if (!host_.connect_error().empty()) {
     throw CommandError("no node responds at " + bootstrap_ + ": " + host_.connect_error() +
-                       ". `ottla node` starts one, and --bootstrap-server names its address");
+                       ". Start one with `ottla node`, or give its address with --bootstrap-server");
   }
   if (client_.network().awaits_token())
     throw CommandError("the provider at sasl.oauthbearer.token.endpoint.url does not respond");
   throw CommandError(
       "the node at " + bootstrap_ + " does not respond. " +
       (client_.network().encryption() ? "" : "If it is secure, --command-config must name a file with credentials. ") +
-      "If it is starting, its log shows what it waits for");
+      "If it is starting, its log shows what it is waiting for");
 }
 
 std::shared_ptr<void> ClusterClient::await(const std::function<admin::FutureState::Ptr(admin::Admin)>& start) {
@@ -228,7 +227,7 @@ std::shared_ptr<void> ClusterClient::await(const std::function<admin::FutureStat
   const admin::Error& error = *result->error;
   std::string text = error.named_text;
   if (!error.unknown_topic.empty()) {
-    text = "there is no topic \"" + error.unknown_topic + "\". `ottla topic list` shows all that there are";
+    text = "there is no topic \"" + error.unknown_topic + "\". `ottla topic list` lists them all";
   }
   const bool has_no_response = error.code == ErrorCode::timed_out || error.code == ErrorCode::transport;
   if (has_no_response && !host_.connect_error().empty()) text += ": " + host_.connect_error();

@@ -22,7 +22,7 @@ auto with_hint(Work work) {
   try {
     return work();
   } catch (const CommandError& error) {
-    throw CommandError(std::string(error.what()) + ". --no-schemas leaves the schemas out");
+    throw CommandError(std::string(error.what()) + ". Use --no-schemas to skip the schemas");
   }
 }
 
@@ -59,7 +59,7 @@ void set_registry_url(ClientSettings& settings, const std::string& option, const
   if (url.empty()) return;
   if (url.find('@') != std::string::npos)
     throw CommandError(option +
-                       ": other users of this machine could see a password here. Put basic.auth.user.info into the "
+                       ": other users of this machine could see a password given here. Put basic.auth.user.info in the "
                        "cluster's configuration file");
   if (const auto set = settings.set("schema.registry.url", url); !set.ok())
     throw CommandError(option + ": " + set.error().text);
@@ -73,36 +73,35 @@ mirror::CopyOptions CopyCommandOptions::copy_options() const {
 
 void add_copy_options(CLI::App& command, CopyCommandOptions& options, bool creates_topics) {
   add_cluster_options(command, options);
-  command
-      .add_option(kRegistryOption, options.registry,
-                  "The schema registry of that cluster, if it is not the cluster's own.")
+  command.add_option(kRegistryOption, options.registry, "That cluster's schema registry, if it is not built in.")
       ->type_name("URL");
   command
-      .add_option(
-          "--topics", options.topics,
-          "A regular expression for the whole names of topics, such as 'orders.*'. It may be repeated. By default all.")
+      .add_option("--topics", options.topics,
+                  "A regular expression that matches whole topic names, such as 'orders.*'. May be repeated. Defaults "
+                  "to all topics.")
       ->type_name("PATTERN")
       ->allow_extra_args(false);
-  command.add_option("--exclude", options.excluded, "The same for topics that are left out.")
+  command.add_option("--exclude", options.excluded, "Like --topics, but for the topics to leave out.")
       ->type_name("PATTERN")
       ->allow_extra_args(false);
-  command.add_option("--throttle", options.throttle, "The most bytes in a second, such as 50MB.")
+  command.add_option("--throttle", options.throttle, "The maximum bytes per second, such as 50MB.")
       ->transform(CLI::AsSizeValue(true).description(""))
       ->check(CLI::Range(int64_t{1}, INT64_MAX).description(""))
       ->type_name("SIZE");
   if (creates_topics) {
     command
         .add_option("--replication-factor", options.replication_factor,
-                    "Of the topics that it creates. By default the cluster's.")
+                    "The replication factor of the topics it creates. Defaults to the cluster's.")
         ->check(CLI::Range(1, INT16_MAX));
   }
-  command.add_flag(
-      "--acls", options.with_acls,
-      creates_topics ? "Also copy all ACLs." : "Fail if the ACLs cannot be read. A backup has them whenever they can.");
+  command.add_flag("--acls", options.with_acls,
+                   creates_topics
+                       ? "Also copy all ACLs."
+                       : "Fail if the ACLs cannot be read. A backup always includes them if they can be read.");
   command.add_flag("--quotas", options.with_quotas,
-                   creates_topics ? "Also copy all quotas." : "The same for the quotas.");
+                   creates_topics ? "Also copy all quotas." : "Fail if the quotas cannot be read.");
   command.add_flag("--as-child", options.is_child)->group("");
-  command.add_flag("--no-schemas", options.without_schemas, "Leave the schema registry out.");
+  command.add_flag("--no-schemas", options.without_schemas, "Skip the schema registry.");
 }
 
 CLI::Option* add_duration_option(CLI::App& command, const std::string& name, std::optional<Duration>& duration,

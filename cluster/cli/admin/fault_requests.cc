@@ -19,8 +19,8 @@ std::string find_dev_console(const std::string& bootstrap) {
     if (url == "") throw CommandError("faults need the console, and the cluster at " + bootstrap + " has none");
     if (url) return *url;
   }
-  throw CommandError("faults are only for `ottla node --dev`, and this user runs none at " + bootstrap +
-                     " on this machine; --console names the console of another one");
+  throw CommandError("faults require `ottla node --dev`, and this user is not running one at " + bootstrap +
+                     " on this machine; use --console to reach another one");
 }
 
 // A session of the console. It logs in if the URL has a token, or the settings have credentials.
@@ -32,7 +32,7 @@ class ConsoleSession {
       login.add("link", JsonValue::of_string(url.substr(link + kLinkParameter.size())));
     if (const auto& credentials = access.cluster_credentials) {
       if (!http_.url().is_tls && !is_loopback(http_.url().host))
-        throw CommandError("--console: would get the password without TLS; expects https, or a loopback address");
+        throw CommandError("--console: the password would be sent without TLS; use https or a loopback address");
       if (credentials->user) login.add("user", JsonValue::of_string(*credentials->user));
       login.add(credentials->user ? "password" : "token", JsonValue::of_string(secret_of(*credentials)));
     }
@@ -50,8 +50,8 @@ class ConsoleSession {
     auto result = parse_json(response->body, {.value_count_max = response->body.size()});
     if (result.ok() && response->status == 200) return std::move(*result);
     const JsonValue* error = result.ok() ? result->find("error") : nullptr;
-    if (error == nullptr) throw CommandError(http_.url().text() + " does not respond as a console does");
-    throw CommandError(error->text() + (response->status == 401 ? "; --command-config names the credentials" : ""));
+    if (error == nullptr) throw CommandError(http_.url().text() + " does not appear to be a console");
+    throw CommandError(error->text() + (response->status == 401 ? "; provide credentials with --command-config" : ""));
   }
 
  private:
@@ -60,7 +60,7 @@ class ConsoleSession {
     if (!parsed.ok()) throw CommandError("--console: " + parsed.error());
     if (!parsed->is_tls) return {.url = *parsed};
     if (!access.cluster_encryption)
-      throw CommandError("the cluster needs TLS; --command-config names a file with a client's settings");
+      throw CommandError("the cluster requires TLS; provide client settings with --command-config");
     const auto tls = make_client_tls(*access.cluster_encryption);
     if (!tls.ok()) throw CommandError(tls.error());
     return {.url = *parsed, .tls = *tls};

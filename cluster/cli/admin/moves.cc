@@ -56,9 +56,10 @@ void await_moves(const MoveOptions& options, const std::vector<admin::ReplicaMov
       answered = monotonic_now();
       if (answered - shown >= kProgressInterval) {
         shown = answered;
-        const std::string waits = progress.awaited_nodes.empty()
-                                      ? ""
-                                      : " Down and awaited: " + admin::nodes_text(progress.awaited_nodes) + ".";
+        const std::string waits =
+            progress.awaited_nodes.empty()
+                ? ""
+                : " Waiting for nodes that are down: " + admin::nodes_text(progress.awaited_nodes) + ".";
         std::fprintf(stderr, "%zu of %s left, with %s to copy.%s\n", progress.left_count,
                      count_text(moves.size(), "partition").c_str(), moved_size_text(progress.left_size).c_str(),
                      waits.c_str());
@@ -67,7 +68,7 @@ void await_moves(const MoveOptions& options, const std::vector<admin::ReplicaMov
       if (!is_local(error.code) || monotonic_now() - answered > kMovesUnreachableMax) throw;
     } catch (const CommandError& error) {
       if (monotonic_now() - answered > kMovesUnreachableMax)
-        throw CommandError(std::string(error.what()) + ". The moves go on without this command");
+        throw CommandError(std::string(error.what()) + ". The moves continue without this command");
     }
     const Duration pause = std::clamp(monotonic_now() - began, Duration::from_ms(200), kProgressInterval);
     std::this_thread::sleep_for(std::chrono::nanoseconds(pause.ns()));
@@ -78,7 +79,8 @@ void await_moves(const MoveOptions& options, const std::vector<admin::ReplicaMov
 
 void add_move_options(CLI::App& command, MoveOptions& options, const char* cancel_help) {
   CLI::Option* plan = command.add_flag("--plan", options.only_plans, "Only show the moves.");
-  CLI::Option* no_wait = command.add_flag("--no-wait", options.returns_at_once, "Return when the moves have started.");
+  CLI::Option* no_wait =
+      command.add_flag("--no-wait", options.returns_at_once, "Return as soon as the moves have started.");
   command.add_flag("--cancel", options.cancels, cancel_help)->excludes(plan, no_wait);
 }
 
@@ -98,7 +100,7 @@ admin::MovePlan move_replicas(const MoveOptions& options, const admin::MoveGoal&
 
 void print_cancelled(const MoveOptions& options, const std::vector<admin::ReplicaMove>& moves) {
   if (options.json) return print_json(moves);
-  std::printf("Cancelled %s. Moves that were complete stay.\n", count_text(moves.size(), "move").c_str());
+  std::printf("Cancelled %s. Completed moves are not undone.\n", count_text(moves.size(), "move").c_str());
 }
 
 }  // namespace ottla::cli

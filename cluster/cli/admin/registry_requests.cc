@@ -10,8 +10,7 @@ namespace ottla::cli {
 void add_registry_option(CLI::App& command, std::string& url) {
   command
       .add_option(kRegistryOption, url,
-                  "The schema registry, as http://[USER:PASSWORD@]HOST:PORT. By default the "
-                  "cluster's own.")
+                  "The schema registry, as http://[USER:PASSWORD@]HOST:PORT. Defaults to the cluster's own.")
       ->type_name("URL");
 }
 
@@ -26,7 +25,7 @@ std::shared_ptr<RegistryClient> connect_to_registry(const ConnectionOptions& opt
   const auto cluster = wanted->needs_cluster() ? connect_to_cluster(settings) : nullptr;
   auto registry = value_or_throw(RegistryClient::open(settings, cluster));
   if (!value_or_throw(registry->url(registry_deadline())).empty()) return registry;
-  throw CommandError(std::string("the cluster names no schema registry; ") + kRegistryOption + " names one");
+  throw CommandError(std::string("the cluster advertises no schema registry; specify one with ") + kRegistryOption);
 }
 
 JsonValue call_registry(RegistryClient& registry, std::string_view method, const std::string& target,

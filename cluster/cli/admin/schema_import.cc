@@ -28,7 +28,7 @@ std::string version_text(const VersionName& name) {
 }
 
 void stop_if_interrupted() {
-  if (is_interrupted()) throw CommandError("interrupted; the same command continues the import");
+  if (is_interrupted()) throw CommandError("interrupted; run the same command again to continue the import");
 }
 
 const JsonValue& exported_member(const JsonValue& object, std::string_view name) {
@@ -67,9 +67,9 @@ void expect_same(RegistryClient& target, const VersionName& name, const SourceVe
   if (const auto other = integer_member(found, "id"); other != id) {
     difference = "the id " + std::to_string(other.value_or(-1)) + " here, and " + std::to_string(id) + " in the source";
   } else if (!definition.ok() || definition->to_json().dump() != version.definition.to_json().dump()) {
-    difference = "another schema here than in the source";
+    difference = "a different schema here than in the source";
   } else if (guid && text_member(found, "guid").value_or(*guid) != *guid) {
-    difference = "another GUID here than in the source";
+    difference = "a different GUID here than in the source";
   }
   if (!difference.empty()) throw CommandError(version_text(name) + " has " + difference);
 }
@@ -99,8 +99,10 @@ void renumber_taken_versions(RegistryClient& target, const std::string& subject,
       expect_same(target, {subject, holder->first}, version.mapped());
       continue;
     }
-    report.renumbered.push_back(version_text(version.key()) + " is another schema at the target. The source's one is " +
-                                "copied as a deleted version, so that its id " + std::to_string(id) + " answers");
+    report.renumbered.push_back(
+        version_text(version.key()) +
+        " is a different schema at the target. The source's schema is copied as a deleted version, so that its id " +
+        std::to_string(id) + " still resolves");
     version.key().second = ids.rbegin()->first + 1;
     while (versions.contains(version.key())) ++version.key().second;
     version.mapped().is_deleted = true;
@@ -135,7 +137,7 @@ void expect_free_ids(RegistryClient& target, const SourceVersions& versions) {
     if (!found) continue;
     const auto definition = SchemaDefinition::from_json(*found);
     if (definition.ok() && definition->to_json().dump() == version.definition.to_json().dump()) continue;
-    throw CommandError(version_text(name) + " has the id " + id + ", which names another schema here");
+    throw CommandError(version_text(name) + " has the id " + id + ", which belongs to a different schema here");
   }
 }
 
@@ -181,12 +183,12 @@ class ImportMode {
     const auto subject = std::exchange(subject_, std::nullopt);
     if (!subject) return;
     if (before_ == "IMPORT") {
-      report_.warnings.push_back("subject " + *subject + " was in the mode IMPORT before, and stays in it");
+      report_.warnings.push_back("subject " + *subject + " was already in IMPORT mode, and stays in it");
     }
     try {
       before_.empty() ? void(find_in_registry(target_, mode_path(*subject), "DELETE")) : set(*subject, before_);
     } catch (const CommandError& error) {
-      throw CommandError("subject " + *subject + " may be left in the mode IMPORT: " + error.what());
+      throw CommandError("subject " + *subject + " may have been left in IMPORT mode: " + error.what());
     }
   }
 
@@ -209,7 +211,7 @@ bool offer(RegistryClient& target, std::string_view method, const std::string& p
   const auto done = target.call(method, path, body.dump(), registry_deadline());
   if (done.ok()) return true;
   if (done.error().code != ErrorCode::invalid_argument) throw CommandError(what + ": " + done.error().text);
-  report.warnings.push_back(what + " is not imported: " + done.error().text);
+  report.warnings.push_back(what + " was not imported: " + done.error().text);
   ++report.refused_count;
   return false;
 }

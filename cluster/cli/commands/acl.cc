@@ -25,7 +25,7 @@ void add_acl(const AclOptions& options, AclPermission permission) {
 void remove_acl(const AclOptions& options) {
   ClusterClient(options).call(admin::remove_acl, {admin::read_acl(options, AclPermission::allow),
                                                   admin::read_acl(options, AclPermission::deny)});
-  print_message(options, "The ACL is removed.");
+  print_message(options, "Removed the ACL.");
 }
 
 void print_acls(const AclOptions& options) {
@@ -58,19 +58,19 @@ void add_acl_command(CLI::App& program) {
   const auto add_one = [&](const char* name, const char* what, std::function<void(const AclOptions&)> act) {
     CLI::App* sub = command->add_subcommand(name, what);
     sub->fallthrough();
-    sub->add_option("USER", options->user, "The user; * means everybody.")->required();
+    sub->add_option("USER", options->user, "The user; * means all users.")->required();
     sub->add_option("OPERATION", options->operation, "read, write, create, delete, alter, describe, all, ...")
         ->required();
     sub->add_option("TYPE", options->type, "topic, group, cluster or transactional_id")->required();
-    sub->add_option("NAME", options->name, "The resource; orders.* means all that begin so, and * all.");
+    sub->add_option("NAME", options->name, "The resource; orders.* matches a prefix, and * matches everything.");
     sub->add_option("--host", options->host, "Only for clients at this address.")->capture_default_str();
     sub->callback([options, act = std::move(act)] { act(*options); });
   };
   add_one("allow", "Adds an ACL that allows an operation.", [](const auto& o) { add_acl(o, AclPermission::allow); });
-  add_one("deny", "Adds an ACL that denies an operation, whatever other ACLs allow.",
+  add_one("deny", "Adds an ACL that denies an operation, even if other ACLs allow it.",
           [](const auto& o) { add_acl(o, AclPermission::deny); });
   add_one("remove", "Removes an ACL.", &remove_acl);
-  add_one("why", "Shows the ACL that decides, or one that would allow the operation.", &explain);
+  add_one("why", "Shows the ACL that decides an operation, or one that would allow it.", &explain);
 }
 
 }  // namespace ottla::cli

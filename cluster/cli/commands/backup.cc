@@ -73,7 +73,7 @@ void back_up_cluster(const ArchiveOptions& options) {
     const mirror::Manifest manifest =
         host.run("; the earlier backups are intact", [&] { return mirror::back_up(host, source, archive, backup); });
     print_backup(host, options, manifest);
-    if (!manifest.problems.empty()) throw CommandError("the backup was written, but has the problems named above");
+    if (!manifest.problems.empty()) throw CommandError("the backup was written, but has the problems listed above");
     return;
   }
   try {
@@ -152,7 +152,7 @@ int verify_backup(const ArchiveOptions& options) {
     print_wrapped("Read " + count_text(found.record_count, "record") + " of " +
                   count_text(found.topics.size(), "topic") + " from " + count_text(found.object_count, "object") +
                   (found.errors.empty() ? ". The backup of " + mirror::time_text(found.time) + " can be restored."
-                                        : ". A restore fails, or needs --salvage or an earlier --until."));
+                                        : ". A restore will fail unless you use --salvage or an earlier --until."));
   }
   return found.errors.empty() ? 0 : kVerifyFailed;
 }
@@ -162,7 +162,7 @@ void restore_cluster(const ArchiveOptions& options) {
   CopyHost host;
   mirror::Archive archive = open_archive(host, options, false);
   const mirror::Cluster target = host.connect(options);
-  const mirror::Restoration done = host.run("; the same command continues the restore",
+  const mirror::Restoration done = host.run("; run the same command again to continue the restore",
                                             [&] { return mirror::restore(host, archive, target, wanted); });
   if (options.json) {
     return print_json_object(
@@ -177,8 +177,8 @@ void restore_cluster(const ArchiveOptions& options) {
   if (done.retentions.empty()) return;
   std::puts("");
   print_wrapped(
-      "The topics keep their records for ever now, so that old ones do not vanish at once. These commands set the "
-      "retention that they had:");
+      "Retention is now unlimited, so that old records are not deleted immediately. These commands restore the "
+      "original retention:");
   std::puts("");
   for (const auto& [topic, ms] : done.retentions)
     std::printf("  ottla config set topic %s retention.ms=%s\n", topic.c_str(), std::to_string(ms).c_str());
@@ -187,14 +187,14 @@ void restore_cluster(const ArchiveOptions& options) {
 CLI::Option* add_archive_argument(CLI::App& command, ArchiveOptions& options) {
   return command
       .add_option("archive", options.archive,
-                  "A directory, or s3://BUCKET/PREFIX. The variables AWS_* have the endpoint and the credentials.")
+                  "A directory, or s3://BUCKET/PREFIX. The endpoint and credentials come from the AWS_* variables.")
       ->type_name("ARCHIVE");
 }
 
 void add_until_option(CLI::App& command, ArchiveOptions& options) {
   command
       .add_option("--until", options.until,
-                  std::string("The moment, if not that of the newest backup: ") + admin::kMomentHelp)
+                  std::string("The point in time, if not that of the newest backup: ") + admin::kMomentHelp)
       ->type_name("TIME");
 }
 
@@ -202,25 +202,24 @@ void add_until_option(CLI::App& command, ArchiveOptions& options) {
 
 void add_backup_command(CLI::App& program, int& exit_code) {
   CLI::App* command = program.add_subcommand("backup",
-                                             "Adds what is new in a running cluster of Ottla or Apache Kafka to an "
-                                             "archive: records, topics, groups and schemas.");
+                                             "Backs up a running Ottla or Apache Kafka cluster to an archive, "
+                                             "incrementally: records, topics, groups and schemas.");
   const auto options = std::make_shared<ArchiveOptions>();
   add_archive_argument(*command, *options);
-  CLI::Option* follow =
-      command->add_flag("--follow", options->follows, "Go on making backups, until SIGINT or SIGTERM.");
+  CLI::Option* follow = command->add_flag("--follow", options->follows, "Keep making backups until SIGINT or SIGTERM.");
   add_duration_option(*command, "--interval", options->interval,
-                      "The age that the newest backup should not exceed. By default 1m.")
+                      "The target maximum age of the newest backup. Defaults to 1m.")
       ->needs(follow);
-  add_duration_option(
-      *command, "--keep", options->keep,
-      "Remove the backups that a restore of the last so long does not need, such as 30d. By default all stay.");
-  command->add_option("--metrics", options->metrics, "Serve metrics for Prometheus at this host:port.")
+  add_duration_option(*command, "--keep", options->keep,
+                      "How far back a restore must be possible, such as 30d. Backups not needed for that are removed. "
+                      "By default all are kept.");
+  command->add_option("--metrics", options->metrics, "Serve Prometheus metrics at this host:port.")
       ->type_name("ADDRESS")
       ->needs(follow);
   command
       ->add_option(
           "--anew", options->anew,
-          "Copy these topics from their beginning, because they were truncated, or are damaged in the archive.")
+          "Copy these topics again from the beginning. Use it if they were truncated, or are damaged in the archive.")
       ->type_name("PATTERN")
       ->allow_extra_args(false);
   add_copy_options(*command, *options, false);
@@ -237,7 +236,7 @@ void add_backup_command(CLI::App& program, int& exit_code) {
   CLI::App* verify =
       command->add_subcommand("verify",
                               "Reads and checks the records, and restores topics, groups and schemas into a temporary "
-                              "cluster. It exits with 3 if the backup cannot be restored in full.");
+                              "cluster. Exits with 3 if the backup cannot be restored in full.");
   verify->fallthrough()->callback(
       [options, &exit_code] { run_copy_command(*options, [&] { exit_code = verify_backup(*options); }); });
   add_archive_argument(*verify, *options)->required();
@@ -246,13 +245,13 @@ void add_backup_command(CLI::App& program, int& exit_code) {
 
 void add_restore_command(CLI::App& program) {
   CLI::App* command = program.add_subcommand("restore",
-                                             "Creates the topics of a backup in this cluster, with their offsets, "
-                                             "groups and schemas. It never overwrites a topic.");
+                                             "Restores a backup's topics into this cluster, with their offsets, groups "
+                                             "and schemas. Never overwrites a topic.");
   const auto options = std::make_shared<ArchiveOptions>();
   add_archive_argument(*command, *options)->required();
   add_until_option(*command, *options);
   command->add_flag("--salvage", options->salvages,
-                    "Restore what is intact of a backup that is damaged or has problems, and list the lost offsets. "
+                    "Restore the intact parts of a backup that is damaged or has problems, and list the lost offsets. "
                     "Applications may then skip work.");
   add_copy_options(*command, *options, true);
   command->callback([options] { run_copy_command(*options, [&] { restore_cluster(*options); }); });

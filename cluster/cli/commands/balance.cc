@@ -14,16 +14,16 @@ namespace ottla::cli {
 
 void add_balance_command(CLI::App& program) {
   CLI::App* command = program.add_subcommand(
-      "balance", "Moves replicas until they are spread over racks and machines, and all nodes have their share.");
+      "balance", "Moves replicas until they are spread across racks and machines, and every node has its share.");
   const auto options = std::make_shared<MoveOptions>();
   add_cluster_options(*command, *options);
   add_all_option(*command, *options);
-  add_move_options(*command, *options, "Cancel all moves that are running, whoever has started them.");
+  add_move_options(*command, *options, "Cancel all running moves, no matter who started them.");
   CLI::Option* pause = command->add_flag("--pause")
-                           ->description("Stop the controller's automatic moves. Those that have started go on.")
+                           ->description("Pause the controller's automatic moves. Moves in progress continue.")
                            ->excludes("--plan", "--no-wait", "--cancel");
   CLI::Option* resume = command->add_flag("--resume")
-                            ->description("Let the controller move replicas by itself again.")
+                            ->description("Resume the controller's automatic moves.")
                             ->excludes("--plan", "--no-wait", "--cancel", "--pause");
   command->callback([options, pause, resume] {
     if (*pause || *resume) {

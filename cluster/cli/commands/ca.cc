@@ -32,9 +32,9 @@ struct CaOptions {
 SecretsDirectory secrets_of(const CaOptions& options) {
   SecretsDirectory secrets(secure_node_directory(options.data));
   if (!secrets.has(secure_file::kNode)) {
-    throw CommandError(options.data +
-                       " has no data of a secure node that others can join; --data names the first directory of "
-                       "log.dirs");
+    throw CommandError(
+        options.data +
+        " does not belong to a secure node that others can join; set --data to the first directory of log.dirs");
   }
   return secrets;
 }
@@ -74,16 +74,16 @@ void print_rotation(const SecretsDirectory& secrets, const CaRotation::Members& 
   for (const CaRotation::Member& member : members) {
     if (!member.problem.empty()) print_paragraph("Node " + std::to_string(member.id.value()) + ": " + member.problem);
   }
-  print_addresses("Clients that are connected by the old CA:", old_clients);
+  print_addresses("Clients still connected using the old CA:", old_clients);
   print_addresses("Clients whose TLS handshakes have failed in the last five minutes:", failed_clients);
   if (has_retired_secret)
-    print_paragraph("The bootstrap secret admits no node any more. Write a new one into its file on all nodes.");
+    print_paragraph("The bootstrap secret no longer admits nodes. Write a new one to the secret file on every node.");
   if (stages.contains(RotationStage::trusts_node_ca) || stages.contains(RotationStage::uses_node_ca)) {
-    print_paragraph("`ottla ca rotate` continues the rotation.");
+    print_paragraph("Run `ottla ca rotate` to continue the rotation.");
   } else if (stages != std::set{RotationStage::none}) {
     print_paragraph("Give all clients both CAs, with `ottla ca trust FILE` or from " +
                     secrets.path(secure_file::kClientTruststore) +
-                    ". Then run `ottla ca rotate --finish`, which locks out the others.");
+                    ". Then run `ottla ca rotate --finish`, which locks out clients that lack the new one.");
   }
 }
 
@@ -105,7 +105,7 @@ void rotate_authorities(const CaOptions& options) {
   PosixEntropy entropy;
   const bool is_in_progress = expect_ok(NodeKeys::read(secrets)).stage() != RotationStage::none;
   CaRotation rotation(secrets, entropy, options.only, is_in_progress);
-  if (!options.finish) std::puts(is_in_progress ? "This continues a rotation." : "This begins a rotation.");
+  if (!options.finish) std::puts(is_in_progress ? "Continuing the rotation." : "Starting a rotation.");
   std::string reported;
   for (Instant progress_at = monotonic_now();;) {
     (void)std::fflush(stdout);
@@ -115,20 +115,20 @@ void rotate_authorities(const CaOptions& options) {
                                                            : rotation.replace_node_ca(*members);
     if (progress.ok() && !progress->has_value()) {
       if (options.finish)
-        print_wrapped("No rotation is in progress. `ottla ca trust FILE` takes an old CA out of a client's file.");
+        print_wrapped("No rotation is in progress. `ottla ca trust FILE` removes an old CA from a client's file.");
       return print_rotation(secrets, *members);
     }
     if (progress.ok()) {
       // Two runs at once may undo each other's first step again and again. That is no progress.
       if (std::exchange(reported, **progress) != **progress) progress_at = monotonic_now();
       if (monotonic_now() > progress_at + Duration::from_s(options.timeout_s) + kRotationQuietTime)
-        throw CommandError("the nodes do not keep the last step; does `ottla ca rotate` run twice?");
+        throw CommandError("the nodes do not keep the last step; is another `ottla ca rotate` running?");
       print_wrapped(**progress);
       continue;
     }
     const Duration waited = monotonic_now() - progress_at;
     if (waited >= Duration::from_s(options.timeout_s))
-      throw CommandError(progress.error() + ". The same command continues the rotation");
+      throw CommandError(progress.error() + ". Run the same command again to continue the rotation");
     if (waited >= kRotationQuietTime && std::exchange(reported, progress.error()) != progress.error())
       print_wrapped("Waiting: " + progress.error());
     std::this_thread::sleep_for(kRotationRetryDelay);
@@ -147,9 +147,8 @@ void update_client_files(const CaOptions& options) {
     }
     const auto after = !own.empty() && own == before ? trusted : with_trusted_pem(before, trusted);
     if (!after) {
-      throw CommandError(file +
-                         ": expects NAME.properties or NAME.trust.pem, as `ottla user add` has written it for a secure "
-                         "cluster");
+      throw CommandError(
+          file + ": expects NAME.properties or NAME.trust.pem, as written by `ottla user add` for a secure cluster");
     }
     if (const auto written = write_secret(file, *after); !written.ok()) throw CommandError(written.error());
     print_wrapped(file +
@@ -162,27 +161,27 @@ void update_client_files(const CaOptions& options) {
 void add_ca_command(CLI::App& program) {
   CLI::App* command = program.add_subcommand("ca", "Shows and replaces the CAs of a secure cluster.");
   const auto options = std::make_shared<CaOptions>();
-  command->add_option("--data", options->data, "The first data directory of a node that runs on this machine.")
+  command->add_option("--data", options->data, "The first data directory of a node running on this machine.")
       ->capture_default_str();
   command->require_subcommand(0, 1);
   command->callback([command, options] {
     if (command->get_subcommands().empty()) show_authorities(*options);
   });
-  CLI::App* rotate = command->add_subcommand("rotate", "Begins or continues to replace both CAs. It runs on a voter.");
+  CLI::App* rotate = command->add_subcommand("rotate", "Starts or continues replacing both CAs. Run it on a voter.");
   rotate->fallthrough();
-  rotate->add_flag("--finish", options->finish, "Drops the old CA for clients, when all of them trust the new one.");
+  rotate->add_flag("--finish", options->finish, "Drop the old client CA. Use it once all clients trust the new one.");
   rotate
       ->add_option("--only", options->only,
-                   "Only nodes with these certificates get new ones. `ottla ca` prints a node's.")
+                   "Renew only the nodes with these certificates. `ottla ca` prints a node's certificate.")
       ->delimiter(',')
       ->type_name("FINGERPRINT");
   rotate->add_option("--timeout", options->timeout_s, "Seconds to wait for a node that holds up a step.")
       ->capture_default_str();
   rotate->callback([options] { rotate_authorities(*options); });
-  CLI::App* trust = command->add_subcommand("trust", "Writes the CAs that clients are to trust now into their files.");
+  CLI::App* trust = command->add_subcommand("trust", "Writes the CAs that clients should now trust to their files.");
   trust->fallthrough();
   trust->add_option("FILE", options->files,
-                    "NAME.properties or NAME.trust.pem of `ottla user add`. Without any, it prints the CAs.");
+                    "NAME.properties or NAME.trust.pem from `ottla user add`. With no files, prints the CAs.");
   trust->callback([options] { update_client_files(*options); });
 }
 

@@ -65,8 +65,8 @@ std::string summarize_nodes(const ClusterDescription& info, const std::vector<No
   for (const NodeInfo& node : nodes) ++by_state[node.state];
   std::vector<std::string> counts;
   for (const auto& [state, count] : by_state) counts.push_back(std::to_string(count) + " " + state);
-  return wrapped("", "Nodes: " + joined(counts) + ". Leaders on each: " + range_text(info, &BrokerInfo::leader_count) +
-                         ". Replicas on each: " + range_text(info, &BrokerInfo::replica_count) + ".");
+  return wrapped("", "Nodes: " + joined(counts) + ". Leaders per node: " + range_text(info, &BrokerInfo::leader_count) +
+                         ". Replicas per node: " + range_text(info, &BrokerInfo::replica_count) + ".");
 }
 
 void print_nodes(const ClusterDescription& info, const std::vector<NodeInfo>& nodes, bool all) {
@@ -160,7 +160,7 @@ int show_cluster(const ClusterCommandOptions& options) {
   const admin::Health health = health_of(info);
   if (health == unknown) {
     std::fflush(stdout);
-    throw CommandError("cannot check the metadata quorum: this user needs the ACL describe for the cluster");
+    throw CommandError("cannot check the metadata quorum: this user needs a describe ACL on the cluster");
   }
   return health == healthy ? kCheckPassed : health == degraded ? kCheckFailed : kCheckHasNoAnswer;
 }
@@ -192,8 +192,9 @@ void drain_nodes(const ClusterCommandOptions& options) {
     if (options.waits()) print_wrapped("Node " + node + " has no replicas.");
     if (plan.nodes.at(id).votes) {
       print_wrapped("Node " + node +
-                    " is a voter. Before it goes, give its vote to another node with `ottla quorum add` " +
-                    "and `ottla quorum remove " + node + "`.");
+                    " is a voter. Before you remove it, move its vote to another node with `ottla quorum add` and "
+                    "`ottla quorum remove " +
+                    node + "`.");
     }
   }
 }
@@ -219,20 +220,19 @@ void remove_node(const ClusterCommandOptions& options) {
 
 void add_cluster_command(CLI::App& program, int& exit_code) {
   CLI::App* command = program.add_subcommand("cluster",
-                                             "Shows the nodes of a cluster, its problems and their remedies. Exits "
-                                             "with 1 if the cluster cannot be reached or has no quorum.");
+                                             "Shows a cluster's nodes, its problems and how to fix them. Exits with 1 "
+                                             "if the cluster is unreachable or has no quorum.");
   auto options = std::make_shared<ClusterCommandOptions>();
   add_cluster_options(*command, *options);
   add_all_option(*command, *options);
   command->add_flag("--partitions", options->partitions, "List each partition with its leader, replicas and ISR.");
   command->add_flag("--check", options->check,
-                    "Also exit with 3 if there are other problems. Advice does not count: on the number and the "
-                    "machines of voters and replicas, on host names, and on finalizing an upgrade.");
+                    "Also exit with 3 if there are other problems. Advice does not count as a problem: it covers the "
+                    "number and placement of voters and replicas, host names, and finalizing an upgrade.");
   command
-      ->add_option(
-          "--wait", options->wait_s,
-          "Wait until --check would pass, also while no node responds, and exit as --check does. The number may be "
-          "left out.")
+      ->add_option("--wait", options->wait_s,
+                   "Wait until --check would pass, even while no node responds, then exit as --check does. The number "
+                   "is optional.")
       ->type_name("SECONDS")
       ->expected(0, 1)
       ->default_str("60")
@@ -243,8 +243,8 @@ void add_cluster_command(CLI::App& program, int& exit_code) {
   });
   CLI::App* stop = command->add_subcommand(
       "can-stop",
-      "Tells whether nodes can stop now, so that no partition goes offline or falls below min.insync.replicas, and the "
-      "quorum keeps its majority. Exits with 0 if they can, with 3 if not, and with 1 if that is not known.");
+      "Checks whether nodes can stop now without taking a partition offline or below min.insync.replicas, and without "
+      "costing the quorum its majority. Exits with 0 if they can, 3 if they cannot, and 1 if it cannot tell.");
   stop->fallthrough();
   stop->add_option("NODE", options->nodes, "The ids of the nodes that would be down together.")
       ->required()
@@ -252,13 +252,13 @@ void add_cluster_command(CLI::App& program, int& exit_code) {
   // A flag, so that it cannot take a node's id for its value.
   stop->add_flag_function(
       "--wait{60}", [options](int64_t seconds) { options->wait_s = std::clamp<int64_t>(seconds, 0, INT32_MAX); },
-      "Wait until they can: for a minute, or as in --wait=300.");
+      "Wait until they can stop: up to a minute, or as many seconds as in --wait=300.");
   stop->callback([options, &exit_code] { exit_code = show_can_stop(*options); });
   CLI::App* drain = command->add_subcommand(
-      "drain", "Moves all replicas off nodes, which may be down, and lets them get no new ones.");
+      "drain", "Moves all replicas off the given nodes, even if they are down, and keeps new replicas off them.");
   drain->fallthrough();
   drain->add_option("NODE", options->nodes, "The ids of the nodes.")->required()->check(CLI::Range(0, INT32_MAX));
-  add_move_options(*drain, *options, "Cancel the moves that are running, and let the nodes get replicas again.");
+  add_move_options(*drain, *options, "Cancel the running moves, and allow replicas on the nodes again.");
   drain->callback([options] { drain_nodes(*options); });
   CLI::App* removal = command->add_subcommand("remove", "Unregisters a node that is permanently gone.");
   removal->fallthrough();

@@ -236,8 +236,7 @@ void print_words(const CLI::App& program, std::vector<std::string> words) {
 }  // namespace
 
 void add_completion_command(CLI::App& program) {
-  CLI::App* command =
-      program.add_subcommand("completion", "Prints the script that has a shell complete ottla's command line.");
+  CLI::App* command = program.add_subcommand("completion", "Prints a shell completion script for ottla.");
   command->require_subcommand(1);
   const auto add = [&](const char* shell, const char* what, const char* script) {
     command->add_subcommand(shell, what)->callback([script] { std::printf("%s", script); });
@@ -246,8 +245,9 @@ void add_completion_command(CLI::App& program) {
   add("zsh", "For ~/.zshrc, after compinit: source <(ottla completion zsh)", kZsh);
   add("fish", "For ~/.config/fish/config.fish: ottla completion fish | source", kFish);
   const auto words = std::make_shared<std::vector<std::string>>();
-  CLI::App* query = command->add_subcommand("words", "Prints what may come next; the scripts call it.")->group("");
-  query->add_option("WORD", *words, "The words after ottla, up to the word that is not complete.");
+  CLI::App* query =
+      command->add_subcommand("words", "Prints the possible completions. Called by the scripts.")->group("");
+  query->add_option("WORD", *words, "The words after ottla, up to the one being completed.");
   query->callback([&program, words] { print_words(program, *words); });
 }
 

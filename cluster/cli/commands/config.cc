@@ -30,7 +30,7 @@ void show(const ConfigOptions& options) {
   }
   if (options.json) return print_json(settings);
   if (settings.empty()) {
-    std::printf("No setting of %s differs from its default. --all shows them.\n", options.owner.text().c_str());
+    std::printf("No setting of %s differs from its default. Use --all to see them.\n", options.owner.text().c_str());
     return;
   }
   TextTable table({"SETTING", "SOURCE", "VALUE"});
@@ -46,7 +46,7 @@ void alter(const ConfigOptions& options, const std::vector<admin::SettingChange>
   const bool is_logger = options.owner.kind == "logger";
   const std::string owner = is_logger ? "node " + options.owner.name : options.owner.text();
   for (const admin::SettingInfo& setting : changed) {
-    const std::string value = setting.value ? *setting.value + " now" : "not set any more";
+    const std::string value = setting.value ? "now " + *setting.value : "no longer set";
     std::printf("%s%s of %s is %s.\n", is_logger ? "The logger " : "", setting.name.c_str(), owner.c_str(),
                 value.c_str());
   }
@@ -71,7 +71,7 @@ void unset(const ConfigOptions& options) {
 
 void add_config_command(CLI::App& program) {
   CLI::App* command =
-      program.add_subcommand("config", "Shows and changes settings of topics, nodes and groups while they run.");
+      program.add_subcommand("config", "Shows and changes the settings of topics, nodes and groups at run time.");
   auto options = std::make_shared<ConfigOptions>();
   add_cluster_options(*command, *options);
   command->require_subcommand(1);
@@ -83,14 +83,13 @@ void add_config_command(CLI::App& program) {
                     "WARN, ERROR or FATAL.")
         ->required()
         ->check(CLI::IsMember({"topic", "node", "group", "logger"}));
-    sub->add_option("NAME", options->owner.name, "The topic, the group, the id of the node, or all for all nodes.")
-        ->required();
+    sub->add_option("NAME", options->owner.name, "The topic, group or node id; all means every node.")->required();
     CLI::Option* list = sub->add_option("SETTING", options->settings, settings);
     sub->callback([options, run] { run(*options); });
     return std::pair(sub, list);
   };
   const auto [show_command, shown] = add("show", "Shows settings that differ from their defaults.",
-                                         "Only these settings, and also if they have defaults.", show);
+                                         "Show only these settings, even if they are at their defaults.", show);
   show_command->add_flag("--all", options->all, "Show all settings.");
   add("set", "Changes settings.", "The settings, as name=value.", set).second->required();
   add("unset", "Resets settings to their defaults.", "The settings.", unset).second->required();

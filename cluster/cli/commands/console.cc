@@ -41,7 +41,7 @@ void serve_console(const ConsoleCommandOptions& given) {
                                registry->urls.find('@') != std::string::npos;
   if (has_credentials) options.link = console::Options::Link::one_time;
   options.on_new_link = [](const std::string& url) {
-    print_console_link("That link is used. For another browser: " + url);
+    print_console_link("That link has been used. For another browser: " + url);
   };
 
   set_up_process(1);
@@ -60,17 +60,17 @@ void serve_console(const ConsoleCommandOptions& given) {
 
 void add_console_command(CLI::App& program) {
   CLI::App* command =
-      program.add_subcommand("console", "Serves the web console for a cluster of Ottla or Apache Kafka, on loopback.");
+      program.add_subcommand("console", "Serves the web console for an Ottla or Apache Kafka cluster, on loopback.");
   const auto options = std::make_shared<ConsoleCommandOptions>();
   add_client_options(*command, *options);
   command
       ->add_option("--port", options->port,
-                   "Its port; 0 is any free one. By default 9080, or a free one if that is taken.")
+                   "The port; 0 picks a free one. Defaults to 9080, or a free port if that is taken.")
       ->type_name("PORT");
   command->add_flag("--read-only", options->is_read_only, "Refuse every change.");
   command
       ->add_option("--files", options->files,
-                   "Read the pages from this copy of cluster/server/console/web, to work on them.")
+                   "Serve the pages from this copy of cluster/server/console/web, for development.")
       ->type_name("DIR");
   command->callback([options] { serve_console(*options); });
 }

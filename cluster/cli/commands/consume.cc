@@ -107,7 +107,7 @@ class RecordPrinter {
       if (cell->error.empty()) continue;
       line.errors.push_back("partition " + records.partition.text() + ", offset " +
                             std::to_string(records.offsets[index]) + ": the " + (cell == &key ? "key" : "value") +
-                            " does not decode: " + cell->error);
+                            " cannot be decoded: " + cell->error);
     }
     if (options_.format) {
       line.text = options_.format->text_of(records, index, key.bytes.value_or(""), value.bytes.value_or(""));
@@ -225,14 +225,13 @@ size_t count_partitions(SharedClient& shared, const std::string& topic) {
     const ClientTopic* known = client->metadata().find(topic);
     if (known != nullptr && !known->partitions.empty()) return known->partitions.size();
     if (known != nullptr && known->error == ErrorCode::unknown_topic_or_partition) {
-      throw CommandError(topic == kAuditTopic
-                             ? "the audit log has no entries; the setting ottla.audit.enable turns it on"
-                             : "there is no topic " + topic);
+      throw CommandError(topic == kAuditTopic ? "the audit log has no entries; set ottla.audit.enable to turn it on"
+                                              : "there is no topic " + topic);
     }
     if (known != nullptr && known->error != ErrorCode::none && !is_retriable(known->error)) {
       throw CommandError("topic " + topic + ": " + std::string(error_info(known->error).description));
     }
-    if (!client.await_turn(deadline)) throw CommandError("the cluster does not return the leaders of topic " + topic);
+    if (!client.await_turn(deadline)) throw CommandError("the cluster did not return the leaders of topic " + topic);
   }
 }
 
@@ -245,14 +244,15 @@ void await_leader(SharedClient& shared, const TopicPartition& partition) {
     if (known != nullptr && known->leader != kNoBroker) return;
     if (client.await_turn(deadline)) continue;
     throw CommandError("partition " + partition.text() + " has no leader; `ottla topic describe " + partition.topic +
-                       "` says why, and --partition reads one that has a leader");
+                       "` shows why. Use --partition to read one that has a leader");
   }
 }
 
 PositionRange wanted_range(const ConsumeOptions& options) {
   if (options.offsets.empty()) return {read_position("--start", options.start), read_position("--end", options.end)};
   const PositionRange range = read_offset_options(options.offsets);
-  if (range.end && options.follow) throw UsageError("--offset names an end, but --follow has none");
+  if (range.end && options.follow)
+    throw UsageError("--offset specifies an end, which cannot be combined with --follow");
   // kcat and rpk wait for new records by default.
   if (range.start == admin::OffsetSpec(kOffsetLatest) && range.shift == 0 && !options.follow)
     throw UsageError("--offset begins at the end, where there are no records yet; add --follow to wait for them");
@@ -264,7 +264,7 @@ Partitions find_partitions(SharedClient& client, const ConsumeOptions& options) 
   for (const int32_t index : options.partitions) {
     if (index >= 0 && static_cast<size_t>(index) < count) continue;
     throw CommandError("topic " + options.topic + " has no partition " + std::to_string(index) + "; it has " +
-                       std::to_string(count) + ", counted from 0");
+                       std::to_string(count) + ", numbered from 0");
   }
   const PositionRange range = wanted_range(options);
   Partitions found;
@@ -442,42 +442,43 @@ void consume(const ConsumeOptions& options) {
 }  // namespace
 
 void add_consume_command(CLI::App& program) {
-  CLI::App* command = program.add_subcommand("consume", "Print the records of a topic, a line for each.");
+  CLI::App* command = program.add_subcommand("consume", "Prints the records of a topic, one per line.");
   const auto options = std::make_shared<ConsumeOptions>();
-  command->add_option(kTopicArgument, options->topic, "the topic")->required();
-  CLI::Option* follow = command->add_flag("-f,--follow", options->follow, "keep printing new records");
-  CLI::Option* last = command->add_option("--last", options->last, "only this number of records, the newest ones");
-  command->add_option("-n,--max-messages", options->count_max, "stop after this number of records")
+  command->add_option(kTopicArgument, options->topic, "The topic.")->required();
+  CLI::Option* follow = command->add_flag("-f,--follow", options->follow, "Keep printing new records.");
+  CLI::Option* last = command->add_option("--last", options->last, "Print only this many of the newest records.");
+  command->add_option("-n,--max-messages", options->count_max, "Stop after this many records.")
       ->check(CLI::Range(1, INT32_MAX))
       ->excludes(last);
-  CLI::Option* partition = command->add_option("-p,--partition", options->partitions, "only these partitions, as 0,1");
+  CLI::Option* partition =
+      command->add_option("-p,--partition", options->partitions, "Only these partitions, such as 0,1.");
   partition->delimiter(',')->allow_extra_args(false);
   CLI::Option* start =
-      command->add_option("--start", options->start, std::string("where to begin: ") + admin::kOffsetSpecHelp)
+      command->add_option("--start", options->start, std::string("Where to start: ") + admin::kOffsetSpecHelp)
           ->excludes(last);
-  CLI::Option* end = command->add_option("--end", options->end, "where to stop, in the same format")->excludes(follow);
+  CLI::Option* end = command->add_option("--end", options->end, "Where to stop, in the same format.")->excludes(follow);
   CLI::Option* offset = command->add_option("-o,--offset", options->offsets,
-                                            std::string("where to read in each partition: ") + kOffsetOptionHelp);
+                                            std::string("Where to read in each partition: ") + kOffsetOptionHelp);
   offset->allow_extra_args(false)->excludes(last)->excludes(start)->excludes(end);
   command
       ->add_flag("--from-beginning", options->from_beginning,
-                 "begin at the earliest record, unless the group has an offset; this is the default")
+                 "Start at the earliest record, unless the group has an offset. This is the default.")
       ->excludes(last)
       ->excludes(start)
       ->excludes(offset);
   CLI::Option* group =
-      command->add_option("-g,--group", options->group, "read as a member of this group, and commit its offsets");
+      command->add_option("-g,--group", options->group, "Read as a member of this group, and commit its offsets.");
   for (CLI::Option* other : {last, partition, start, end, offset}) group->excludes(other);
-  CLI::Option* keys = command->add_flag("--keys", options->keys, "print the key and a tab before each value");
-  CLI::Option* separator =
-      command->add_option("-K,--key-separator", options->key_separator, "print the key and this before each value");
-  CLI::Option* json = command->add_flag("--json", options->json,
-                                        "print an object for each record, with partition, offset, key and the rest");
+  CLI::Option* keys = command->add_flag("--keys", options->keys, "Print the key and a tab before each value.");
+  CLI::Option* separator = command->add_option("-K,--key-separator", options->key_separator,
+                                               "Print the key and this separator before each value.");
+  CLI::Option* json = command->add_flag(
+      "--json", options->json, "Print each record as an object, with its partition, offset, key and other fields.");
   CLI::Option* format = command->add_option_function<std::string>(
       "--format", [options](const std::string& text) { options->format.emplace(text); },
-      std::string("print each record as in `%o %k %s\\n`: ") + kFormatHelp);
+      std::string("Print each record in a format such as `%o %k %s\\n`: ") + kFormatHelp);
   format->excludes(keys)->excludes(separator)->excludes(json);
-  command->add_flag("--raw", options->raw, "print the bytes, also of records that the topic's schema would decode");
+  command->add_flag("--raw", options->raw, "Print raw bytes, even if the topic's schema could decode them.");
   add_client_options(*command, options->client);
   command->callback([options, separator] {
     options->keys |= separator->count() > 0;
@@ -489,17 +490,18 @@ void add_consume_command(CLI::App& program) {
 
 void add_audit_command(CLI::App& program) {
   CLI::App* command =
-      program.add_subcommand("audit", "Print the audit log: who changed what, a line of JSON for each.");
+      program.add_subcommand("audit", "Prints the audit log: who changed what, one JSON line per entry.");
   const auto options = std::make_shared<ConsumeOptions>();
   options->topic = kAuditTopic;
   options->last = 1000;
   options->raw = true;
-  command->add_option("--last", options->last, "the number of entries, the newest ones; 1000 by default, 0 for all");
-  CLI::Option* follow = command->add_flag("-f,--follow", options->follow, "keep printing new entries");
-  command->add_option("--start", options->start, "where to begin, such as -2h or a date");
-  command->add_option("--end", options->end, "where to stop, in the same format")->excludes(follow);
+  command->add_option("--last", options->last,
+                      "Print this many of the newest entries, or 0 for all. Defaults to 1000.");
+  CLI::Option* follow = command->add_flag("-f,--follow", options->follow, "Keep printing new entries.");
+  command->add_option("--start", options->start, "Where to start, such as -2h or a date.");
+  command->add_option("--end", options->end, "Where to stop, in the same format.")->excludes(follow);
   command->add_flag_callback(
-      "--changes", [options] { options->partitions.push_back(0); }, "only changes that have or may have taken effect");
+      "--changes", [options] { options->partitions.push_back(0); }, "Only changes that took effect, or may have.");
   add_client_options(*command, options->client);
   command->callback([options] { consume(*options); });
 }

@@ -43,7 +43,7 @@ double seconds_between(Instant begin, Instant end) { return static_cast<double>(
 std::unique_ptr<EmbeddedCluster> open_cluster() {
   auto opened = EmbeddedCluster::open({.settings = {}, .log = {}, .node_count = kNodes});
   if (!opened.ok()) throw CommandError("cannot start three nodes: " + opened.error().text);
-  std::printf("three nodes run in this process: %s\n", (*opened)->bootstrap_servers().c_str());
+  std::printf("three nodes are running in this process: %s\n", (*opened)->bootstrap_servers().c_str());
   return std::move(*opened);
 }
 
@@ -67,7 +67,7 @@ class Demo {
 
   void run() {
     if (options_.size < std::to_string(options_.records).size()) {
-      throw CommandError("--size " + std::to_string(options_.size) + " is too small for the number of each record");
+      throw CommandError("--size " + std::to_string(options_.size) + " is too small to hold each record's number");
     }
     create();
     write();
@@ -160,7 +160,7 @@ class Demo {
     const auto killed = cluster_->fault("kill", R"({"node":)" + std::to_string(leader) + "}");
     OTTLA_ASSERT(killed.ok(), leader);
     killed_at_ = monotonic_now();
-    bar.print_line("node " + std::to_string(leader) + " is killed, and the others take over");
+    bar.print_line("killed node " + std::to_string(leader) + "; the others take over");
   }
 
   // Two readers have half of the partitions each.
@@ -192,7 +192,7 @@ class Demo {
     uint64_t record = 0;
     const auto read = std::from_chars(text.data(), text.data() + text.size(), record);
     if (read.ec != std::errc() || record >= seen_.size() || value != value_of(record)) {
-      throw CommandError("a record has another value than was written");
+      throw CommandError("a record's value differs from what was written");
     }
     duplicates_ += seen_[record] ? 1 : 0;
     seen_[record] = true;
@@ -207,7 +207,7 @@ class Demo {
     }
     std::printf("written               %8.2f M records/s\n",
                 static_cast<double>(options_.records) * 1e-6 / std::max(write_seconds_, 1e-9));
-    if (lost + duplicates_ > 0) throw CommandError("not every record came back once");
+    if (lost + duplicates_ > 0) throw CommandError("not every record came back exactly once");
   }
 
   const DemoOptions& options_;
@@ -227,7 +227,7 @@ class Demo {
 
 void add_demo_command(CLI::App& program) {
   CLI::App* command = program.add_subcommand(
-      "demo", "Writes records to three nodes while one is killed, reads them back, and reports what was lost.");
+      "demo", "Writes records to three nodes while killing one, reads them back, and reports any loss.");
   auto options = std::make_shared<DemoOptions>();
   command->add_option(kBootstrapOption, options->bootstrap,
                       "A running cluster to use, as host:port. Default: three nodes in this process.");

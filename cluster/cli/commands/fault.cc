@@ -168,7 +168,7 @@ void run_fault_command(const FaultCommandOptions& options, const faults::Operati
 
 void add_fault_command(CLI::App& program) {
   CLI::App* command = program.add_subcommand(
-      "fault", "Causes and heals faults in a cluster of `ottla node --dev`, to test its clients.");
+      "fault", "Injects and heals faults in an `ottla node --dev` cluster, to test its clients.");
   const auto options = std::make_shared<FaultCommandOptions>();
   add_cluster_options(*command, *options);
   command

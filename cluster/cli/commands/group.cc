@@ -89,7 +89,7 @@ void print_group_partitions(const GroupDescription& info, bool has_share_counts,
     table.add(std::move(cells));
   }
   std::puts("");
-  rows.print(table, "partitions, those with most lag");
+  rows.print(table, "partitions, those with the most lag");
 }
 
 void print_group_members(const GroupDescription& info, bool all) {
@@ -147,7 +147,7 @@ std::vector<admin::PartitionReset> shift_offsets(const GroupOptions& options) {
   for (admin::PartitionReset& change : resets) {
     if (!change.previous) {
       throw CommandError("group " + options.group + " has committed no offset for " + change.partition.text() +
-                         "; --partition chooses another one, and --to sets an offset");
+                         "; choose another with --partition, or set an offset with --to");
     }
     const int64_t ahead = std::max<int64_t>(0, change.end - *change.previous);
     change.offset = *change.previous + std::max(change.offset - *change.previous, std::min(*shift, ahead));
@@ -162,8 +162,8 @@ std::vector<admin::PartitionReset> shift_offsets(const GroupOptions& options) {
 std::vector<admin::PartitionReset> move_offsets(const GroupOptions& options) {
   if (options.to.empty()) throw UsageError("ottla group reset needs --to or --shift-by");
   if (read_integer(options.to) && options.to.find_first_of("+-") != options.to.npos) {
-    throw UsageError("--to " + options.to + ": an offset has no sign; --shift-by " + options.to +
-                     " --execute moves from the committed offsets");
+    throw UsageError("--to " + options.to + ": an offset cannot have a sign; use --shift-by " + options.to +
+                     " --execute to move relative to the committed offsets");
   }
   const admin::OffsetSpec to = read_position("--to", options.to);
   return ClusterClient(options).call(
@@ -171,10 +171,9 @@ std::vector<admin::PartitionReset> move_offsets(const GroupOptions& options) {
 }
 
 void reset(const GroupOptions& options) {
-  if (options.partition.has_value() && options.topic.empty())
-    throw CommandError("--partition needs the name of the topic, too");
+  if (options.partition.has_value() && options.topic.empty()) throw CommandError("--partition also needs a topic");
   if (options.topic.find_first_of(":,") != options.topic.npos)
-    throw UsageError(options.topic + ": expects one topic; --partition chooses one of its partitions");
+    throw UsageError(options.topic + ": expects one topic; use --partition to choose one of its partitions");
   const auto resets = options.shift.empty() ? move_offsets(options) : shift_offsets(options);
   if (options.json) return print_json(resets);
   const std::string before = options.dry_run ? "CURRENT" : "PREVIOUS";
@@ -197,7 +196,7 @@ void delete_groups(const GroupOptions& options) {
   ClusterClient client(options);
   for (const std::string& group : options.groups) {
     const admin::DeletedGroup deleted = client.call(admin::delete_group, group, false);
-    options.json ? print_json(deleted) : void(std::printf("Group %s is deleted.\n", group.c_str()));
+    options.json ? print_json(deleted) : void(std::printf("Deleted group %s.\n", group.c_str()));
   }
 }
 
@@ -221,10 +220,9 @@ void add_group_command(CLI::App& program) {
   add_all_option(*describe_command, *options);
   CLI::App* reset_command = add("reset", "Resets the offsets of a group that has no members.", reset);
   reset_command->add_option(kGroupArgument, options->group, "The group. It need not exist yet.")->required();
-  reset_command->add_option(kTopicArgument, options->topic, "The topic. Without it: all that the group has read.")
-      ->check([](const std::string& topic) {
-        return std::string(topic.empty() ? "expects a value that is not empty" : "");
-      });
+  reset_command
+      ->add_option(kTopicArgument, options->topic, "The topic. Defaults to every topic that the group has read.")
+      ->check([](const std::string& topic) { return std::string(topic.empty() ? "expects a non-empty value" : ""); });
   reset_command->add_option("-p,--partition", options->partition, "Only this partition of the topic.");
   CLI::Option* to = reset_command->add_option("--to", options->to, admin::kOffsetSpecHelp);
   reset_command

@@ -36,10 +36,10 @@ void check_health(const HealthOptions& options) {
     if (response.ok() && response->status == 200) return void(std::puts(options.is_liveness ? "live" : "ready"));
     if (monotonic_now() >= deadline) {
       if (!response.ok())
-        throw CommandError(response.error().text + ". A node serves probes if it has ottla.metrics.listener");
+        throw CommandError(response.error().text + ". A node serves probes only if ottla.metrics.listener is set");
       throw CommandError(response->status == 503
                              ? response->body.substr(0, response->body.find('\n'))
-                             : options.address + " responds with the status " + std::to_string(response->status) +
+                             : options.address + " responded with status " + std::to_string(response->status) +
                                    "; expects the node's ottla.metrics.listener");
     }
     std::this_thread::sleep_for(std::chrono::milliseconds(20));
@@ -50,17 +50,17 @@ void check_health(const HealthOptions& options) {
 
 void add_health_command(CLI::App& program) {
   CLI::App* command = program.add_subcommand(
-      "health", "Exits with 0 if one node is ready: it has joined its cluster, and its replicas have caught up.");
+      "health", "Exits with 0 if a node is ready: it has joined its cluster, and its replicas have caught up.");
   auto options = std::make_shared<HealthOptions>();
   command
       ->add_option("address", options->address,
-                   "The node's ottla.metrics.listener. By default that of OTTLA_METRICS_LISTENER, or 127.0.0.1:9404.")
+                   "The node's ottla.metrics.listener. Defaults to OTTLA_METRICS_LISTENER, or 127.0.0.1:9404.")
       ->type_name("HOST:PORT");
   for (const char* variable : {"KAFKA_OTTLA_METRICS_LISTENER", "OTTLA_METRICS_LISTENER"}) {
     if (const char* address = std::getenv(variable)) options->address = address;
   }
-  command->add_flag("--live", options->is_liveness, "Checks only that the node's event loop runs.");
-  command->add_option("--wait", options->wait_s, "Tries again for so many seconds.")
+  command->add_flag("--live", options->is_liveness, "Check only that the node's event loop is running.");
+  command->add_option("--wait", options->wait_s, "Keep trying for this many seconds.")
       ->type_name("SECONDS")
       ->check(CLI::Range(0.0, 1e6));
   command->callback([options] { check_health(*options); });

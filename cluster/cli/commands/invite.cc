@@ -19,10 +19,9 @@ struct InviteOptions {
 void print_invitation(const InviteOptions& options) {
   const SecretsDirectory secrets(secure_node_directory(options.data));
   if (!secrets.exists()) {
-    throw CommandError(
-        options.data +
-        " has no secure node's data; --data names the first directory of log.dirs. A cluster that is not "
-        "secure needs no invitation: ottla node --join HOST:PORT");
+    throw CommandError(options.data +
+                       " does not belong to a secure node; set --data to the first directory of log.dirs. A cluster "
+                       "that is not secure needs no invitation: ottla node --join HOST:PORT");
   }
   PosixEntropy entropy;
   const auto made = invite(secrets, entropy);
@@ -36,9 +35,8 @@ void print_invitation(const InviteOptions& options) {
     command += " --token-file " + options.file;
   }
   std::fputs(
-      "This works once, within 30 minutes. Add --name HOST if the others reach the new\nmachine by another name than "
-      "its "
-      "host name.\n\n",
+      "This works once, within 30 minutes. Add --name HOST if the other nodes reach the new\n"
+      "machine by a name other than its host name.\n\n",
       stderr);
   std::puts(command.c_str());
 }
@@ -46,12 +44,11 @@ void print_invitation(const InviteOptions& options) {
 }  // namespace
 
 void add_invite_command(CLI::App& program) {
-  CLI::App* command =
-      program.add_subcommand("invite", "Prints the command with which one more node joins a secure cluster.");
+  CLI::App* command = program.add_subcommand("invite", "Prints the command that adds one node to a secure cluster.");
   const auto options = std::make_shared<InviteOptions>();
-  command->add_option("--data", options->data, "The first data directory of a node that runs on this machine.")
+  command->add_option("--data", options->data, "The first data directory of a node running on this machine.")
       ->capture_default_str();
-  command->add_option("--file", options->file, "Writes the token to this file instead of printing it.");
+  command->add_option("--file", options->file, "Write the token to this file instead of printing it.");
   command->callback([options] { print_invitation(*options); });
 }
 

@@ -79,7 +79,7 @@ bool dump_file(const std::string& path, DumpOptions options) {
   const bool is_archived = name.ends_with(mirror::kObjectSuffix);
   if (name == kSpareJournalFile) return true;  // its content means nothing, and a shell's pattern may name it
   if (!offset_file && named == nullptr && !journal && !is_archived) {
-    dump.problem(std::nullopt, "No file of a log has such a name.");
+    dump.problem(std::nullopt, "The file name is not that of any log file.");
     return false;
   }
   auto disk = PosixDisk::open(parent);
@@ -118,9 +118,9 @@ void add_log_command(CLI::App& program) {
   CLI::App* dump =
       command->add_subcommand("dump", "Prints what segments, indexes, snapshots, checkpoints and the journal contain.");
   dump->add_flag("--records", options->dump.records,
-                 "Also print the records in batches, the chunks of checksums and the segments of manifests.");
+                 "Also print the records in batches, the chunks in checksum files and the segments in manifests.");
   dump->add_flag("--json", options->dump.json, "Print one JSON object per line, with keys and values in base64.");
-  dump->add_option("FILE", options->files, "Files, with the names they have in a data directory.")->required();
+  dump->add_option("FILE", options->files, "The files, named as they are in a data directory.")->required();
   dump->callback([options] { run_dump(*options); });
 }
 

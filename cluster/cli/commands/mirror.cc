@@ -76,7 +76,7 @@ void show_mirrors(const MirrorOptions& options) {
     if (topic.problem.empty() && topic.state() != "stalled") continue;
     std::printf("\n%s",
                 wrapped("", printable(topic.name + ": " +
-                                      (topic.problem.empty() ? "`ottla mirror` does not run, or leaves this topic out"
+                                      (topic.problem.empty() ? "`ottla mirror` is not running, or excludes this topic"
                                                              : topic.problem)) +
                                 ".")
                     .c_str());
@@ -110,7 +110,7 @@ int verify_mirrors(const MirrorOptions& options) {
                   "." + (found.lag == 0 ? "" : " The mirror lags by " + count_text(found.lag, "offset") + "."));
     if (found.uncompared_count > 0) {
       print_wrapped("Could not compare " + count_text(found.uncompared_count, "record") +
-                    " that only one side has, because each side compacts its topics at its own times.");
+                    " found on only one side, because the two sides compact at different times.");
     }
   }
   return found.differences.empty() ? 0 : kVerifyFailed;
@@ -149,7 +149,7 @@ void fail_over_mirrors(const MirrorOptions& options) {
     mirrors = mirror::choose_mirrors(host.await(admin::fetch_mirror_status(target.admin())), copy.topics);
     for (const admin::MirrorTopic& topic : mirrors) {
       if (!topic.problem.empty())
-        host.warn("topic " + topic.name + " was stalled, and may lack more: " + topic.problem);
+        host.warn("topic " + topic.name + " was stalled, and may be missing more: " + topic.problem);
     }
     return mirror::fail_over(host, target, mirrors);
   });
@@ -163,12 +163,12 @@ void fail_over_mirrors(const MirrorOptions& options) {
                std::to_string(aborted == done.aborted_counts.end() ? 0 : aborted->second),
                topic.report_age ? duration_text(*topic.report_age) + " ago" : "never"});
   }
-  rows.print(table, "topics, those that lack most first");
+  rows.print(table, "topics, those missing the most first");
   std::puts("");
   print_wrapped("Promoted " + count_text(done.topics.size(), "topic") +
-                ". Producers can write here now. Lost are the offsets that were known and not copied, " +
-                "the transactions that were open and are aborted now, and all that the source got after the mirror "
-                "last read it. Groups may repeat records.");
+                ". Producers can write here now. The following are lost: offsets that were known but not yet copied, "
+                "open transactions (now aborted), and everything the source received after the mirror last read it. "
+                "Groups may see records again.");
 }
 
 }  // namespace
@@ -176,19 +176,18 @@ void fail_over_mirrors(const MirrorOptions& options) {
 void add_mirror_command(CLI::App& program, int& exit_code) {
   CLI::App* command = program.add_subcommand("mirror",
                                              "Copies topics, groups and schemas from Apache Kafka or Ottla into this "
-                                             "cluster, with the same offsets. It runs until they are promoted.");
+                                             "cluster, preserving offsets. Runs until they are promoted.");
   const auto options = std::make_shared<MirrorOptions>();
   command->add_option("--from", options->from,
-                      "The addresses of some brokers of the source, as host:port,... The subcommands know those of "
-                      "mirror topics, unless "
-                      "they get --from-config, --acls or --quotas.");
+                      "Source broker addresses, as host:port,... Subcommands take them from the mirror topics, unless "
+                      "you pass --from-config, --acls or --quotas.");
   command
       ->add_option("--from-config", options->from_config,
                    "A client configuration file for the source, with its TLS and SASL settings.")
       ->type_name("FILE");
   command
       ->add_option("--from-schema-registry", options->from_registry,
-                   "The source's schema registry. A source that is Ottla names its own.")
+                   "The source's schema registry. An Ottla source advertises its own.")
       ->type_name("URL");
   add_copy_options(*command, *options, true);
   add_all_option(*command, *options);
@@ -201,22 +200,22 @@ void add_mirror_command(CLI::App& program, int& exit_code) {
       run_copy_command(*options, run);
     });
   };
-  add("status", "Shows the mirror topics with their lag and their problems. It does not need the source.",
+  add("status", "Shows the mirror topics with their lag and problems. Works without the source.",
       [options] { show_mirrors(*options); });
   add("verify",
-      "Compares all records and schemas with the source's, also after a promotion. It exits with 3 if they differ.",
+      "Compares all records and schemas with the source's, even after a promotion. Exits with 3 if they differ.",
       [options, &exit_code] { exit_code = verify_mirrors(*options); });
-  CLI::App* promote = add(
-      "promote",
-      "Waits until the source stands still, copies the rest, and lets producers write to the mirrors. Nothing is lost.",
-      [options] { promote_mirrors(*options); });
+  CLI::App* promote =
+      add("promote",
+          "Waits until the source is idle, copies the rest, and lets producers write to the mirrors. Nothing is lost.",
+          [options] { promote_mirrors(*options); });
   add_duration_option(*promote, "--quiet", options->quiet,
-                      "For how long the source must have got no record, such as 10s. By default half a second.");
+                      "How long the source must have received no records, such as 10s. Defaults to half a second.");
   add_duration_option(*promote, "--timeout", options->timeout,
-                      "When it gives up, and leaves the mirrors as they are. By default 5m.");
+                      "How long to wait before giving up and leaving the mirrors unchanged. Defaults to 5m.");
   add("failover",
-      "Lets producers write to the mirrors at once, without the source. It aborts open transactions, and says what may "
-      "be lost.",
+      "Lets producers write to the mirrors immediately, without the source. Aborts open transactions, and reports what "
+      "may be lost.",
       [options] { fail_over_mirrors(*options); });
 }
 

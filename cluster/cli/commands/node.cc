@@ -31,58 +31,52 @@ void add_node_command(CLI::App& program, int& exit_code) {
   auto source = std::make_shared<SettingsSource>();
   add_settings_options(*command, *source);
   command
-      ->add_option(
-          "--port", source->port,
-          "The port for clients, in place of 9092. Other nodes connect at the next one, unless the node is secure.")
+      ->add_option("--port", source->port,
+                   "The client port, instead of 9092. Other nodes connect on the next port, unless the node is secure.")
       ->type_name("PORT")
       ->check(CLI::Range(0, UINT16_MAX - 1));
   auto data = std::make_shared<std::optional<std::string>>();
-  command->add_option("--data", *data, "The data directory, in place of ./ottla-data. The same as log.dirs.")
+  command->add_option("--data", *data, "The data directory, instead of ./ottla-data. Same as log.dirs.")
       ->type_name("DIR");
   auto join = std::make_shared<std::string>();
   command
-      ->add_option(
-          "--join", *join,
-          "Joins the cluster of the nodes at these addresses, and never bootstraps one. The same as ottla.join.")
+      ->add_option("--join", *join, "Join the cluster at these addresses, and never bootstrap one. Same as ottla.join.")
       ->type_name("HOST:PORT");
   auto secure = std::make_shared<bool>(false);
-  command->add_flag(
-      "--secure", *secure,
-      "Makes the cluster secure, permanently: clients need TLS and SASL, and may do only what ACLs allow. "
-      "The first start makes the certificates, and a client configuration file for the admin.");
+  command->add_flag("--secure", *secure,
+                    "Make the cluster secure, permanently: clients need TLS and SASL, and may do only what ACLs allow. "
+                    "The first start creates the certificates and a client configuration file for the admin.");
   command->add_option("--name", source->names, "A host name at which clients reach a secure node. May be repeated.")
       ->type_name("HOST")
       ->allow_extra_args(false);
   command
       ->add_option("--token-file", source->token_file,
-                   "Has the token of `ottla invite`, with which the node joins a secure cluster; - is standard input. "
-                   "The variable OTTLA_TOKEN may have it instead.")
+                   "A file with the token from `ottla invite`, for joining a secure cluster; - means standard input. "
+                   "You can set OTTLA_TOKEN instead.")
       ->type_name("FILE")
       ->needs("--join");
   auto nodes = std::make_shared<size_t>(0);
   command
       ->add_option("--dev", *nodes,
-                   "Runs this number of nodes in this process, as a cluster to try things with. The first listens as "
-                   "the setting "
-                   "listeners says, and each other at the next port: 9092, 9093, 9094. Their data are in the folders "
-                   "node-1, node-2, ... of log.dirs. They share one thread. Only such a cluster obeys "
-                   "`ottla fault`.")
+                   "Run this many nodes in one process and on one thread, as a development cluster. The first uses the "
+                   "listeners setting, and the others take the following ports: 9092, 9093, 9094. Their data is in the "
+                   "folders node-1, node-2, ... under log.dirs. `ottla fault` works only on such a cluster.")
       ->type_name("NUMBER")
       ->check(CLI::Range(size_t{1}, limits::kProcessNodesMax));
   auto threads = std::make_shared<std::optional<size_t>>();
   command
       ->add_option("--nodes", *threads,
-                   "Runs this number of nodes in this process, each on its own thread, to use the cores of a large "
-                   "machine. The first bootstraps or joins a cluster, and the others join it at the next ports: 9092, "
-                   "9094, 9096. Their data are in the folders node-1, node-2, ... of log.dirs.")
+                   "Run this many nodes in one process, each on its own thread, to use the cores of a large machine. "
+                   "The first bootstraps or joins a cluster, and the others join it on the following ports: 9092, "
+                   "9094, 9096. Their data is in the folders node-1, node-2, ... under log.dirs.")
       ->type_name("NUMBER")
       ->check(CLI::Range(size_t{1}, limits::kProcessNodesMax))
       ->excludes("--dev");
   CLI::Option* test =
       command->add_flag("--test")
           ->description(
-              "Runs a cluster for the tests of the parent process, in a temporary directory and at free ports. It "
-              "prints one line of JSON with its addresses, and ends when its input closes. --nodes sets its size.")
+              "Run a test cluster for the parent process, in a temporary directory and on free ports. It prints its "
+              "addresses as one line of JSON, and exits when its input closes. --nodes sets its size.")
           ->excludes("--dev", "--join", "--name");
   auto topics = std::make_shared<std::vector<std::string>>();
   add_topic_option(*command, *topics)->needs(test);

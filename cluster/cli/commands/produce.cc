@@ -95,7 +95,7 @@ JsonMembers members_of(std::string_view object, std::initializer_list<std::strin
   for (size_t at = 0; at < parts.size(); at += 2) {
     const auto name = parse_json_or_throw(parts[at]).get<std::string>();
     if (std::ranges::find(known, name) == known.end()) {
-      throw BadJson("has the unknown member " + parts[at] + "; what is to be stored belongs in \"value\"");
+      throw BadJson("has the unknown member " + parts[at] + "; put the data to store in \"value\"");
     }
     members[name] = std::move(parts[at + 1]);
   }
@@ -148,7 +148,7 @@ class CellEncoder {
     buffer_.clear();
     const auto encoded = serialize(*schema_, message_.empty() ? message : message_, text, buffer_);
     if (encoded.ok()) return std::string(buffer_.view().text());
-    throw BadJson("the " + name_ + " does not fit version " + std::to_string(schema_->version) + " of subject " +
+    throw BadJson("the " + name_ + " does not match version " + std::to_string(schema_->version) + " of subject " +
                   subject_ + ": " + encoded.error().text);
   }
 
@@ -216,8 +216,9 @@ HeaderView read_header_option(std::string_view text) {
   const size_t end = text.find_first_of("=:");
   if (end == text.npos) return {BytesView::of(text), std::nullopt};
   if (text[end] == ':' && text.find('=') != text.npos) {
-    throw UsageError("--header " + std::string(text.substr(0, end)) +
-                     ":...: the name could end at : or at =; write name=value, or use --json for a name with a colon");
+    throw UsageError(
+        "--header " + std::string(text.substr(0, end)) +
+        ":...: the name could end at either : or =; write name=value, or use --json for a name with a colon");
   }
   return {BytesView::of(text.substr(0, end)), BytesView::of(text.substr(end + 1))};
 }
@@ -232,7 +233,7 @@ size_t take_results(EventQueue& queue, Instant deadline) {
     const ErrorInfo& error = error_info(code);
     const bool has_reason = !events.texts.empty() && events.texts.front().first == i;
     throw CommandError("line " + std::to_string(events.tags[i]) +
-                       (code == ErrorCode::timed_out ? " may not be stored: " : " is not stored: ") +
+                       (code == ErrorCode::timed_out ? " may not have been stored: " : " was not stored: ") +
                        std::string(error.name) + ": " +
                        (has_reason ? events.texts.front().second : std::string(error.description)));
   }
@@ -252,14 +253,13 @@ void finish(RecordWriter& writer, EventQueue& queue, size_t in_flight, const std
     if (monotonic_now() >= warn_at) {
       warn_at = Instant::never();
       (void)std::fprintf(
-          stderr,
-          "ottla: the cluster does not accept the records, and they are retried; `ottla topic describe %s` says why\n",
+          stderr, "ottla: the cluster is not accepting the records, retrying; `ottla topic describe %s` shows why\n",
           topic.c_str());
     }
     if (!is_interrupted()) continue;
     if (give_up == Instant::never()) give_up = monotonic_now() + kTimeoutWhenInterrupted;
     if (in_flight > 0 && monotonic_now() >= give_up) {
-      throw CommandError("interrupted; the last " + std::to_string(in_flight) + " records may not be stored");
+      throw CommandError("interrupted; the last " + std::to_string(in_flight) + " records may not have been stored");
     }
   }
 }
@@ -330,31 +330,34 @@ void produce(const ProduceOptions& options) {
 }  // namespace
 
 void add_produce_command(CLI::App& program) {
-  CLI::App* command = program.add_subcommand("produce", "Write the lines of a file, or of standard input, to a topic.");
+  CLI::App* command =
+      program.add_subcommand("produce", "Writes the lines of a file, or of standard input, to a topic.");
   const auto options = std::make_shared<ProduceOptions>();
-  command->add_option(kTopicArgument, options->topic, "the topic")->required();
-  command->add_option("FILE", options->file, "the file; without it, standard input");
+  command->add_option(kTopicArgument, options->topic, "The topic.")->required();
+  command->add_option("FILE", options->file, "The file. Defaults to standard input.");
   CLI::Option* json = command->add_flag(
       "--json", options->json,
-      "each line is an object as `ottla consume --json` prints it; partition and offset are chosen anew");
-  CLI::Option* separator =
-      command->add_option("-K,--key-separator", options->key_separator,
-                          "the separator between the key and the value of a line, such as : or `\\t`");
+      "Read each line as an object in the format of `ottla consume --json`. Its partition and offset are ignored.");
+  CLI::Option* separator = command->add_option("-K,--key-separator", options->key_separator,
+                                               "The separator between a line's key and value, such as : or `\\t`.");
   separator->excludes(json);
   command
       ->add_option_function<std::string>(
-          "-k,--key", [options](const std::string& key) { options->key = key; }, "the key of all records")
+          "-k,--key", [options](const std::string& key) { options->key = key; }, "The key for all records.")
       ->excludes(json)
       ->excludes(separator);
-  command->add_option("-H,--header", options->headers, "a header for all records, as name=value or name:value")
+  command->add_option("-H,--header", options->headers, "A header for all records, as name=value or name:value.")
       ->allow_extra_args(false);
-  command->add_option("-p,--partition", options->partition, "the partition; by default, or with -1, the key chooses it")
-      ->check(CLI::Range(-1, INT32_MAX));
-  command->add_flag("-Z,--tombstone", options->tombstones, "store a line's empty value or key as null")->excludes(json);
-  CLI::Option* raw =
-      command->add_flag("--raw", options->raw, "store the bytes as they are, also if the topic has a schema");
   command
-      ->add_option("--message", options->message, "the full name of the values' Protobuf message; by default the first")
+      ->add_option("-p,--partition", options->partition,
+                   "The partition. By default, or with -1, it is chosen by the key.")
+      ->check(CLI::Range(-1, INT32_MAX));
+  command->add_flag("-Z,--tombstone", options->tombstones, "Store an empty value or key as null.")->excludes(json);
+  CLI::Option* raw =
+      command->add_flag("--raw", options->raw, "Store the bytes unchanged, even if the topic has a schema.");
+  command
+      ->add_option("--message", options->message,
+                   "The full name of the Protobuf message for values. Defaults to the first message.")
       ->excludes(raw);
   add_client_options(*command, options->client);
   command->callback([options] {

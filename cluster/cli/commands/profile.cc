@@ -27,9 +27,9 @@ struct ProfileOptions : RecordClientOptions {
 void use_profile(const ProfileOptions& options) {
   (void)find_profile(options.name);
   set_current_profile(options.name);
-  std::printf("Commands use the profile %s now.\n", options.name.c_str());
+  std::printf("Now using profile %s.\n", options.name.c_str());
   if (const char* variable = find_cluster_variable())
-    (void)std::fprintf(stderr, "ottla: %s is set, and comes before the profile\n", variable);
+    (void)std::fprintf(stderr, "ottla: %s is set, and overrides the profile\n", variable);
 }
 
 // The profile must work in any directory.
@@ -84,18 +84,19 @@ void list_profiles(const ProfileOptions&) {
 
 void clear_profile(const ProfileOptions&) {
   set_current_profile("");
-  std::puts("Commands use no profile now.");
+  std::puts("No profile is in use now.");
 }
 
 void delete_profile(const ProfileOptions& options) {
   remove_profile(options.name);
-  std::printf("Profile %s is deleted.\n", options.name.c_str());
+  std::printf("Deleted profile %s.\n", options.name.c_str());
 }
 
 }  // namespace
 
 void add_profile_command(CLI::App& program) {
-  CLI::App* command = program.add_subcommand("profile", "Keeps the addresses and credentials of clusters under names.");
+  CLI::App* command =
+      program.add_subcommand("profile", "Saves the addresses and credentials of clusters as named profiles.");
   const auto options = std::make_shared<ProfileOptions>();
   command->require_subcommand(1);
   const auto add = [&](const char* name, const char* what, void (*run)(const ProfileOptions&)) {
@@ -104,10 +105,10 @@ void add_profile_command(CLI::App& program) {
   add("list", "Lists all profiles.", list_profiles);
   CLI::App* create = add("create", "Creates a profile in ~/.config/ottla/profiles, and uses it.", create_profile);
   create->add_option("NAME", options->name, "Its name.")->required();
-  create->add_option(kBootstrapOption, options->bootstrap, "The addresses of some nodes, as host:port,...");
+  create->add_option(kBootstrapOption, options->bootstrap, "Node addresses, as host:port,...");
   create->add_option("--command-config", options->config, "A client configuration file to copy.")->type_name("FILE");
   create->add_option("-X,--set", options->settings, "A client setting, as name=value.")->allow_extra_args(false);
-  add("use", "Uses a profile for all commands that name no cluster.", use_profile)
+  add("use", "Uses a profile for all commands that do not specify a cluster.", use_profile)
       ->add_option("PROFILE", options->name, "The profile.")
       ->required();
   add("clear", "Stops using the current profile, but keeps it.", clear_profile);

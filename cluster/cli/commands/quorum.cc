@@ -56,7 +56,7 @@ void print_text(const QuorumInfo& info, bool all) {
     table.add({std::to_string(member.id), info.role_of(member), number_text(member.log_end),
                number_text(info.lag_of(member)), last_fetch_text(info, member), member.address()});
   }
-  rows.print(table, "nodes: the voters, and the observers with most lag");
+  rows.print(table, "nodes: the voters, and the observers with the most lag");
   print_diagnoses(admin::diagnose(info));
 }
 
@@ -65,7 +65,7 @@ const QuorumMember& find_node(const QuorumInfo& info, int32_t id, bool votes) {
   const QuorumMember* member = info.find(id, votes);
   if (member != nullptr) return *member;
   const std::string node = "node " + std::to_string(id);
-  if (info.find(id, !votes) != nullptr) throw CommandError(node + (votes ? " is not a voter" : " is a voter already"));
+  if (info.find(id, !votes) != nullptr) throw CommandError(node + (votes ? " is not a voter" : " is already a voter"));
   std::vector<int32_t> ids;
   for (const QuorumMember& each : info.members) {
     if (each.votes == votes) ids.push_back(each.id);
@@ -73,7 +73,7 @@ const QuorumMember& find_node(const QuorumInfo& info, int32_t id, bool votes) {
   const std::string known = ids_text(ids, votes);
   if (votes) throw CommandError(node + " is not a voter; voters are " + known);
   throw CommandError(node + " is not an observer of the quorum" + (known.empty() ? "" : "; observers are " + known) +
-                     ". It has to run, and to have joined the cluster");
+                     ". It must be running and have joined the cluster");
 }
 
 void change_voter(const QuorumOptions& options, bool adds) {
@@ -82,7 +82,7 @@ void change_voter(const QuorumOptions& options, bool adds) {
   const std::string said =
       client.call(adds ? admin::add_voter : admin::remove_voter, find_node(info, options.node, !adds));
   const std::string done =
-      "Node " + std::to_string(options.node) + (adds ? " is a voter now." : " is no longer a voter.");
+      "Node " + std::to_string(options.node) + (adds ? " is now a voter." : " is no longer a voter.");
   print_message(options, said.empty() ? done : said);
 }
 
@@ -120,7 +120,7 @@ void print_metadata_damage(const MetadataDamage& damage, const std::string& node
   std::string offsets;
   for (const auto& [first, last] : damage.lost)
     offsets += (offsets.empty() ? "" : ", ") + std::to_string(first.value()) + " to " + std::to_string(last.value());
-  print_recovery_risk("The records at the offsets " + offsets +
+  print_recovery_risk("The records at offsets " + offsets +
                       " are lost. They may have changed topics, settings, users or ACLs. To check the settings before "
                       "retention deletes anything, start the node with --set log.initial.task.delay.ms=86400000.");
   if (damage.dropped_count > 0)
@@ -129,14 +129,16 @@ void print_metadata_damage(const MetadataDamage& damage, const std::string& node
   for (const std::string& topic : damage.rebuilt_topics) topics += " " + topic;
   if (!topics.empty())
     print_recovery_risk(
-        "These topics get partitions back from their folders. One that has lost its settings keeps all records until "
-        "you set its retention and cleanup.policy again:" +
+        "These topics get their partitions back from their folders. A topic that has lost its settings keeps all "
+        "records until you set its retention and cleanup.policy again:" +
         topics);
-  print_recovery_risk("Partitions come back only from the directories in --data, so it must name all of this node's.");
+  print_recovery_risk(
+      "Partitions are recovered only from the directories in --data, so list all of this node's directories.");
   if (damage.denies_access)
     print_recovery_risk(
-        "A removal of a user or a permission may be lost, so new ACLs deny everything to User:*. Check the users and "
-        "the ACLs as a super user, and then remove those. `ottla user reset admin` gives the admin a new password.");
+        "The removal of a user or a permission may have been lost, so new ACLs deny everything to User:*. Check the "
+        "users and ACLs as a super user, then remove those deny ACLs. `ottla user reset admin` gives the admin a new "
+        "password.");
 }
 
 void print_recovery_plan(const RecoveryPlan& plan, const std::string& node) {
@@ -149,19 +151,19 @@ void print_recovery_plan(const RecoveryPlan& plan, const std::string& node) {
   std::set<int32_t> voters;
   for (const auto& [voter, listeners] : plan.other_voters) voters.insert(voter.value());
   if (!voters.empty()) print_recovery_risk("The quorum loses " + admin::nodes_text(voters) + ".");
-  print_recovery_risk("All other nodes are shut out until they follow the recovery, or have empty directories.");
-  print_recovery_risk("Changes of the metadata that " + node +
+  print_recovery_risk("All other nodes are locked out until they follow the recovery or start with empty directories.");
+  print_recovery_risk("Metadata changes that " + node +
                       " has not received are lost: topics, settings, users, ACLs and ISRs.");
   if (plan.has_unreadable_tail) print_recovery_risk("The metadata log has a torn or damaged end, which is lost.");
   print_recovery_risk("It is in the ISR or ELR of " + count_text(plan.complete_count, "partition") +
-                      ". Records that it has not received or has lost with its power are lost.");
+                      ". Records that it never received, or lost in a power failure, are lost.");
   const auto print_partitions = [](const std::vector<TopicPartition>& partitions, const std::string& state) {
     if (partitions.empty()) return;
     std::string names;
     for (const TopicPartition& partition : partitions) names += " " + partition.text();
     print_recovery_risk(state + count_text(partitions.size(), "partition") + ":" + names);
   };
-  print_partitions(plan.incomplete, "It may lack committed records, and leads only after an unclean election, in ");
+  print_partitions(plan.incomplete, "It may lack committed records, and can lead only after an unclean election, for ");
   print_partitions(plan.absent, "It has no replica of ");
   if (plan.raises_version) print_recovery_risk("Level 1 of ottla.version is finalized, so no rollback is possible.");
 }
@@ -175,8 +177,8 @@ void refuse_if_voters_run(const RecoveryPlan& plan) {
   }
   if (running.empty()) return;
   throw CommandError("other voters still accept connections: " + admin::nodes_text(running) +
-                     ". If they and this node are a majority, start this node, and recover nothing. Otherwise stop "
-                     "them first. If other programs have their addresses, add --force. Nothing was changed");
+                     ". If they form a majority with this node, start this node instead of recovering. Otherwise stop "
+                     "them first. If other programs are using their addresses, add --force. Nothing was changed");
 }
 
 void follow_recovery(const RecoverOptions& options, Disk& disk) {
@@ -206,47 +208,52 @@ void run_recovery(const RecoverOptions& options) {
   const std::string node = "node " + std::to_string(plan.node.value());
   if (!plan.is_needed)
     return print_wrapped("There is nothing to recover: " + node +
-                         " is the only voter already, and its metadata log is intact.");
+                         " is already the only voter, and its metadata log is intact.");
   if (!options.force) refuse_if_voters_run(plan);
   print_recovery_plan(plan, node);
   const SecretsDirectory secrets(options.data.front());
   if (secrets.exists() && !(secrets.has(secure_file::kNodeCa) && secrets.has(secure_file::kClientCa))) {
     std::fflush(stdout);
-    throw CommandError(node + " lacks the CA keys, so the secure cluster could admit no node. Copy " +
+    throw CommandError(node + " lacks the CA keys, so the secure cluster could not admit any node. Copy " +
                        std::string(secure_file::kNodeCa) + " and " + std::string(secure_file::kClientCa) +
-                       " of a voter to " + secrets.path("") + ", or recover a voter");
+                       " from a voter to " + secrets.path("") + ", or recover a voter");
   }
   if (!confirm_recovery(options)) return;
   recovery_result(recover_quorum(disk, plan, wall_now(), others));
   if (!plan.has_other_nodes && plan.other_voters.empty())
     return print_wrapped(
-        "The metadata are salvaged, and the damaged log is kept in a folder that ends in -stray. Start the node.");
+        "The metadata was salvaged, and the damaged log is kept in a folder whose name ends in -stray. Start the "
+        "node.");
   const std::string id = std::to_string(plan.id.value());
-  print_wrapped("Recovery " + id + " has made " + node +
-                " the only voter. Start it, and replace each lost node by one with its node.id and an empty directory. "
-                "Until then, partitions below min.insync.replicas commit nothing, and may hide their last records.");
+  print_wrapped(
+      "Recovery " + id + " has made " + node +
+      " the only voter. Start it, and replace each lost node with one that has the same node.id and an empty "
+      "directory. Until then, partitions below min.insync.replicas commit nothing, and may hide their last records.");
   std::printf(
-      "To take writes with a single copy meanwhile, run these, and undo them later:\n"
+      "To accept writes with a single replica in the meantime, run these commands, and undo them later:\n"
       "  ottla config set node all min.insync.replicas=1\n"
       "  ottla config set topic __transaction_state min.insync.replicas=1\n");
-  std::printf("On each other node that has survived, run:\n  ottla quorum recover --follow %s --data DIRECTORY\n",
-              id.c_str());
+  std::printf(
+      "On every other surviving node, run:\n"
+      "  ottla quorum recover --follow %s --data DIRECTORY\n",
+      id.c_str());
 }
 
 void add_recover_command(CLI::App& quorum) {
   CLI::App* command = quorum.add_subcommand("recover",
-                                            "Makes a stopped node the only voter, after a majority was lost for good "
-                                            "or its metadata log was damaged. This can lose data.");
+                                            "Makes a stopped node the only voter, after a majority is permanently lost "
+                                            "or the node's metadata log is damaged. This can lose data.");
   auto options = std::make_shared<RecoverOptions>();
   command->add_option("--data", options->data, "The data directories of the node, as in log.dirs.")
       ->delimiter(',')
       ->type_name("DIRS")
       ->default_str(kDefaultData);
-  command->add_option("--follow", options->follow,
-                      "The id of another node's recovery. This node joins that cluster with its data instead.");
+  command->add_option(
+      "--follow", options->follow,
+      "The id of another node's recovery. Instead of recovering, this node joins that cluster and keeps its data.");
   CLI::Option* dry_run = command->add_flag("--dry-run", options->dry_run, "Only show what may be lost.");
   command->add_flag("--yes", options->yes, "Do not ask for confirmation.")->excludes(dry_run);
-  command->add_flag("--force", options->force, "Go on although the address of another voter accepts connections.");
+  command->add_flag("--force", options->force, "Continue even if another voter's address accepts connections.");
   command->callback([options] { run_recovery(*options); });
 }
 
@@ -270,7 +277,7 @@ void add_quorum_command(CLI::App& program) {
     sub->add_option("NODE", options->node, "The node's id.")->required()->check(CLI::Range(0, INT32_MAX));
     sub->callback([options, adds] { change_voter(*options, adds); });
   };
-  add_change("add", "Adds a voter. It has to run, and to have joined the cluster.", true);
+  add_change("add", "Adds a voter. The node must be running and have joined the cluster.", true);
   add_change("remove", "Removes a voter. The node may be down.", false);
   add_recover_command(*command);
 }

@@ -26,8 +26,9 @@ void list_quotas(const QuotaCommandOptions& options) {
   const std::vector<admin::QuotaInfo> all = ClusterClient(options).call(admin::fetch_quotas, options.owner);
   if (options.json) return print_json(all);
   if (all.empty())
-    return print_message(options, options.owner.empty() ? "There are no quotas."
-                                                        : "No quota names " + admin::owner_text(options.owner) + ".");
+    return print_message(options, options.owner.empty()
+                                      ? "There are no quotas."
+                                      : "There is no quota for " + admin::owner_text(options.owner) + ".");
   TextTable table({"FOR", "QUOTA", "VALUE"});
   for (const admin::QuotaInfo& quotas : all) {
     for (const auto& [key, value] : quotas.values)
@@ -44,7 +45,7 @@ void alter_quotas(const QuotaCommandOptions& options, const admin::QuotaInfo& ch
   if (options.json) return print_json(changes);
   for (const auto& [key, value] : changes.values) {
     print_message(options, key + " of " + admin::owner_text(changes.owner) + " is " +
-                               (value ? admin::quota_text(*value) + " now." : "not set any more."));
+                               (value ? "now " + admin::quota_text(*value) + "." : "no longer set."));
   }
 }
 
@@ -88,7 +89,7 @@ void add_quota_command(CLI::App& program) {
     return sub->callback([options, run] { run(*options); });
   };
   add("list", "Lists all quotas, or those that name a user, a client id or an address.", list_quotas);
-  add("set", "Sets quotas. Each node allows the whole rate.", set_quotas)
+  add("set", "Sets quotas. The rate applies per node.", set_quotas)
       ->add_option("QUOTA", options->quotas,
                    "As name=number: producer_byte_rate, consumer_byte_rate, request_percentage or "
                    "controller_mutation_rate; for an address, connection_creation_rate.")

@@ -62,7 +62,8 @@ class Report {
   void add(const std::string& name, const std::function<std::string()>& make) {
     attempt(name, [&] {
       std::string content = make();
-      if (content.size() > kReportPartSizeMax) note(name + " is cut after 16 MiB"), content.resize(kReportPartSizeMax);
+      if (content.size() > kReportPartSizeMax)
+        note(name + " is truncated at 16 MiB"), content.resize(kReportPartSizeMax);
       if (archive_.size() + content.size() > kReportSizeMax) throw CommandError("the report has reached 128 MiB");
       archive_.add("ottla-report/" + name, content);
     });
@@ -116,7 +117,8 @@ class ClusterReport {
   // A cluster that responds slowly must not keep the report from being written.
   template <class T, class... Parameters>
   T call(admin::Future<T> (*operation)(admin::Admin, Parameters...), std::type_identity_t<Parameters>... arguments) {
-    if (monotonic_now() > deadline_) throw CommandError("the cluster has taken more than a minute for the report");
+    if (monotonic_now() > deadline_)
+      throw CommandError("the cluster took more than a minute to provide the report's data");
     if (!client_ || client_->is_blocked()) client_.emplace(options_);
     return client_->call(operation, std::move(arguments)...);
   }
@@ -184,7 +186,7 @@ std::string describe_machine(const std::string& data) {
   const std::string disk = data.empty() ? "." : data;
   std::error_code error;
   if (const auto space = std::filesystem::space(disk, error); !error) {
-    text += "disk of " + disk + ": " + std::to_string(space.available) + " of " + std::to_string(space.capacity) +
+    text += "disk for " + disk + ": " + std::to_string(space.available) + " of " + std::to_string(space.capacity) +
             " bytes are free\n";
   }
   for (const std::string_view path : {"/etc/os-release", "/proc/cpuinfo", "/proc/loadavg", "/proc/meminfo",
@@ -219,7 +221,7 @@ std::string list_data_directory(const std::string& data) {
 void refuse_secrets_directory(const std::string& path) {
   std::error_code error;  // a pipe has no path, and a file that is missing is reported when it is opened
   for (const auto& part : std::filesystem::canonical(path, error)) {
-    if (part == kSecretsDirectoryName) throw CommandError(path + " belongs to the secrets of a node");
+    if (part == kSecretsDirectoryName) throw CommandError(path + " is one of a node's secrets");
   }
 }
 
@@ -232,7 +234,8 @@ std::string read_log_tail(const std::string& path) {
   bool is_cut = false;
   while (const ssize_t size = retry_interrupted([&] { return ::read(file.number(), chunk.data(), chunk.size()); })) {
     if (size < 0) throw CommandError(path + ": " + std::strerror(errno));
-    if (chunk.find('\0') < static_cast<size_t>(size)) throw CommandError(path + " is not text, and may have records");
+    if (chunk.find('\0') < static_cast<size_t>(size))
+      throw CommandError(path + " is not text, and may contain records");
     tail.append(chunk, 0, size);
     if (tail.size() <= kReportLogSizeMax) continue;
     tail.erase(0, tail.size() - kReportLogSizeMax);
@@ -242,7 +245,7 @@ std::string read_log_tail(const std::string& path) {
   // The name of a secret may have been in the part of the first line that is cut off.
   if (is_cut) tail.erase(0, std::min(tail.find('\n'), tail.size() - 1) + 1);
   if (!tail.empty() && tail.find(' ') == std::string::npos)
-    throw CommandError(path + " is no log, and may be a secret");
+    throw CommandError(path + " is not a log, and may be a secret");
   return tail;
 }
 
@@ -270,7 +273,7 @@ std::string fetch_metrics_page(const ConnectionOptions& options, const std::stri
   const auto response = HttpClient(std::move(http)).send(request, kReportMetricsTimeout);
   if (!response.ok()) throw CommandError(response.error().text);
   if (response->status != 200)
-    throw CommandError(url->text() + target + " responds with " + std::to_string(response->status));
+    throw CommandError(url->text() + target + " responded with " + std::to_string(response->status));
   return "# " + url->text() + target + "\n" + response->body;
 }
 
@@ -304,7 +307,7 @@ void write_report(const ReportOptions& options) {
   const std::string path =
       options.output.empty() ? "ottla-report-" + utc_time_text("%Y%m%d-%H%M%S") + ".tar.gz" : options.output;
   const auto failure = [&](int error) {
-    return CommandError("cannot write " + path + ": " + std::strerror(error) + "; --output names another file");
+    return CommandError("cannot write " + path + ": " + std::strerror(error) + "; choose another file with --output");
   };
   if (::access(path.c_str(), F_OK) == 0) throw failure(EEXIST);  // before the cluster is asked
   const Bytes archive = make_report(options);
@@ -319,24 +322,26 @@ void write_report(const ReportOptions& options) {
     }
     rest.remove_prefix(size);
   }
-  print_message(options, "Wrote " + path + ".\nIt has names and addresses. Look into it before you pass it on.");
+  print_message(options, "Wrote " + path + ".\nIt contains names and addresses. Review it before you share it.");
 }
 
 }  // namespace
 
 void add_report_command(CLI::App& program) {
   CLI::App* command =
-      program.add_subcommand("report", "Writes one archive for a bug report, without secrets and without records.");
+      program.add_subcommand("report", "Writes an archive for a bug report, with no secrets and no records.");
   auto options = std::make_shared<ReportOptions>();
   add_cluster_options(*command, *options);
-  command->add_option("--output", options->output, "The new .tar.gz. By default it is named after the time.")
+  command
+      ->add_option("--output", options->output,
+                   "The .tar.gz file to create. By default its name is based on the current time.")
       ->type_name("FILE");
-  command->add_option("--data", options->data, "A data directory, of which it lists names and sizes.")
+  command->add_option("--data", options->data, "A data directory whose file names and sizes to include.")
       ->type_name("DIR");
-  command->add_option("--metrics", options->metrics, "A node's metrics page to add. May be repeated.")
+  command->add_option("--metrics", options->metrics, "A node's metrics page to include. May be repeated.")
       ->type_name("URL")
       ->allow_extra_args(false);
-  command->add_option("--log", options->logs, "A log file, of which it adds the end. May be repeated.")
+  command->add_option("--log", options->logs, "A log file whose tail to include. May be repeated.")
       ->type_name("FILE")
       ->allow_extra_args(false);
   command->callback([options] { write_report(*options); });

@@ -68,7 +68,7 @@ class ClusterProcess {
          retry_interrupted([&] { return ::read(output_.number(), &letter, 1); }) == 1 && letter != '\n';)
       text += letter;
     auto line = parse_json(text);
-    if (!line.ok()) throw CommandError("the cluster has ended before it was ready");
+    if (!line.ok()) throw CommandError("the cluster exited before it was ready");
     if (const JsonValue* error = line->find("error")) throw CommandError(error->text());
     return std::move(*line);
   }
@@ -149,31 +149,30 @@ int run_with_cluster(const TestClusterOptions& options, const std::vector<std::s
   }
   const int ended = cluster.stop();
   if (ended == 0) return code;
-  return print_error("the cluster has failed, with exit code " + std::to_string(ended),
-                     code != 0 ? code : kClusterFailed);
+  return print_error("the cluster failed with exit code " + std::to_string(ended), code != 0 ? code : kClusterFailed);
 }
 
 }  // namespace
 
 void add_run_command(CLI::App& program, int& exit_code) {
-  CLI::App* command = program.add_subcommand("run", "Runs a command beside a temporary cluster for tests.");
+  CLI::App* command = program.add_subcommand("run", "Runs a command against a temporary test cluster.");
   const auto options = std::make_shared<TestClusterOptions>();
   const auto name = std::make_shared<std::string>();
-  command->add_option("COMMAND", *name, "The command, after --. Its arguments follow it.")->required();
+  command->add_option("COMMAND", *name, "The command and its arguments, after --.")->required();
   command->allow_extras();
-  command->add_option("--nodes", options->node_count, "The number of nodes; by default one.")
+  command->add_option("--nodes", options->node_count, "The number of nodes. Defaults to one.")
       ->type_name("NUMBER")
       ->check(CLI::Range(size_t{1}, limits::kProcessNodesMax));
   command
       ->add_option("--port", options->settings.port,
-                   "The port for clients, in place of a free one. Each further node takes the next.")
+                   "The client port, instead of a free one. Additional nodes take the following ports.")
       ->type_name("PORT");
   add_topic_option(*command, options->topics);
   add_settings_options(*command, options->settings);
   command->footer(
-      "The command gets the variables KAFKA_BOOTSTRAP_SERVERS, SCHEMA_REGISTRY_URL and OTTLA_CONSOLE_URL, and its own "
-      "calls of ottla reach this cluster. The exit code is the command's, or 125 if the cluster fails, or 127 if there "
-      "is no such command.");
+      "The command gets the variables KAFKA_BOOTSTRAP_SERVERS, SCHEMA_REGISTRY_URL and OTTLA_CONSOLE_URL, and any "
+      "ottla commands it runs use this cluster. The exit code is the command's, or 125 if the cluster fails, or 127 if "
+      "there is no such command.");
   command->callback([options, name, command, &exit_code] {
     exit_code = run_with_cluster(*options, command_after_dashes(*command, *name));
   });

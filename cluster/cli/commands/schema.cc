@@ -65,14 +65,14 @@ JsonValue json_of(const std::vector<int32_t>& numbers) {
 
 SchemaDefinition definition_in(const JsonValue& response) {
   auto definition = SchemaDefinition::from_json(response);
-  if (!definition.ok()) throw CommandError("the registry's response is wrong: " + definition.error());
+  if (!definition.ok()) throw CommandError("the registry's response is invalid: " + definition.error());
   return std::move(*definition);
 }
 
 // The live versions, of which there is at least one.
 std::vector<int32_t> require_versions(RegistryClient& registry, const std::string& subject) {
   std::vector<int32_t> versions = fetch_versions(registry, subject, false);
-  if (versions.empty()) throw CommandError("there is no subject " + subject + "; `ottla schema list` shows all");
+  if (versions.empty()) throw CommandError("there is no subject " + subject + "; `ottla schema list` lists them all");
   return versions;
 }
 
@@ -85,7 +85,7 @@ SchemaType type_of_file(RegistryClient& registry, const SchemaOptions& options, 
   if (options.type == "protobuf" || file.ends_with(".proto")) return SchemaType::protobuf;
   if (const auto json = parse_json(text); json.ok() && json->find("$schema") != nullptr) return SchemaType::json;
   const auto latest = find_in_registry(registry, subject_path(options.subject) + "/versions/latest");
-  if (!latest) throw CommandError("the format of " + file + " is unknown; --type is avro, protobuf or json");
+  if (!latest) throw CommandError("the format of " + file + " is unknown; set --type to avro, protobuf or json");
   return definition_in(*latest).type;
 }
 
@@ -194,7 +194,7 @@ void add_schema(RegistryClient& registry, const SchemaOptions& options) {
                          {"new", JsonValue::of_boolean(is_new)}});
   }
   std::printf(is_new ? "Added version %d of subject %s, with id %d.\n"
-                     : "This is version %d of subject %s already, with id %d.\n",
+                     : "This is already version %d of subject %s, with id %d.\n",
               version, options.subject.c_str(), id);
 }
 
@@ -314,8 +314,8 @@ void import_registry(RegistryClient& registry, const SchemaOptions& options) {
   for (const std::string& warning : report.warnings)
     (void)std::fprintf(stderr, "ottla: %s\n", printable(warning).c_str());
   if (report.refused_count > 0) {
-    throw CommandError("the import is incomplete: all was copied but the " + std::to_string(report.refused_count) +
-                       " named above");
+    throw CommandError("the import is incomplete: everything was copied except the " +
+                       std::to_string(report.refused_count) + " listed above");
   }
   if (options.json) {
     const auto number = [](size_t count) { return JsonValue::of_integer(static_cast<int64_t>(count)); };
@@ -355,8 +355,8 @@ void add_schema_command(CLI::App& program) {
   const auto add_file_options = [&](CLI::App* inner) {
     inner
         ->add_option("--type", options->type,
-                     "The format of the file. By default .avsc, .proto or a member $schema tell it, or else the "
-                     "subject's latest version.")
+                     "The format of the file. By default it is inferred from .avsc, .proto or a $schema member, or "
+                     "else from the subject's latest version.")
         ->check(CLI::IsMember({"avro", "protobuf", "json"}));
     inner
         ->add_option("--reference", options->references,
@@ -366,18 +366,18 @@ void add_schema_command(CLI::App& program) {
   };
 
   CLI::App* list = add("list", "Lists the subjects, each with its latest version.", list_subjects);
-  list->add_option("PREFIX", options->subject, "Only the subjects that begin so.");
-  list->add_flag("--deleted", options->deleted, "Include what is soft-deleted.");
+  list->add_option("PREFIX", options->subject, "Only subjects with this prefix.");
+  list->add_flag("--deleted", options->deleted, "Include soft-deleted subjects.");
   add_all_option(*list, *options);
 
   CLI::App* show = add("show", "Prints a schema.", show_schema);
   add_subject(show);
-  CLI::Option* version = add_version(show, "The version; by default the latest.");
+  CLI::Option* version = add_version(show, "The version. Defaults to the latest.");
   show->add_option("--id", options->id, "The schema with this id.")->excludes(version);
 
   for (CLI::App* inner :
        {add("add", "Registers a schema as the next version of a subject.", add_schema),
-        add("check", "Tells whether a subject would take a schema; the exit code is 1 if not.", check_schema)}) {
+        add("check", "Checks whether a subject would accept a schema. Exits with 1 if not.", check_schema)}) {
     add_subject(inner)->required();
     inner->add_option("FILE", options->file, "The schema.")->required();
     add_file_options(inner);
@@ -386,17 +386,18 @@ void add_schema_command(CLI::App& program) {
 
   CLI::App* diff = add("diff", "Compares two versions, or a version and a file.", diff_schemas);
   add_subject(diff)->required();
-  diff->add_option("FROM", options->from, "A version or a file; by default the version before the latest.");
-  diff->add_option("TO", options->to, "A version or a file; by default the latest version.");
+  diff->add_option("FROM", options->from, "A version or a file. Defaults to the version before the latest.");
+  diff->add_option("TO", options->to, "A version or a file. Defaults to the latest version.");
   add_file_options(diff);
 
   CLI::App* remove = add("delete", "Soft-deletes a subject, or one of its versions.", delete_schema);
   add_subject(remove)->required();
   add_version(remove, "Only this version.");
-  remove->add_flag("--permanent", options->permanent,
-                   "Remove it for good. Its records cannot be decoded then, unless another subject has the schema.");
+  remove->add_flag(
+      "--permanent", options->permanent,
+      "Delete it permanently. Its records can then no longer be decoded, unless another subject has the same schema.");
 
-  CLI::App* copy = add("import", "Copies another registry, and keeps its ids, versions and GUIDs.", import_registry);
+  CLI::App* copy = add("import", "Copies another registry, preserving its ids, versions and GUIDs.", import_registry);
   copy->add_option("URL", options->source, "The source, as http://[USER:PASSWORD@]HOST:PORT.")->required();
   copy->add_option("--source-config", options->source_config,
                    "A file with client settings for the source, such as basic.auth.user.info.")

@@ -30,7 +30,7 @@ void print_scrub(const admin::ScrubReport& report, bool has_scrubbed) {
                 count_text(static_cast<size_t>(report.size), "byte").c_str());
   if (report.left_count > 0) std::printf("A scrub has %s left.\n", count_text(report.left_count, "replica").c_str());
   if (!report.down.empty()) std::printf("Down, and not checked: %s.\n", admin::nodes_text(report.down).c_str());
-  if (report.damage.empty()) return void(std::puts("No node has found damage since its start."));
+  if (report.damage.empty()) return void(std::puts("No node has found damage since it started."));
   TextTable table({"PARTITION", "NODE", "STATE", "REASON"});
   for (const admin::ReplicaDamage& damage : report.damage)
     table.add({damage.partition, std::to_string(damage.node), damage.state, damage.reason});
@@ -40,15 +40,15 @@ void print_scrub(const admin::ScrubReport& report, bool has_scrubbed) {
 }  // namespace
 
 void add_scrub_command(CLI::App& program, int& exit_code) {
-  CLI::App* command = program.add_subcommand(
-      "scrub",
-      "Checks the stored records against their checksums. The nodes repair damage from other replicas. "
-      "It exits with 3 if damage is left, records are lost, or a node is down.");
+  CLI::App* command =
+      program.add_subcommand("scrub",
+                             "Checks the stored records against their checksums. The nodes repair damage from other "
+                             "replicas. Exits with 3 if damage remains, records are lost, or a node is down.");
   const auto options = std::make_shared<ScrubOptions>();
   add_cluster_options(*command, *options);
   CLI::Option* topics =
-      command->add_option("topics", options->topics, "The topics to check; by default all.")->type_name("NAME");
-  command->add_flag("--status", options->only_reports, "Only show what the nodes have found since their start.")
+      command->add_option("topics", options->topics, "The topics to check. Defaults to all.")->type_name("NAME");
+  command->add_flag("--status", options->only_reports, "Only show what the nodes have found since they started.")
       ->excludes(topics);
   command->callback([options, &exit_code] {
     ClusterClient client(*options);

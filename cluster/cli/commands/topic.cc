@@ -132,7 +132,7 @@ void describe_topics(const TopicOptions& options) {
 // ---- create and delete
 
 void print_change(const TopicOptions& options, const admin::ChangedTopic& topic, const char* what) {
-  options.json ? print_json(topic) : void(std::printf("Topic %s is %s.\n", topic.name.c_str(), what));
+  options.json ? print_json(topic) : void(std::printf("Topic %s was %s.\n", topic.name.c_str(), what));
 }
 
 void create_topics(const TopicOptions& options) {
@@ -173,7 +173,7 @@ Offset new_log_start(const PartitionInfo& partition, const admin::OffsetSpec& be
   const auto* offset = std::get_if<Offset>(&before);
   if (offset != nullptr && *offset > end) {
     throw CommandError("partition " + partition.name() + " ends at offset " + std::to_string(end.value()) +
-                       "; --partition chooses others. Nothing was changed");
+                       "; use --partition to choose other partitions. Nothing was changed");
   }
   const Offset found = offset != nullptr ? *offset : partition.offsets[2].value();
   return found < Offset(0) ? end : std::max(found, partition.offsets[0].value());  // -1: all records are older
@@ -211,7 +211,7 @@ void delete_topic_records(const TopicOptions& options) {
     for (const auto& [index, start] : starts) print_log_start(metadata.partitions[static_cast<size_t>(index)], start);
   } else {
     std::puts(options.only_plans ? "This was a dry run. Nothing was changed."
-                                 : "The records before the new start offsets are deleted.");
+                                 : "Deleted the records before the new start offsets.");
   }
 }
 
@@ -219,14 +219,14 @@ void add_delete_commands(CLI::App& command, const std::shared_ptr<TopicOptions>&
   CLI::App* topics = command.add_subcommand("delete", "Deletes topics with all their records.");
   topics->fallthrough();
   topics->add_option(kTopicArgument, options->topics, "The topics.")->required();
-  topics->add_flag("--if-exists", options->if_needed, "A topic that does not exist is no error.");
+  topics->add_flag("--if-exists", options->if_needed, "Do not fail if a topic does not exist.");
   topics->add_flag("--yes", options->yes, "Do not ask for confirmation before deleting an internal topic.");
   topics->callback([options] { delete_topics(*options); });
   CLI::App* records = command.add_subcommand("delete-records", "Deletes the records before an offset or a time.");
   records->fallthrough();
   records->add_option(kTopicArgument, options->topic, "The topic.")->required();
   records->add_option("--before", options->before, admin::kOffsetSpecHelp)->required();
-  records->add_option("-p,--partition", options->chosen_partitions, "Only these partitions, as 0,1.")
+  records->add_option("-p,--partition", options->chosen_partitions, "Only these partitions, such as 0,1.")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->check(CLI::Range(0, INT32_MAX));
@@ -262,7 +262,7 @@ void elect_leaders(const TopicOptions& options) {
   const auto elections = ClusterClient(options).call(admin::elect_leaders, options.topic, partition);
   if (options.json) return print_json(elections);
   const auto count = static_cast<size_t>(std::ranges::count(elections, true, &admin::Election::was_needed));
-  std::printf("The preferred replicas lead. That took %s.\n", count_text(count, "election").c_str());
+  std::printf("The preferred replicas are the leaders, after %s.\n", count_text(count, "election").c_str());
 }
 
 void add_alter_commands(CLI::App& command, const std::shared_ptr<TopicOptions>& options) {
@@ -273,20 +273,22 @@ void add_alter_commands(CLI::App& command, const std::shared_ptr<TopicOptions>& 
     add_all_option(*added, *options);
     return added;
   };
-  CLI::App* alter = add("alter", "Gives a topic more partitions, or another replication factor.");
+  CLI::App* alter = add("alter", "Adds partitions to a topic, or changes its replication factor.");
   alter
       ->add_option("-p,--partitions", options->partitions,
-                   "How many it has in all. Records stay where they are, and new ones of a key may go elsewhere.")
+                   "The new total number of partitions. Existing records stay where they are, and a key's new records "
+                   "may go to another partition.")
       ->check(CLI::Range(1, INT32_MAX));
-  alter->add_option("-r,--replication-factor", options->replication_factor, "The number of replicas of each partition.")
+  alter->add_option("-r,--replication-factor", options->replication_factor, "The number of replicas per partition.")
       ->check(CLI::Range(1, int{INT16_MAX}));
   alter->add_flag("--plan", options->only_plans, "Only show what would change.");
   alter->callback([options] { alter_topic(*options); });
-  CLI::App* reassign = add("reassign", "Moves a partition's replicas to the nodes that you name.");
-  CLI::Option* partition =
-      reassign->add_option("-p,--partition", options->partition, "Its number.")->check(CLI::Range(0, INT32_MAX));
+  CLI::App* reassign = add("reassign", "Moves a partition's replicas to the given nodes.");
+  CLI::Option* partition = reassign->add_option("-p,--partition", options->partition, "The partition number.")
+                               ->check(CLI::Range(0, INT32_MAX));
   CLI::Option* replicas =
-      reassign->add_option("--replicas", options->replicas, "The nodes, as 2,3,4. The first is the preferred leader.")
+      reassign
+          ->add_option("--replicas", options->replicas, "The nodes, such as 2,3,4. The first is the preferred leader.")
           ->delimiter(',')
           ->allow_extra_args(false)
           ->needs(partition);
@@ -315,20 +317,20 @@ void add_topic_command(CLI::App& program) {
       command->add_subcommand("describe", "Shows the leader, replicas, ISR and replica lag of each partition.");
   describe_command->fallthrough();
   add_all_option(*describe_command, *options);
-  describe_command->add_option(kTopicArgument, options->topics, "The topics to describe. Without any: all.");
+  describe_command->add_option(kTopicArgument, options->topics, "The topics to describe. Defaults to all.");
   describe_command->callback([options] { describe_topics(*options); });
   CLI::App* create_command = command->add_subcommand("create", "Creates topics.");
   create_command->fallthrough();
   create_command->add_option("NAME,-t,--topic", options->topics, "The topics.")->required();
-  create_command->add_option("-p,--partitions", options->partitions, "How many partitions each has.")
+  create_command->add_option("-p,--partitions", options->partitions, "The number of partitions per topic.")
       ->check(CLI::Range(1, INT32_MAX));
   create_command
-      ->add_option("-r,--replication-factor", options->replication_factor, "The number of replicas of each partition.")
+      ->add_option("-r,--replication-factor", options->replication_factor, "The number of replicas per partition.")
       ->check(CLI::Range(1, INT32_MAX));
-  create_command->add_option("--set", options->settings, "A setting of the topics, as name=value. May be repeated.")
+  create_command->add_option("--set", options->settings, "A topic setting, as name=value. May be repeated.")
       ->allow_extra_args(false);
   create_command->add_flag("--if-not-exists", options->if_needed,
-                           "A topic that exists is no error, and stays as it is.");
+                           "Do not fail if a topic already exists; leave it unchanged.");
   create_command->callback([options] { create_topics(*options); });
   add_alter_commands(*command, options);
   add_delete_commands(*command, options);

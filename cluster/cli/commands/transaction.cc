@@ -80,7 +80,7 @@ void describe_transaction(const TransactionOptions& options) {
   std::printf("%s is %s. Its producer is %lld, in epoch %d.\n", printable(info.id).c_str(), info.state.c_str(),
               static_cast<long long>(info.producer), info.epoch);
   if (!info.is_open()) return;
-  std::printf("It has been open for %s, and is aborted after %lld s.\n\n", age_text(info.began_ms).c_str(),
+  std::printf("It has been open for %s, and will be aborted after %lld s.\n\n", age_text(info.began_ms).c_str(),
               static_cast<long long>(info.timeout_ms / 1000));
   std::map<TopicPartition, Offset> firsts;
   for (const OpenProducer& producer : client.call(admin::fetch_open_producers, info.partitions)) {
@@ -106,7 +106,7 @@ void abort_transaction(const TransactionOptions& options) {
   options.id.empty() ? client.call(admin::abort_hanging_in, options.partition)
                      : client.call(admin::abort_transaction, options.id);
   const std::string where = options.id.empty() ? "in partition " + options.partition : "of " + options.id;
-  print_message(options, "The transaction " + where + " is aborted.");
+  print_message(options, "Aborted the transaction " + where + ".");
 }
 
 }  // namespace
@@ -129,8 +129,9 @@ void add_transaction_command(CLI::App& program) {
       ->required();
   CLI::App* abort_command = add("abort", "Aborts an open transaction, and fences its producer.", abort_transaction);
   abort_command->add_option("ID", options->id, "The transactional id.");
-  abort_command->add_option("--partition", options->partition,
-                            "Abort the hanging transaction in this partition (orders-0), which no coordinator knows.");
+  abort_command->add_option(
+      "--partition", options->partition,
+      "Abort the hanging transaction in this partition (such as orders-0), which no coordinator knows.");
 }
 
 }  // namespace ottla::cli

@@ -53,7 +53,7 @@ void finalize_level(const UpgradeOptions& options) {
   for (const auto& [feature, raised] : done.features)
     std::printf("Level %d of %s %s finalized.\n", raised, feature.c_str(), done.is_dry_run ? "can be" : "is");
   const std::string level = "Level " + std::to_string(done.level) + " of " + admin::kVersionFeature;
-  if (done.level == done.previous_level) return print_wrapped(level + " is finalized already.");
+  if (done.level == done.previous_level) return print_wrapped(level + " is already finalized.");
   print_wrapped(level + (done.is_dry_run ? " can be finalized. Afterwards" : " is finalized. From now on") +
                 " no rollback is possible: no node can go back to a version without this level.");
 }
@@ -72,11 +72,11 @@ void add_upgrade_command(CLI::App& program) {
   });
   CLI::App* finalize = command->add_subcommand(
       "finalize",
-      "Turns on what is new in the nodes' version. No rollback is possible afterwards. All nodes must run.");
+      "Enables the new features of the nodes' version. No rollback is possible afterwards. All nodes must be running.");
   finalize->fallthrough();
   finalize
       ->add_option("--level", options->level,
-                   "The level of ottla.version. By default the highest that all nodes support.")
+                   "The level of ottla.version. Defaults to the highest that all nodes support.")
       ->check(CLI::Range(0, INT32_MAX));
   finalize->add_flag("--dry-run", options->dry_run, "Only check that it is possible.");
   finalize->callback([options] { finalize_level(*options); });

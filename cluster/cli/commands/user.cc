@@ -68,7 +68,7 @@ ClientConfigFile base_client_config(const UserOptions& options) {
   if (!options.at.empty()) {
     const auto listener = read_listener(options.at);
     if (!listener || !listener->name.starts_with("SASL_"))
-      throw CommandError("--at " + options.at + ": expects a SASL listener, as SASL_SSL://kafka.example:9094");
+      throw CommandError("--at " + options.at + ": expects a SASL listener, such as SASL_SSL://kafka.example:9094");
     config.address = address_text(std::string(listener->host), listener->port);
     config.is_encrypted = listener->name == "SASL_SSL";
   }
@@ -124,7 +124,8 @@ void add_user_to_standard_output(const UserOptions& options, ClientConfigFile co
 
 void add_user(const UserOptions& options) {
   if (options.name.find_first_of("\"\\\r\n") != std::string::npos)
-    throw CommandError("a name with a quote, a backslash or a line break does not fit into a client's file");
+    throw CommandError(
+        "a name with a quote, a backslash or a line break cannot be written to a client configuration file");
   PosixEntropy entropy;
   ClientConfigFile config = base_client_config(options);
   config.password = make_password(entropy);
@@ -139,7 +140,7 @@ void add_user(const UserOptions& options) {
   files[path] = text_of(config);
   files[other] = librdkafka_text_of(config);
   for (const auto& [name, text] : files) {
-    if (std::filesystem::exists(name)) throw CommandError(name + ": File exists; --file names another one");
+    if (std::filesystem::exists(name)) throw CommandError(name + ": File exists; choose another with --file");
   }
   ClusterClient client(options);
   if (const auto acls = acls_of(options); !acls.empty()) client.call(admin::create_acls, acls);
@@ -159,7 +160,8 @@ void add_user(const UserOptions& options) {
   std::string done = "User " + options.name + " can authenticate with " + path.string() +
                      " (Java, Python, ottla)\nor " + other.string() + " (librdkafka, kcat).";
   if (!config.trusted.empty()) {
-    done += (config.trusted_pem.empty() ? "\nBoth name " : "\nThe second names ") + config.trusted + " by its path.";
+    done += (config.trusted_pem.empty() ? "\nBoth refer to " : "\nThe second refers to ") + config.trusted +
+            " by its path.";
   }
   print_message(options, done);
 }
@@ -167,7 +169,7 @@ void add_user(const UserOptions& options) {
 void remove_user(const UserOptions& options) {
   ClusterClient(options).call(admin::delete_user, options.name);
   print_message(options, "User " + options.name +
-                             " has no password any more. Its ACLs stay, and apply to any token or certificate with "
+                             " no longer has a password. Its ACLs remain, and apply to any token or certificate with "
                              "that name. `ottla acl list` shows them.");
 }
 
@@ -184,23 +186,23 @@ void reset_admin(const UserOptions& options) {
   const std::string directory = secure_node_directory(options.data);
   const auto disk = PosixDisk::open(directory);
   if (!disk.ok() || !(*disk)->status(kSecretsDirectoryName).ok())
-    throw CommandError(directory + " has no secure node's data; --data names the first directory of log.dirs");
+    throw CommandError(directory + " does not belong to a secure node; set --data to the first directory of log.dirs");
   const auto lock = (*disk)->lock();
   if (!lock.ok())
     throw CommandError("the node in " + directory +
-                       " runs. Stop it first, or run: ottla user add admin --command-config FILE");
+                       " is running. Stop it first, or run: ottla user add admin --command-config FILE");
   PosixEntropy entropy;
   const SecretsDirectory secrets(directory);
   const auto text = secrets.read(secure_file::kMembers);
   const auto members = text.ok() ? Members::parse(*text) : std::nullopt;
   if (members ? !members->is_sole_voter : secrets.has(secure_file::kInvited)) {
     throw CommandError(
-        "this node is not the only voter of its cluster, so it cannot decide that alone. A user who may alter the "
-        "cluster can: ottla user add admin --command-config FILE");
+        "this node is not the only voter of its cluster, so it cannot reset the password by itself. A user who may "
+        "alter the cluster can run: ottla user add admin --command-config FILE");
   }
   if (const auto renewed = SecuritySetup::renew_password(secrets, entropy); !renewed.ok())
     throw CommandError(renewed.error());
-  print_message(options, "The next start of the node gives the admin a new password, and writes it to " + directory +
+  print_message(options, "At its next start, the node gives the admin a new password, and writes it to " + directory +
                              "/" + std::string(kSecretsDirectoryName) + "/admin.properties.");
 }
 
@@ -218,18 +220,19 @@ void add_user_command(CLI::App& program) {
       "add", "Adds a user, or gives it a new password, and writes its client configuration files.");
   add_command->fallthrough();
   add_command->add_option("NAME", options->name, "The user.")->required();
-  add_command->add_option("--read", options->reads, "A topic that it may read; orders.* means all that begin so.");
-  add_command->add_option("--write", options->writes, "A topic that it may write, but not create.");
-  add_command->add_option("--group", options->groups, "A consumer group that it may belong to.");
+  add_command->add_option("--read", options->reads, "A topic that the user may read; orders.* matches a prefix.");
+  add_command->add_option("--write", options->writes, "A topic that the user may write to, but not create.");
+  add_command->add_option("--group", options->groups, "A consumer group that the user may join.");
   add_command->add_option("--file", options->file,
-                          "Where to write the settings; NAME.properties by default, and - for standard output.");
-  add_command->add_option("--at", options->at,
-                          "The listener that it connects to, as SASL_SSL://kafka.example:9094; by default your own.");
+                          "Where to write the settings; - means standard output. Defaults to NAME.properties.");
+  add_command->add_option(
+      "--at", options->at,
+      "The listener that the user connects to, such as SASL_SSL://kafka.example:9094. Defaults to your own.");
   add_command->add_option("--trust", options->trust,
-                          "A PEM file with the CA certificate of the nodes, if systems do not trust it.");
+                          "A PEM file with the nodes' CA certificate, if it is not in the system trust store.");
   add_command->callback([options] { add_user(*options); });
-  CLI::App* reset_command = command->add_subcommand(
-      "reset", "Gives the admin of a secure node a new password, while the node is stopped, if the old one is lost.");
+  CLI::App* reset_command =
+      command->add_subcommand("reset", "Replaces the lost admin password of a secure node. The node must be stopped.");
   reset_command->add_option("NAME", options->name, "admin")->required()->check(CLI::IsMember({"admin"}));
   reset_command->add_option("--data", options->data, "The node's first data directory.")->capture_default_str();
   reset_command->callback([options] { reset_admin(*options); });

@@ -93,7 +93,7 @@ std::string versions_text(wire::Versions versions) {
 const ApiInfo& find_api(const std::string& wanted) {
   const auto key = parse_integer<int16_t>(wanted);
   const ApiInfo* row = key ? wire::find_api(*key) : wire::find_api(std::string_view(wanted));
-  if (row == nullptr) throw CommandError("there is no API " + wanted + "; `ottla wire list` prints those there are");
+  if (row == nullptr) throw CommandError("there is no API " + wanted + "; `ottla wire list` lists them all");
   return *row;
 }
 
@@ -116,7 +116,7 @@ void check_options(const WireOptions& options) {
     throw CommandError("one of --request and --response is needed, or --record NAME");
   const bool frame_names_api = options.header && options.request;
   if (!frame_names_api && options.api.empty())
-    throw CommandError("--api NAME or KEY is missing; only the frames of requests name their API (--request --header)");
+    throw CommandError("--api NAME or KEY is missing; only request frames name their API (--request --header)");
   if (!frame_names_api && !options.version) throw CommandError("--version is missing");
 }
 
@@ -162,8 +162,8 @@ void decode_request_frame(BytesView frame, Arena& arena, JsonWriter& json) {
   if (!body.ok()) throw CommandError("request header, " + body.error().text());
   const ApiInfo* row = wire::find_api(header.api_key);
   if (row == nullptr)
-    throw CommandError("the frame is of API key " + std::to_string(header.api_key) +
-                       ", which is unknown; `ottla wire list` prints those there are");
+    throw CommandError("the frame has API key " + std::to_string(header.api_key) +
+                       ", which is unknown; `ottla wire list` lists them all");
   const Version version = checked_version(row->name, row->versions(), header.api_version);
   json.begin_object();
   json.key("header"), write_request_header(header, json);
@@ -187,8 +187,7 @@ void decode_response_frame(const ApiInfo& row, Version version, BytesView frame,
 void decode_record(const std::string& name, std::optional<int> version, BytesView bytes, Arena& arena,
                    JsonWriter& json) {
   const Message* message = wire::find_record(name);
-  if (message == nullptr)
-    throw CommandError("there is no record " + name + "; `ottla wire list` prints those there are");
+  if (message == nullptr) throw CommandError("there is no record " + name + "; `ottla wire list` lists them all");
   wire::RecordEnvelope open{message, 0, bytes};
   if (message->family == wire::RecordFamily::plain) {
     if (!version) throw CommandError(name + " does not begin with its version, so --version is needed");
@@ -307,7 +306,7 @@ void encode_request_frame(const WireOptions& options, const nlohmann::json& json
 void encode_record(const WireOptions& options, const nlohmann::json& json, Arena& arena, BytesBuffer& out) {
   const Message* message = wire::find_record(options.record);
   if (message == nullptr)
-    throw CommandError("there is no record " + options.record + "; `ottla wire list` prints those there are");
+    throw CommandError("there is no record " + options.record + "; `ottla wire list` lists them all");
   const int wanted = options.version ? *options.version : integer_member<int16_t>(json, "version");
   const Version version = checked_version(message->name(), message->versions, wanted);
   const void* structure = struct_from_json(member(json, "data"), *message, version, arena);
@@ -357,7 +356,7 @@ void add_options(CLI::App& command, WireOptions& options, const char* input) {
   command.add_flag("--request", options.request, "The message is a request.");
   command.add_flag("--response", options.response, "The message is a response.");
   command.add_option("--record", options.record,
-                     "The message is a record of this name, such as OffsetCommitValue, and begins with its version.");
+                     "The message is a record of this type, such as OffsetCommitValue, and begins with its version.");
   command.add_flag("--header", options.header, "Whole frames, with size, header and body.");
   command.add_flag("--binary", options.binary, "Read or write bytes instead of hexadecimal.");
   command.add_option("input", options.input, input);
@@ -370,11 +369,11 @@ void add_wire_command(CLI::App& program) {
   CLI::App* command = program.add_subcommand("wire", "Turns Kafka's messages into JSON and back.");
   command->require_subcommand(1);
   CLI::App* decode = command->add_subcommand("decode", "Turns bytes into JSON.");
-  add_options(*decode, *options, "Hexadecimal; standard input if absent.");
+  add_options(*decode, *options, "Hexadecimal. Defaults to standard input.");
   decode->add_flag("--compact", options->compact, "Print each message on one line.");
   decode->callback([options] { run_decode(*options); });
   CLI::App* encode = command->add_subcommand("encode", "Turns JSON into bytes.");
-  add_options(*encode, *options, "JSON; standard input if absent.");
+  add_options(*encode, *options, "JSON. Defaults to standard input.");
   encode->callback([options] { run_encode(*options); });
   command->add_subcommand("list", "Lists the APIs and records.")->callback(run_list);
 }

@@ -110,8 +110,8 @@ class JobRunner {
     const TopicDecoder::Cell key = read(keys_, jobs.keys);
     const TopicDecoder::Cell value = read(values_, jobs.values);
     using enum HeldRecords::Outcome;
-    if (!key.error.empty()) return report(release, "the key does not decode: " + key.error);
-    if (!value.error.empty()) return report(release, "the value does not decode: " + value.error);
+    if (!key.error.empty()) return report(release, "the key cannot be decoded: " + key.error);
+    if (!value.error.empty()) return report(release, "the value cannot be decoded: " + value.error);
     const ChildProcess child(options_.command, environment_of(jobs, index, key.bytes),
                              file_with(value.bytes.value_or("")).number());
     const std::optional<int> ended = await_job_command(child.id(), time_max_);
@@ -146,7 +146,7 @@ void set_up_queue(SharedClient& shared, const WorkOptions& options) {
 // Commands inherit the output. With a broken one, every job would fail until it is dead.
 void check_output() {
   if (has_hung_up(STDOUT_FILENO) || has_hung_up(STDERR_FILENO))
-    throw CommandError("nothing reads the output any more, so no more jobs are taken");
+    throw CommandError("the output was closed, so no more jobs are taken");
 }
 
 void run_jobs(JobReader& reader, JobRunner& runner) {
@@ -164,7 +164,7 @@ void run_jobs(JobReader& reader, JobRunner& runner) {
 void work(const WorkOptions& options) {
   if (options.group.empty()) throw CommandError("--group: expects the name of a group");
   if (options.queue.dead_letters == options.topic)
-    throw CommandError("--dead-letters: expects another topic than that of the jobs");
+    throw CommandError("--dead-letters: must differ from the topic with the jobs");
   check_executable(options.program);  // a misspelt command must not cost a job an attempt
   (void)::signal(SIGCHLD, SIG_DFL);   // if the parent has ignored it, no exit code would be kept
   const ClientSettings settings = read_client_settings(options.client);
@@ -184,28 +184,29 @@ void work(const WorkOptions& options) {
 }  // namespace
 
 void add_work_command(CLI::App& program) {
-  CLI::App* command = program.add_subcommand("work", "Run a command for each job of a queue.");
+  CLI::App* command = program.add_subcommand("work", "Runs a command for each job in a queue.");
   const auto options = std::make_shared<WorkOptions>();
-  command->add_option(kTopicArgument, options->topic, "the topic with the jobs")->required();
-  command->add_option("COMMAND", options->program, "the command, after --; its arguments follow it")->required();
+  command->add_option(kTopicArgument, options->topic, "The topic with the jobs.")->required();
+  command->add_option("COMMAND", options->program, "The command and its arguments, after --.")->required();
   command->allow_extras();
-  command->add_option("-g,--group", options->group, "the share group, whose workers share the jobs")->required();
-  command->add_option("--attempts", options->queue.attempts, "set how often the group tries a job");
+  command->add_option("-g,--group", options->group, "The share group whose workers share the jobs.")->required();
+  command->add_option("--attempts", options->queue.attempts, "Set how many times the group attempts a job.");
   const auto set_backoff = [options](double seconds) {
     if (!(seconds >= 0 && seconds * 1000 <= INT32_MAX))
-      throw CLI::ValidationError("--backoff", "expects seconds from 0 on");
+      throw CLI::ValidationError("--backoff", "expects a non-negative number of seconds");
     options->queue.backoff_ms = static_cast<int32_t>(std::lround(seconds * 1000));
   };
-  command->add_option_function<double>("--backoff", set_backoff,
-                                       "set the seconds before the second attempt; the wait doubles with each");
+  command->add_option_function<double>(
+      "--backoff", set_backoff,
+      "Set the seconds to wait before the second attempt. The wait doubles with each attempt.");
   command->add_option_function<std::string>(
       "--dead-letters", [options](const std::string& topic) { options->queue.dead_letters = topic; },
-      "set and create the topic for jobs that are rejected or out of attempts");
-  command->add_flag("--drain", options->drain, "end when the group has finished the jobs that are there now");
-  command->add_flag("--raw", options->raw, "pass the bytes, also of jobs that the topic's schema would decode");
+      "Set and create the topic for jobs that are rejected or run out of attempts.");
+  command->add_flag("--drain", options->drain, "Exit when the group has finished the jobs that are queued now.");
+  command->add_flag("--raw", options->raw, "Pass raw bytes, even if the topic's schema could decode them.");
   add_client_options(*command, options->client);
   command->footer(
-      "The command gets the job's value on its input, and the variables OTTLA_JOB_TOPIC, OTTLA_JOB_PARTITION, "
+      "The command gets the job's value on standard input, and the variables OTTLA_JOB_TOPIC, OTTLA_JOB_PARTITION, "
       "OTTLA_JOB_OFFSET, OTTLA_JOB_ATTEMPT and OTTLA_JOB_KEY. Exit code 0 accepts the job, 65 rejects it, and any "
       "other retries it. The command is killed after max.poll.interval.ms, which is five minutes by default.");
   command->callback([options, command] {

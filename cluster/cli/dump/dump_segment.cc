@@ -82,7 +82,8 @@ class SegmentDump {
                               refusal.kind == BatchErrorKind::reserved_attributes;
     if (!can_continue) {
       const bool zeros = std::all_of(buffer_.view().begin(), buffer_.view().end(), [](uint8_t b) { return b == 0; });
-      if (zeros) what = "There are zeros where a batch should start, as preallocated files and crashes leave them.";
+      if (zeros)
+        what = "There are zeros where a batch should start, which is typical of preallocated files and crashes.";
       what += " The last " + std::to_string(left) + " bytes of the file were not read.";
     }
     dump_.problem(position_, what);

@@ -66,7 +66,8 @@ def objects(text):
 
 def test_topics_are_created_and_deleted(ottla):
     assert (
-        ottla("topic", "create", "new", "--partitions", "3", "--set", "retention.ms=60000") == "Topic new is created.\n"
+        ottla("topic", "create", "new", "--partitions", "3", "--set", "retention.ms=60000")
+        == "Topic new was created.\n"
     )
     assert any(line.split() == ["new", "3", "1", "0", "0"] for line in ottla("topic", "list").splitlines())
     assert "60000" in ottla("config", "show", "topic", "new", "retention.ms")
@@ -77,8 +78,7 @@ def test_topics_are_created_and_deleted(ottla):
     assert "topic odd: INVALID_CONFIG: " in ottla("topic", "create", "odd", "--set", "retention=1", code=1)
     assert objects(ottla("topic", "delete", "new", "--json")) == [{"topic": "new"}]
     assert (
-        ottla("topic", "delete", "new", code=1)
-        == 'ottla: there is no topic "new". `ottla topic list` shows all that there are\n'
+        ottla("topic", "delete", "new", code=1) == 'ottla: there is no topic "new". `ottla topic list` lists them all\n'
     )
 
 
@@ -118,7 +118,7 @@ def test_a_group_from_its_first_commit_to_its_end(ottla):
     ottla("group", "reset", "billing", "--to", "2200-01-01")  # no record has such a late timestamp
     assert "lag is 0." in ottla("group", "describe", "billing")
 
-    assert ottla("group", "delete", "billing") == "Group billing is deleted.\n"
+    assert ottla("group", "delete", "billing") == "Deleted group billing.\n"
     assert "billing" not in ottla("group", "list")
 
 
@@ -153,26 +153,26 @@ def test_a_group_can_begin_at_a_chosen_offset(ottla):
 
 def test_group_errors(ottla):
     ottla("produce", "known", lines=["1"])
-    no_such_group = 'ottla: there is no group "missing". `ottla group list` shows all that there are\n'
+    no_such_group = 'ottla: there is no group "missing". `ottla group list` lists them all\n'
     assert ottla("group", "describe", "missing", code=1) == no_such_group
     assert ottla("group", "delete", "missing", code=1) == no_such_group
-    assert "has committed nothing yet. Name the topic" in ottla("group", "reset", "missing", "--to", "latest", code=1)
+    assert "has committed nothing yet. Also specify the topic" in ottla(
+        "group", "reset", "missing", "--to", "latest", code=1
+    )
     assert 'there is no topic "knwon"' in ottla("group", "reset", "missing", "knwon", "--to", "latest", code=1)
-    assert "topic known has no partition 7; it has 2, counted from 0" in ottla(
+    assert "topic known has no partition 7; it has 2, numbered from 0" in ottla(
         "group", "reset", "g", "known", "--partition", "7", "--to", "latest", code=1
     )
     assert "--to yesterday: expects earliest, latest, an offset" in ottla(
         "group", "reset", "g", "known", "--to", "yesterday", code=1
     )
-    assert "has the offsets 0 to " in ottla("group", "reset", "g", "known", "--to", "99", code=1)
-    assert "--partition needs the name of the topic" in ottla(
+    assert "has offsets 0 to " in ottla("group", "reset", "g", "known", "--to", "99", code=1)
+    assert "--partition also needs a topic" in ottla(
         "group", "reset", "g", "--partition", "1", "--to", "latest", code=1
     )
+    assert run("group").stderr == "ottla: ottla group needs a command: list, describe, reset, delete; see --help\n"
     assert (
-        run("group").stderr == "ottla: ottla group needs a command: list, describe, reset, delete; --help says more\n"
-    )
-    assert (
-        "Also takes --bootstrap-server, --command-config, --profile, --json; `ottla group --help` explains them."
+        "Also accepts --bootstrap-server, --command-config, --profile, --json; see `ottla group --help`."
         in run("group", "list", "--help").stdout
     )
 
@@ -183,7 +183,7 @@ def test_group_errors(ottla):
 def test_settings_of_a_topic(ottla):
     ottla("produce", "set", lines=["1"])
     assert ottla("config", "set", "topic", "set", "retention.ms=60000", "cleanup.policy=compact,delete") == (
-        "retention.ms of topic set is 60000 now.\ncleanup.policy of topic set is compact,delete now.\n"
+        "retention.ms of topic set is now 60000.\ncleanup.policy of topic set is now compact,delete.\n"
     )
     own = {"topic": "set", "name": "retention.ms", "value": "60000", "source": "topic"}
     eventually(lambda: own in objects(ottla("config", "show", "topic", "set", "--json")))
@@ -195,9 +195,7 @@ def test_settings_of_a_topic(ottla):
         "default",
     ]
     assert len(objects(ottla("config", "show", "topic", "set", "--all", "--json"))) > 20
-    assert (
-        ottla("config", "unset", "topic", "set", "retention.ms") == "retention.ms of topic set is not set any more.\n"
-    )
+    assert ottla("config", "unset", "topic", "set", "retention.ms") == "retention.ms of topic set is no longer set.\n"
     eventually(lambda: own not in objects(ottla("config", "show", "topic", "set", "--json")))
 
 
@@ -263,9 +261,7 @@ def test_a_transaction_that_no_coordinator_knows(ottla, node):
     assert "`ottla transaction abort --partition stuck-1` aborts it" in text
     [shown] = objects(ottla("transaction", "list", "--json"))
     assert (shown["state"], shown["producerId"], shown["partitions"]) == ("hanging", 4711, ["stuck-1"])
-    assert (
-        ottla("transaction", "abort", "--partition", "stuck-1") == "The transaction in partition stuck-1 is aborted.\n"
-    )
+    assert ottla("transaction", "abort", "--partition", "stuck-1") == "Aborted the transaction in partition stuck-1.\n"
     assert "stuck-1" not in ottla("transaction", "list")
     assert "after" in ottla(*committed)
 
@@ -279,16 +275,14 @@ def test_a_transaction_that_is_open(ottla, node):
         assert "billing-1         ongoing" in ottla("transaction", "list")
         text = ottla("transaction", "describe", "billing-1")
         assert text.startswith("billing-1 is ongoing. Its producer is ") and "paid-1" in text
-        assert ottla("transaction", "abort", "billing-1") == "The transaction of billing-1 is aborted.\n"
+        assert ottla("transaction", "abort", "billing-1") == "Aborted the transaction of billing-1.\n"
     [shown] = objects(ottla("transaction", "describe", "billing-1", "--json"))
     assert shown["startTime"] is None and shown["partitions"] == []
-    assert "billing-1 has no transaction open; its state is" in ottla("transaction", "abort", "billing-1", code=1)
+    assert "billing-1 has no open transaction; its state is" in ottla("transaction", "abort", "billing-1", code=1)
 
 
 def test_transaction_errors(ottla):
     assert 'there is no transactional id "missing"' in ottla("transaction", "describe", "missing", code=1)
     assert 'there is no transactional id "missing"' in ottla("transaction", "abort", "missing", code=1)
     assert "needs a transactional id, or --partition TOPIC-N" in ottla("transaction", "abort", code=1)
-    assert "partition t-0 has no transaction that its coordinator does not know" in ottla(
-        "transaction", "abort", "--partition", "t-0", code=1
-    )
+    assert "partition t-0 has no hanging transaction" in ottla("transaction", "abort", "--partition", "t-0", code=1)

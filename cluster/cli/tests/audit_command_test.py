@@ -288,7 +288,7 @@ def test_nodes_that_come_and_go_have_entries_and_the_log_outlives_its_leader(tmp
         words = cluster.invite()
         token = (tmp_path / "token").read_text().strip()
         cluster.new().start(*words, "--set=ottla.audit.enable=true").stop()
-        assert "used already" in cluster.new().refused(*words)
+        assert "already used" in cluster.new().refused(*words)
         cluster.nodes.pop()
         eventually(lambda: "unregistered node 4" in cluster.admin("cluster", "remove", "4"))
         links = cluster.entries(via="link")
@@ -321,7 +321,7 @@ def test_nodes_that_come_and_go_have_entries_and_the_log_outlives_its_leader(tmp
 
 def test_the_command_says_how_to_turn_the_log_on_and_selects_entries(node):
     at = ("--bootstrap-server", f"127.0.0.1:{node().port}")
-    assert "ottla.audit.enable turns it on" in ottla("audit", *at).stderr
+    assert "ottla.audit.enable to turn it on" in ottla("audit", *at).stderr
     ottla("config", "set", "node", "all", "ottla.audit.enable=true", *at)
     ottla("topic", "create", "t", *at)
     ottla("topic", "delete", "__audit_log", *at)

@@ -95,7 +95,7 @@ def test_a_node_with_another_secret_is_not_admitted_and_trusts_nobody(secure, tm
         node.launch()
     for id in (1, 2, 3):
         nodes[id].await_ready()
-    keeps_waiting(nodes[4], "has another bootstrap secret")
+    keeps_waiting(nodes[4], "has a different bootstrap secret")
     assert nodes[4].stop() == 0
     assert "node=4" not in nodes[1].log(), "the attack succeeded"
 

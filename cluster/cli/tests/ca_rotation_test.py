@@ -212,7 +212,7 @@ def test_three_nodes_replace_both_cas_under_load_and_failures(secure, tmp_path):
     for node in nodes:
         assert "TLS: " in thief.invite_at(node).stderr, ATTACK
         connect(node, trust).close()
-    assert "connected by the old CA: 127.0.0.1" in ca(nodes[3])
+    assert "connected using the old CA: 127.0.0.1" in ca(nodes[3])
 
     # The client gets both CAs, and runs through the rest.
     load.stop()
@@ -261,14 +261,14 @@ def test_nodes_join_in_each_stage_and_earlier_invitations_end(secure, invited, t
         secret = (tmp_path / "earlier").read_text().rpartition("-")[2]
         later = invitation(first, tmp_path / "later")
         (tmp_path / "earlier").write_text((tmp_path / "later").read_text().rpartition("-")[0] + "-" + secret)
-        assert "invitation was used already" in invited().refused(*earlier), ATTACK
+        assert "invitation was already used" in invited().refused(*earlier), ATTACK
         assert "same CA as its own" in ottla("invite", "--data", joined[0].data).stderr
         joined.append(invited().start(*later, *broker, "--set", "node.id=5"))
     assert "without --finish first" in held_up(first, "--finish")
-    assert "The bootstrap secret admits no node" in ca(first, "rotate")
+    assert "The bootstrap secret no longer admits nodes" in ca(first, "rotate")
 
     late.launch()
-    eventually(lambda: "admits no node by the bootstrap secret" in first.log() or late.is_ready())
+    eventually(lambda: "does not admit nodes by bootstrap secret" in first.log() or late.is_ready())
     assert not secrets(late).exists(), ATTACK
     (tmp_path / "secret").write_text("b" * 32)
     late.await_ready()
@@ -300,8 +300,8 @@ def test_a_thief_at_a_nodes_address_gets_nothing_if_the_certificates_are_named(s
     second.stop()
     (secrets(second) / "node.pem").write_text(real)
     second.start().await_ready()
-    assert "expects to run on a voter" in held_up(second)
-    assert "it takes steps only for a voter" in held_up(thief), ATTACK
+    assert "run the command on a voter" in held_up(second)
+    assert "it accepts rotation steps only from a voter" in held_up(thief), ATTACK
     assert "dropped the old CA for nodes" in ca(first, "rotate", *only)
 
 
@@ -311,7 +311,7 @@ def test_a_command_that_begins_a_rotation_adopts_no_cas_of_another(secure):
     second.stop()
     command = [OTTLA, "ca", "rotate", "--timeout", "5", "--data", first.data]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as ours:
-        assert ours.stdout.readline() == "This begins a rotation.\n"
+        assert ours.stdout.readline() == "Starting a rotation.\n"
         ours.send_signal(signal.SIGSTOP)
         try:
             second.start().await_ready()
@@ -330,8 +330,8 @@ def test_a_listener_keeps_the_users_own_certificate(invited, tmp_path):
     node = invited().start("--secure", "--set", "ssl.keystore.type=PEM", "--set", f"ssl.keystore.location={own}")
     config, before = node.admin_config.read_text(), own.read_text()
     for _ in range(2):
-        assert ca(node, "rotate").startswith("This begins a rotation. All nodes trust")
-        assert ca(node, "rotate").startswith("This continues a rotation. NODE")
+        assert ca(node, "rotate").startswith("Starting a rotation. All nodes trust")
+        assert ca(node, "rotate").startswith("Continuing the rotation. NODE")
         assert "dropped the old CA for clients" in ca(node, "rotate", "--finish")
     assert ca(node, "rotate", "--finish").startswith("No rotation is in progress")
     connect(node, own).close()
@@ -340,7 +340,7 @@ def test_a_listener_keeps_the_users_own_certificate(invited, tmp_path):
 
 
 def test_a_rotation_needs_a_secure_node_and_a_finalized_upgrade(invited, tmp_path):
-    assert "has no data of a secure node" in ottla("ca", "rotate", "--data", tmp_path).stderr
+    assert "does not belong to a secure node" in ottla("ca", "rotate", "--data", tmp_path).stderr
     node = invited().start("--secure", "--set", "ottla.initial.version=0", "--set", "ottla.audit.enable=true")
     assert "expects the 32 digits" in held_up(node, "--only", "abc")
     assert "ottla upgrade finalize" in held_up(node)

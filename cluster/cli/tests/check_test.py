@@ -46,7 +46,7 @@ def with_host(host):
         (cluster_state(LAGGING), 0, 3, "lags the leader"),
         (cluster_state(THREE, partitions=[(1, ALL, [1, 2])]), 0, 3, "under-replicated"),
         (with_quorum_error(7), 1, 1, "The metadata quorum has no leader"),
-        (with_quorum_error(31), 0, 1, "this user needs the ACL describe for the cluster"),
+        (with_quorum_error(31), 0, 1, "this user needs a describe ACL on the cluster"),
     ],
     ids=["healthy", "two voters", "unknown host", "down", "slow voter", "under-replicated", "no quorum", "denied"],
 )
@@ -95,7 +95,7 @@ def three_with(partition, voters=THREE, **more):
         (cluster_state(LAGGING), "2", 3, "would lose its majority"),
         (cluster_state(THREE, fenced=[3]), "2", 3, "would lose its majority"),
         (cluster_state(THREE, [replica(3)]), "2", 3, "would lose its majority"),
-        (cluster_state(THREE[:2]), "2", 3, "It takes three voters"),
+        (cluster_state(THREE[:2]), "2", 3, "You need three voters"),
         (cluster_state(THREE), "1 7", 1, "the cluster has no node 7, only nodes 1, 2 and 3"),
         (with_quorum_error(7), "1", 1, "cannot tell: the metadata quorum has no leader"),
         (with_quorum_error(31), "1", 1, "cannot tell: this user may not describe"),

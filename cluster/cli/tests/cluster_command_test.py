@@ -94,9 +94,9 @@ def test_a_voter_is_removed_and_added_again(three):
     output_of("quorum", "remove", voter, *at)
     done = ottla("quorum", "remove", voter, *at)
     assert done.returncode == 1 and f"node {voter} is not a voter" in done.stderr
-    assert output_of("quorum", "add", voter, *at) == f"Node {voter} is a voter now.\n"
+    assert output_of("quorum", "add", voter, *at) == f"Node {voter} is now a voter.\n"
     done = ottla("quorum", "add", voter, *at)
-    assert done.returncode == 1 and f"node {voter} is a voter already" in done.stderr
+    assert done.returncode == 1 and f"node {voter} is already a voter" in done.stderr
     done = ottla("quorum", "add", "77", *at)
     assert done.returncode == 1 and "node 77 is not an observer of the quorum" in done.stderr
 
@@ -142,8 +142,8 @@ def test_a_node_without_replicas_can_be_unregistered(three):
         ),
         (
             cluster_state([replica(id) for id in range(1, 5)] + [replica(5, last_fetch=9_000)]),
-            "Another voter may stop without harm",
-            "Start node 5 again",
+            "One more voter can stop safely",
+            "Restart node 5.",
         ),
         (
             cluster_state([replica(1), replica(2), replica(3)], partitions=[(-1, [2], [2])]),
@@ -153,17 +153,17 @@ def test_a_node_without_replicas_can_be_unregistered(three):
         (
             cluster_state([replica(1), replica(2), replica(3)], partitions=[(1, [1, 2], [1])]),
             "Partition t-0 is under-replicated: the ISR lacks node 2",
-            "catch up by themselves",
+            "catch up automatically",
         ),
         (
             cluster_state([replica(1), replica(2), replica(3)], partitions=[(1, [1, 2], [1])], min_isr=2),
             "Partition t-0 refuses writes with acks=all",
-            "catch up by themselves",
+            "catch up automatically",
         ),
         (
             cluster_state([replica(1), replica(2), replica(3)], partitions=[(-1, [2, 3], [3])], fenced=[2, 3]),
             "because only nodes 2 and 3 have the records",
-            "Start nodes 2 and 3 again",
+            "Restart nodes 2 and 3.",
         ),
     ],
 )
@@ -183,7 +183,7 @@ def test_notices_a_node_that_came_back_under_a_new_id(port, is_reported):
     state["DescribeCluster"]["brokers"][3]["port"] = port
     node = FakeNode(state)
     assert (
-        "Node 4 runs at the address of node 3" in problems("cluster", "--bootstrap-server", node.address)
+        "Node 4 is running at the address of node 3" in problems("cluster", "--bootstrap-server", node.address)
     ) == is_reported
     node.close()
 
@@ -225,8 +225,8 @@ def test_fails_at_once_when_no_node_listens():
         done = ottla(subcommand, "--bootstrap-server", f"127.0.0.1:{port}")
         assert done.returncode == 1 and done.stdout == ""
         assert done.stderr == (
-            f"ottla: no node responds at 127.0.0.1:{port}: Connection refused. `ottla node` starts one, "
-            "and --bootstrap-server names its address\n"
+            f"ottla: no node responds at 127.0.0.1:{port}: Connection refused. Start one with `ottla node`, "
+            "or give its address with --bootstrap-server\n"
         )
     assert time.monotonic() - started < 20
     done = ottla("cluster", "--bootstrap-server", "nowhere")

@@ -58,7 +58,7 @@ def test_variables_override_the_file_and_arguments_override_them(start, tmp_path
         assert output_of("cluster", "--bootstrap-server", address).startswith("Cluster 4L6g3nShT-eMCtK--X86sw")
         assert log.startswith("{")
     with start("--env", *words, **variables | {"CLUSTER_ID": "another"}) as (line, _, log):
-        assert line == "" and "is another, and this node's cluster is 4L6g3nShT-eMCtK--X86sw" in log
+        assert line == "" and "is another, but this node belongs to cluster 4L6g3nShT-eMCtK--X86sw" in log
     with start(*words, "--data", "other", **variables) as (line, address, _):
         assert "data in other," in line and setting(address, "log.retention.hours") == "2"
 
@@ -81,7 +81,7 @@ def test_an_unknown_variable_is_a_warning_and_those_of_kubernetes_are_ignored(st
     with start("--env", "--port", "0", **variables) as (line, _, log):
         warnings = [each for each in log.splitlines() if "level=warn" in each]
         assert "ready" in line and len(warnings) == 5, log
-        assert "KAFKA_HEAP_OPTS has no effect: it is for the JVM" in warnings[0]
+        assert "KAFKA_HEAP_OPTS has no effect: it configures the JVM" in warnings[0]
         assert "the nearest is KAFKA_LOG_RETENTION_HOURS" in warnings[1]
         assert "the nearest is OTTLA_LOG_LEVEL" in warnings[4]
 
@@ -143,4 +143,4 @@ def test_port_names_the_port_for_clients_and_the_next_one_for_nodes(start):
         with start("--port", "0", "--data", "second", "--join", f"127.0.0.1:{port + 1}") as (line, _, _):
             assert "node 2 listens" in line
     with start("--port", "0", "--set", "listeners=PLAINTEXT://127.0.0.1:0") as (line, _, log):
-        assert line == "" and "expects only one of the two" in log
+        assert line == "" and "specify only one of the two" in log

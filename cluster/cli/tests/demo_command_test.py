@@ -13,7 +13,7 @@ def demo(*words):
 def test_nothing_is_lost_when_a_node_is_killed():
     done = demo()
     assert done.returncode == 0, done.stderr
-    assert re.search(r"node \d is killed", done.stdout)
+    assert re.search(r"killed node \d", done.stdout)
     assert re.search(r"^lost +0$", done.stdout, re.M) and re.search(r"^duplicates +0$", done.stdout, re.M)
     assert re.search(r"^failover time +\d+\.\d+ s$", done.stdout, re.M)
 

@@ -75,7 +75,7 @@ KCAT = [
         HEADERS,
     ),
     Works("echo x | ottla produce -b $B -X enable.idempotence=true -t $T", "x\n", ADDED),
-    Unsupported("seq 2 > file; ottla produce -b $B -t $T -p 0 file", "a record for each line"),
+    Unsupported("seq 2 > file; ottla produce -b $B -t $T -p 0 file", "one record per line"),
     Works("ottla topic describe -b $B -t $T | grep -c -e '-[01] '", "2\n"),
 ]
 RPK = [
@@ -134,15 +134,15 @@ REFUSED = [
     NamesOurs("ottla group reset $G --to -1", "--shift-by"),
     NamesOurs("ottla group reset --group $G --topic $T --to-latest", "--execute"),
     NamesOurs("ottla group reset $G --shift-by 1", "--execute"),
-    NamesOurs("ottla group reset $G --to-datetime 2020-01-01T00:00:00.000 --execute", "--to, with Z"),
+    NamesOurs("ottla group reset $G --to-datetime 2020-01-01T00:00:00.000 --execute", "--to, with a trailing Z"),
     NamesOurs("ottla group reset $G --topic $T:0 --to latest", "--partition"),
     NamesOurs("ottla group reset $G", "--to"),
     Unsupported("ottla group reset $G --to-latest --execute=false", "execute"),
-    Unsupported("ottla group reset $G '' --to latest", "not empty"),
-    Unsupported("ottla group reset $G $T -p '' --to latest", "not empty"),
-    Unsupported("ottla consume $T -g ''", "not empty"),
-    Unsupported("ottla topic delete $T -b ''", "not empty"),
-    Unsupported("ottla topic delete $T --command-config=", "not empty"),
+    Unsupported("ottla group reset $G '' --to latest", "non-empty"),
+    Unsupported("ottla group reset $G $T -p '' --to latest", "non-empty"),
+    Unsupported("ottla consume $T -g ''", "non-empty"),
+    Unsupported("ottla topic delete $T -b ''", "non-empty"),
+    Unsupported("ottla topic delete $T --command-config=", "non-empty"),
     Unsupported("ottla group reset $G $T --shift-by 1 --execute", "has committed no offset"),
     NamesOurs("ottla topic delete $T __consumer_offsets", "--yes"),
     NamesOurs("ottla topic delete-records $T --before latest", "--yes"),
@@ -154,7 +154,7 @@ REFUSED = [
     NamesOurs("ottla consume $T --format json", "--json"),
     NamesOurs("ottla consume $T --format %T", "%d"),
     Unsupported("ottla consume $T --format '%v{hex}'", "modifiers"),
-    Unsupported("ottla consume $T --format %s%", "no placeholder"),
+    Unsupported("ottla consume $T --format %s%", "not a placeholder"),
     Unsupported(r"ottla consume $T --format '%s\x4'", "backslash"),
     NamesOurs("ottla consume $T -o end", "--follow"),
     NamesOurs("ottla consume $T -o stored", "--group"),
@@ -342,6 +342,6 @@ def test_an_internal_topic_is_deleted_only_with_yes(tmp_path):
         shell = NodeShell(node, tmp_path)
         shell.output("ottla topic create t; ottla group reset g t --to 0")
         assert "loses the state of all groups" in shell.error("ottla topic delete __consumer_offsets")
-        assert "is deleted" in shell.output("ottla topic delete __consumer_offsets --yes")
+        assert "was deleted" in shell.output("ottla topic delete __consumer_offsets --yes")
     finally:
         node.stop()

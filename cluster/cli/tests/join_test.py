@@ -66,7 +66,7 @@ def test_three_nodes_share_a_folder_and_find_their_data_again(shell):
     first_node = shell.start(*FREE_PORT)
     number, port, data = ready(first_node)
     assert (number, data) == (1, "ottla-data")
-    await_log(first_node, "has bootstrapped a cluster")
+    await_log(first_node, "bootstrapped a cluster")
     join = ("--join", f"localhost:{port}")
     joiners = [shell.start(*join), shell.start(*join)]
     started = [ready(joiner) for joiner in joiners]
@@ -75,7 +75,7 @@ def test_three_nodes_share_a_folder_and_find_their_data_again(shell):
         [(2, "ottla-data-3"), (3, "ottla-data-2")],
     )
     for joiner in joiners:
-        await_log(joiner, r'"has joined a cluster" cluster=\S+ node=\d voters=(1|"1, 2, 3") data=')
+        await_log(joiner, r'"joined a cluster" cluster=\S+ node=\d voters=(1|"1, 2, 3") data=')
     assert any('voters="1, 2, 3"' in log_of(joiner) for joiner in joiners), (
         "the last one is ready only when all three are voters"
     )
@@ -88,7 +88,7 @@ def test_three_nodes_share_a_folder_and_find_their_data_again(shell):
     assert ready(first_node)[0] == 1
     again = shell.start(*join)
     assert ready(again)[::2] == started[0][::2]
-    await_log(again, "has rejoined its cluster")
+    await_log(again, "rejoined its cluster")
     with RawClient(started[1][1]) as client:
         assert client.create_topic("t") == 0
 
@@ -185,7 +185,7 @@ def test_kafkas_files_for_separate_roles(shell, voters):
     )
     number, clients, _ = ready(broker)
     assert number == 2
-    await_log(broker, '"has joined a cluster" .* node=2 voters=1 ')
+    await_log(broker, '"joined a cluster" .* node=2 voters=1 ')
     with RawClient(clients) as client:
         assert client.create_topic("t") == 0
         assert client.produce("t", batch([b"x"])) == (0, 0)
@@ -200,6 +200,6 @@ def test_a_file_that_names_other_voters_harms_nobody(shell):
     listeners = f"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{own}"
     other = shell.start("--set", "node.id=9", "--set", voters, "--set", listeners, "--set", "log.dirs=nine")
     assert ready(other)[0] == 9
-    await_log(other, '"has joined a cluster" .* voters=1 ')
+    await_log(other, '"joined a cluster" .* voters=1 ')
     with RawClient(port) as client:
         assert client.create_topic("t") == 0

@@ -115,7 +115,7 @@ def test_a_million_partitions_with_problems_fit_on_a_page(million, command, summ
     started = time.monotonic()
     output = on_terminal(*command, "--bootstrap-server", million.address)
     assert summary in output and first_problem in output
-    assert "--all shows all" in " ".join(output.split())
+    assert "--all to see the rest" in " ".join(output.split())
     assert ("cannot be reached from this machine" in " ".join(output.split())) == (command == ["cluster"])
     assert output.count("\n! ") == 2 + (command == ["cluster"]) and len(output.splitlines()) < 50
     # While a node takes long to respond, the client also refreshes its own metadata every second.

@@ -136,7 +136,7 @@ def test_json_is_one_object_on_each_line_for_users_and_acls(tmp_path):
                 "explanation": 'Yes, because of the ACL "ann may read topic t".',
             }
         ]
-        assert run("acl remove ann read topic t") == [{"message": "The ACL is removed."}]
+        assert run("acl remove ann read topic t") == [{"message": "Removed the ACL."}]
         [denied] = run("acl why ann read topic t")
         assert denied.pop("explanation").startswith("No") and denied == {"allowed": False, "acl": None}
         assert run("user remove ann")

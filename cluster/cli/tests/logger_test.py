@@ -21,9 +21,9 @@ def test_the_requests_go_to_the_node_that_has_the_logger():
     at = ["--bootstrap-server", first.address]
     assert output_of("config", "show", "logger", "2", *at) == "SETTING  SOURCE  VALUE\nroot     logger  INFO\n"
     assert RESOURCE in second.frames["DescribeConfigs"]
-    assert output_of("config", "set", "logger", "2", "root=DEBUG", *at) == "The logger root of node 2 is DEBUG now.\n"
+    assert output_of("config", "set", "logger", "2", "root=DEBUG", *at) == "The logger root of node 2 is now DEBUG.\n"
     assert RESOURCE + b"\x02\x05root\x00\x06DEBUG" in second.frames["IncrementalAlterConfigs"]
     done = ottla("config", "show", "logger", "all", *at)
-    assert done.returncode == 1 and done.stderr.endswith("Expects the id of a node, as `ottla cluster` shows it\n")
+    assert done.returncode == 1 and done.stderr.endswith("Use a node id from `ottla cluster`\n")
     first.close()
     second.close()

@@ -126,7 +126,7 @@ def test_the_nodes_of_a_machine_share_the_work_and_find_their_data_again(machine
     assert len(voters(describe(*alpha.at))) == 1
     assert alpha.stop() == 0
     alpha.count = 2
-    assert "has the data of at least 3 nodes" in alpha.refused()
+    assert "holds the data of at least 3 nodes" in alpha.refused()
     as_dev = ottla(
         "node", "--dev", "3", "--set", f"log.dirs={alpha.data}", "--set", "listeners=PLAINTEXT://127.0.0.1:0"
     )
@@ -142,7 +142,7 @@ def test_a_single_node_becomes_the_first_of_several(machine, node, tmp_path):
     assert single.stop() == 0
     alpha = machine("alpha", 2)
     (tmp_path / "data").rename(alpha.data)
-    assert "or these data in its folder node-1" in alpha.refused()
+    assert "or move the data into its subfolder node-1" in alpha.refused()
     alpha.data.rename(tmp_path / "node-1")
     alpha.data.mkdir()
     (tmp_path / "node-1").rename(alpha.data / "node-1")

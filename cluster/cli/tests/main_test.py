@@ -17,15 +17,15 @@ COMMANDS = (
 @pytest.mark.parametrize(
     "words, message",
     [
-        ([], f"ottla needs a command: {COMMANDS}; --help says more"),
+        ([], f"ottla needs a command: {COMMANDS}; see --help"),
         (
             ["sim", "--seed", "7"],
             "sim comes with the Python package; after `make venv` it is .venv/bin/ottla sim",
         ),
         (["sql"], "sql comes with the Python package; after `make venv` it is .venv/bin/ottla sql"),
-        (["wire"], "ottla wire needs a command: decode, encode, list; --help says more"),
-        (["broker", "--config", "x"], f'ottla has no command "broker", only {COMMANDS}'),
-        (["wire", "parse", "00"], 'ottla wire has no command "parse", only decode, encode, list'),
+        (["wire"], "ottla wire needs a command: decode, encode, list; see --help"),
+        (["broker", "--config", "x"], f'ottla has no command "broker"; its commands are {COMMANDS}'),
+        (["wire", "parse", "00"], 'ottla wire has no command "parse"; its commands are decode, encode, list'),
     ],
 )
 def test_a_wrong_command_line_gets_a_list_of_commands(words, message):
@@ -46,14 +46,14 @@ def test_a_wrong_command_line_gets_a_list_of_commands(words, message):
         ("group --group g --reset-offsets", "use `ottla group reset`"),
         ("version", "did you mean `ottla --version`?"),
         ("-b a:1 -C -t t", "use `ottla consume`"),
-        ("-b a:1 topic list", "options follow the command topic"),
+        ("-b a:1 topic list", "options after the command topic"),
         ("consume t --form-beginning", "did you mean --from-beginning?"),
         ("consume -topic t", "did you mean --topic?"),
         ("topic list --bootstrap-servers=a:1", "did you mean --bootstrap-server?"),
         ("topic create t --replication 3", "did you mean --replication-factor?"),
         ("topic list --colour", "--help lists its options"),
         ("audit -n 1", "use --last"),
-        ("run pytest -x", "the command follows after --"),
+        ("run pytest -x", "put the command after --"),
     ],
 )
 def test_an_unknown_command_or_option_gets_the_nearest_right_one(line, hint):

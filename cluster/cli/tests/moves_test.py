@@ -136,7 +136,7 @@ def test_a_topic_gets_more_partitions_and_another_replication_factor(fleet):
     nodes.run("topic", "alter", "prices", "--replication-factor", "2")
     time.sleep(1.5)  # the controller adds replicas to topics with the default factor once a second
     assert [len(ids) for ids in replicas(nodes, "prices")] == [2]
-    for wrong, reason in (("1,1", "each only once"), ("1,9", "no broker 9")):
+    for wrong, reason in (("1,1", "no duplicates"), ("1,9", "no broker 9")):
         assert reason in refusal(nodes, "topic", "reassign", "orders", "--partition", "0", "--replicas", wrong)
     assert "no partition 5" in refusal(nodes, "topic", "reassign", "orders", "--partition", "5", "--replicas", "1")
 

@@ -64,7 +64,7 @@ def test_a_named_console_gets_the_password_of_a_profile_only_on_request():
     settings = ["security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", f"sasl.jaas.config={login}"]
     output_of("profile", "create", "sasl", "-b", "127.0.0.1:1", *(f"--set={setting}" for setting in settings))
     command = ["fault", "list", "--console", "http://0.0.0.0:1"]
-    assert "would get the password" in ottla(*command, "--profile", "sasl").stderr
+    assert "the password would be sent" in ottla(*command, "--profile", "sasl").stderr
     assert "0.0.0.0:1" in ottla(*command).stderr
 
 
@@ -93,7 +93,7 @@ def test_a_copy_is_private_keeps_references_and_works_in_any_directory(profiles,
 @pytest.mark.parametrize(
     "line, why",
     [
-        ("profile create one -b a:1", "exists already"),
+        ("profile create one -b a:1", "already exists"),
         ("profile create ../new -b a:1", "expects a name"),
         ("profile create new", "bootstrap.servers is missing"),
         ("profile create new -b a:1 --set ligner.ms=1", "the nearest is linger.ms"),

@@ -10,14 +10,14 @@ def test_quotas_are_set_listed_and_removed_on_all_nodes(fleet):
     nodes = fleet().start()
     who = ["--user", "ann", "--default-client-id"]
     said = nodes.run("quota", "set", *who, "producer_byte_rate=1e6", "request_percentage=0.5")
-    assert "producer_byte_rate of user ann with the default client-id is 1000000 now." in said
+    assert "producer_byte_rate of user ann with the default client-id is now 1000000." in said
     expected = {
         "entity": {"user": "ann", "client-id": None},
         "quotas": {"producer_byte_rate": 10**6, "request_percentage": 0.5},
     }
     nodes[1].stop()
     eventually(lambda: json.loads(nodes.run("quota", "list", "--json") or "0") == expected)
-    assert nodes.run("quota", "list", "--default-user") == "No quota names the default user.\n"
+    assert nodes.run("quota", "list", "--default-user") == "There is no quota for the default user.\n"
     nodes.run("quota", "unset", *who, *expected["quotas"])
     eventually(lambda: nodes.run("quota", "list") == "There are no quotas.\n")
 

@@ -192,12 +192,12 @@ def test_a_signal_ends_the_wait_for_a_paused_node(produce_to_paused_node):
     time.sleep(0.5)
     producing.send_signal(signal.SIGINT)
     assert producing.wait(timeout=20) == 1
-    assert producing.stderr.read() == "ottla: interrupted; the last 1 records may not be stored\n"
+    assert producing.stderr.read() == "ottla: interrupted; the last 1 records may not have been stored\n"
 
 
 def test_a_long_wait_is_explained(produce_to_paused_node, node):
     producing = produce_to_paused_node()
-    assert "`ottla topic describe paused` says why" in producing.stderr.readline()
+    assert "`ottla topic describe paused` shows why" in producing.stderr.readline()
     node.process.send_signal(signal.SIGCONT)
     assert producing.wait(timeout=20) == 0
 
@@ -205,7 +205,7 @@ def test_a_long_wait_is_explained(produce_to_paused_node, node):
 def test_a_record_without_a_response_may_be_stored(produce_to_paused_node):
     producing = produce_to_paused_node("--set", "delivery.timeout.ms=1500", "--set", "request.timeout.ms=1000")
     assert producing.wait(timeout=20) == 1
-    assert "line 2 may not be stored: TIMED_OUT" in producing.stderr.read()
+    assert "line 2 may not have been stored: TIMED_OUT" in producing.stderr.read()
 
 
 def test_errors_say_what_is_wrong(ottla):
@@ -219,7 +219,7 @@ def test_errors_say_what_is_wrong(ottla):
     assert "Kafka's name for queue.buffering.max.ms is linger.ms" in ottla(
         "consume", "orders", "--set", "queue.buffering.max.ms=1", code=1
     )
-    assert "has no partition 7; it has 1, counted from 0" in ottla("consume", "orders", "--partition", "7", code=1)
+    assert "has no partition 7; it has 1, numbered from 0" in ottla("consume", "orders", "--partition", "7", code=1)
 
 
 def work_command(node, topic, *words):
@@ -254,7 +254,7 @@ def test_a_worker_whose_output_is_broken_takes_no_job(node, ottla):
     os.close(reader)
     with open(writer, "wb") as output:
         done = subprocess.run(command, stdout=output, stderr=subprocess.PIPE, text=True, timeout=60)
-    assert done.returncode == 1 and "nothing reads the output" in done.stderr
+    assert done.returncode == 1 and "the output was closed" in done.stderr
     assert subprocess.check_output(command, text=True, timeout=60) == "1\n"
 
 

@@ -54,7 +54,7 @@ def test_the_survivor_serves_its_records_and_the_cluster_grows_again(fleet):
     before = files(survivor.data)
     code, text = recover(survivor.data, "--dry-run")
     assert code == 0 and "The quorum loses nodes 1 and 2." in text and "in the ISR or ELR of 1 partition." in text
-    assert "expects --yes" in refusal(survivor.data)
+    assert "pass --yes" in refusal(survivor.data)
     assert answered(survivor.data, b"no\n")[0] == 1
     assert files(survivor.data) == before
     code, text = answered(survivor.data, b"yes\n")
@@ -63,7 +63,7 @@ def test_the_survivor_serves_its_records_and_the_cluster_grows_again(fleet):
     assert " ".join(remedy) in text
     assert before.keys() <= files(survivor.data).keys()
     code, text = recover(survivor.data, "--yes")
-    assert code == 0 and text.startswith("There is nothing to recover: node 3 is the only voter already")
+    assert code == 0 and text.startswith("There is nothing to recover: node 3 is already the only voter")
 
     survivor.start().await_ready()
     assert "starts as the only voter after a forced recovery" in survivor.log()

@@ -49,7 +49,7 @@ def test_a_report_describes_the_cluster_and_this_machine(node, tmp_path):
 
     before = archive.read_bytes()
     done = ottla("report", "--output", archive, *at)
-    assert done.returncode == 1 and "File exists; --output names another" in done.stderr
+    assert done.returncode == 1 and "File exists; choose another file with --output" in done.stderr
     assert archive.read_bytes() == before
 
 

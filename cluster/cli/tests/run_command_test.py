@@ -46,8 +46,8 @@ def test_a_test_cluster_prints_one_line_and_serves_until_it_is_stopped(stop, tmp
     [
         (["--set", "num.partition=3"], 2, "num.partitions"),
         (["--set", "ottla.join=127.0.0.1:1"], 2, "no other nodes"),
-        (["--topic", "a:0"], 2, "as in orders:3"),
-        (["--topic", "a:1", "--topic", "a:3"], 2, "named before"),
+        (["--topic", "a:0"], 2, "such as orders:3"),
+        (["--topic", "a:1", "--topic", "a:3"], 2, "already given"),
         (["--topic", "a/b"], 1, "a/b"),
         (["--port", "1", "--set", "listeners=PLAINTEXT://:2"], 2, "only one of the two"),
     ],

@@ -152,17 +152,17 @@ def test_an_invitation_works_once_and_only_for_its_cluster(cluster):
         return newcomer.refused("--join", at, "--token-file", cluster.folder / "other")
 
     assert "TLS: self-signed certificate" in refused(token, f"127.0.0.1:{other_cluster.port}")
-    assert "not that of the node that is wanted" in refused(token, f"127.0.0.1:{second.port}")
-    assert "the invitation was used already" in refused(token.strip() + "x")
+    assert "not belong to the expected node" in refused(token, f"127.0.0.1:{second.port}")
+    assert "the invitation was already used" in refused(token.strip() + "x")
     assert "invitation is not valid" in cluster.first_node.log()
-    assert "not complete" in refused(token[:40])
+    assert "incomplete" in refused(token[:40])
     (cluster.folder / "shared").mkdir()
     (cluster.folder / "shared").chmod(0o1777)
-    assert "a directory of its own" in newcomer.refused(
+    assert "its own directory" in newcomer.refused(
         "--join", address, "--token-file", file, "--set", f"log.dirs={cluster.folder}/shared"
     )
     newcomer.start("--join", address, environment={"OTTLA_TOKEN": token})
-    assert "the invitation was used already" in cluster.new().refused("--join", address, "--token-file", file)
+    assert "the invitation was already used" in cluster.new().refused("--join", address, "--token-file", file)
     newcomer.stop()
     (cluster.folder / "token").unlink()
     assert newcomer.start("--join", address, "--token-file", file).id == 3, "the same command brings it back"
@@ -191,7 +191,7 @@ def test_foreign_nodes_get_no_link(cluster):
     join = ("--join", f"127.0.0.1:{cluster.first_node.port}")
     plain = cluster.new()
     plain.settings["listeners"] = f"PLAINTEXT://127.0.0.1:{plain.port}"
-    cluster.expect_refusal(plain, "wants an invitation", *join)
+    cluster.expect_refusal(plain, "requires an invitation", *join)
     # This one has the very name of a node, but from the CA for clients.
     second = cluster.grow()
     second.stop()
@@ -220,7 +220,7 @@ def test_a_removed_node_stays_out_also_when_another_gets_its_id(cluster):
     second.process.send_signal(signal.SIGCONT)
     assert second.process.wait(30) == 1
     assert "ottla: node 2 was removed" in second.log()
-    assert "the invitation was used already" in cluster.new().refused(*its_invitation)
+    assert "the invitation was already used" in cluster.new().refused(*its_invitation)
     second.stop(signal.SIGKILL)
     replacement = cluster.grow("--set", "node.id=2")
     replacement.stop()

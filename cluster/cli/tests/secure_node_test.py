@@ -91,7 +91,7 @@ def test_closes_its_own_data_directories_to_other_users_and_no_others(node, tmp_
         path.mkdir()
         path.chmod(mode)
     (foreign / "notes").touch()
-    assert "expects a directory of its own" in node.refused("--secure", "--set", f"log.dirs={shared}")
+    assert "needs its own directory" in node.refused("--secure", "--set", f"log.dirs={shared}")
     assert "it has notes" in node.refused("--secure", "--set", f"log.dirs={foreign}")
 
     def start():
@@ -115,7 +115,7 @@ def test_stays_secure_regardless_of_its_settings(node):
     node.settings["listeners"] = f"SASL_SSL://{node.address},PLAINTEXT://127.0.0.1:{open_port}"
     node.start("--set", "super.users=User:ANONYMOUS", "--set", "allow.everyone.if.no.acl.found=true")
     assert node.topics() == {"t"}
-    assert node.log().count("does not follow this setting") == 2
+    assert node.log().count("ignores this setting") == 2
     done = ottla("topic", "list", "--bootstrap-server", f"127.0.0.1:{open_port}", "--json")
     assert '"t"' not in done.stdout
     done = ottla("topic", "create", "mine", "--bootstrap-server", f"127.0.0.1:{open_port}")
@@ -161,7 +161,7 @@ def test_a_lost_admin_password_is_reset_while_the_node_is_stopped(node, tmp_path
     node.start()
     assert node.topics() == {"t"}
     assert "wrong user or password" in node.topics(old)
-    assert "no secure node's data" in ottla("user", "reset", "admin", "--data", tmp_path).stderr
+    assert "does not belong to a secure node" in ottla("user", "reset", "admin", "--data", tmp_path).stderr
 
 
 def test_is_bootstrapped_by_one_node_and_joined_by_invitation(node):
@@ -169,14 +169,14 @@ def test_is_bootstrapped_by_one_node_and_joined_by_invitation(node):
     assert "bootstrapped by one node" in node.refused(
         "--secure", "--set", f"controller.quorum.voters=1@127.0.0.1:{node.port},2@127.0.0.1:1"
     )
-    assert "expects a host's name or address" in node.refused("--name", "a,DNS:b")
+    assert "expects a host name or address" in node.refused("--name", "a,DNS:b")
     assert not node.admin_config.parent.exists()
 
 
 @pytest.mark.parametrize("used", ["SCRAM-SHA-512", "SCRAM-SHA-256"])
 def test_the_admin_changes_its_own_password(node, tmp_path, used):
     node.start("--secure")
-    assert "lock everybody out" in ottla("user", "remove", "admin", "--command-config", node.admin_config).stderr
+    assert "lock everyone out" in ottla("user", "remove", "admin", "--command-config", node.admin_config).stderr
     (tmp_path / "old").write_text(node.admin_config.read_text().replace("SCRAM-SHA-512", used))
     done = ottla("user", "add", "admin", "--file", tmp_path / "new.properties", "--command-config", tmp_path / "old")
     assert done.returncode == 0, done.stderr

@@ -58,7 +58,7 @@ def test_shows_the_lag_of_replicas():
         "t-0             1     -1  1, 2, 3   1, 2             500  node 3: 120\n"
         "\n"
         "! Partition t-0 is under-replicated: the ISR lacks node 3.\n"
-        "  Replicas catch up by themselves while their node runs.\n"
+        "  Replicas catch up automatically while their node is running.\n"
     )
     assert output_of("topic", "list", "--bootstrap-server", nodes[0].address).startswith(
         "TOPIC  PARTITIONS  REPLICATION-FACTOR  OFFLINE  UNDER-REPLICATED\n"
@@ -85,11 +85,11 @@ def test_fails_for_an_unknown_topic(node, name):
     at = ["--bootstrap-server", f"127.0.0.1:{node().port}"]
     done = ottla("topic", "describe", name, *at)
     assert (done.returncode, done.stdout) == (1, "")
-    assert done.stderr == f'ottla: there is no topic "{name}". `ottla topic list` shows all that there are\n'
+    assert done.stderr == f'ottla: there is no topic "{name}". `ottla topic list` lists them all\n'
     assert output_of("topic", "list", *at) == "There are no topics.\n"  # the request has not created it
 
 
 def test_needs_a_command():
     done = ottla("topic")
     commands = "list, describe, create, alter, reassign, elect, delete, delete-records"
-    assert (done.returncode, done.stderr) == (2, f"ottla: ottla topic needs a command: {commands}; --help says more\n")
+    assert (done.returncode, done.stderr) == (2, f"ottla: ottla topic needs a command: {commands}; see --help\n")

@@ -62,16 +62,16 @@ def test_an_upgrade_is_shown_advised_and_finalized(cluster):
 @pytest.mark.parametrize(
     "levels, more, words, code, text",
     [
-        ((1, 1, 1), {"finalized": 1}, "", 0, "Level 1 of ottla.version is finalized already."),
-        ((1, 1, 1), {"finalized": 1, "fenced": [3]}, "", 0, "finalized already"),
-        ((2, 2, 2), {"finalized": 1}, "--level 1", 0, "finalized already"),
+        ((1, 1, 1), {"finalized": 1}, "", 0, "Level 1 of ottla.version is already finalized."),
+        ((1, 1, 1), {"finalized": 1, "fenced": [3]}, "", 0, "already finalized"),
+        ((2, 2, 2), {"finalized": 1}, "--level 1", 0, "already finalized"),
         ((1, None, 1), {}, "", 1, "node 2 is too old for level 1"),
         ((None, 1, 0), {}, "", 1, "nodes 1 and 3 are too old for level 1"),
         ((2, 1, 2), {}, "--level 2", 1, "node 2 is too old for level 2"),
         ((1, 1, 1), {"fenced": [3]}, "", 1, "node 3 is down"),
         ((1, 1, 1), {}, "--level 5", 1, "no node supports level 5"),
         ((1, 1, 1), {"finalized": 1}, "--level 0", 1, "cannot be lowered"),
-        ((None,), {}, "", 1, "the cluster has no feature ottla.version: its nodes are Apache Kafka's"),
+        ((None,), {}, "", 1, "the cluster has no feature ottla.version: its nodes run Apache Kafka"),
     ],
 )
 def test_nothing_is_sent_if_nothing_can_be_finalized(cluster, levels, more, words, code, text):

@@ -103,7 +103,7 @@ def test_two_foundings_refuse_and_report_each_other(tmp_path, settings):
             first.launch()
             eventually(lambda: first.probe("live")[0] == 200 and first.metrics()["ottla_foreign_nodes"] > 0)
             eventually(lambda: nodes[2].metrics()["ottla_foreign_nodes"] + nodes[3].metrics()["ottla_foreign_nodes"])
-            eventually(lambda: "belongs to another cluster than node 1" in words(first.run("cluster").stdout))
+            eventually(lambda: "belongs to a different cluster than node 1" in words(first.run("cluster").stdout))
             assert re.search("[Aa]nother cluster", words(nodes[2].run("cluster").stdout))
             refused = first.run(
                 "produce", "t", "--set", "delivery.timeout.ms=2000", "--set", "request.timeout.ms=1000", input="100"
@@ -202,7 +202,7 @@ def test_records_that_were_set_aside_are_reported_until_they_are_deleted(tmp_pat
         node.stop()
         shutil.copytree(next(node.a.glob("t-*")), node.b / "unknown-0")
         node.start().await_ready()
-        eventually(lambda: "has set records aside" in diagnosis(nodes))
+        eventually(lambda: "has set aside records" in diagnosis(nodes))
         assert "Nothing is wrong" not in diagnosis(nodes)
         shutil.rmtree(next(node.b.glob("*-stray")))
         assert "Nothing is wrong" in diagnosis(nodes)

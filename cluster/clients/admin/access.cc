@@ -165,7 +165,8 @@ StandardAcl read_acl(const AclWords& words, AclPermission permission) {
   const auto type = read_word<ResourceType>("the type", words.type, kLastType, &resource_type_name);
   const std::string user = words.user.find(':') == std::string::npos ? "User:" + words.user : words.user;
   const auto principal = Principal::parse(user);
-  if (!principal) throw Error(ErrorCode::invalid_argument, "the user " + words.user + ": expects a name, as alice");
+  if (!principal)
+    throw Error(ErrorCode::invalid_argument, "the user " + words.user + ": expects a name, such as alice");
   const bool is_cluster = type == ResourceType::cluster;
   if (is_cluster != words.name.empty())
     throw Error(ErrorCode::invalid_argument,
@@ -236,7 +237,7 @@ Future<Done> remove_acl(Admin admin, std::vector<StandardAcl> acls) {
           count += result.matching_acls.size();
         }
         if (count > 0) return Done();
-        throw Error(ErrorCode::resource_not_found, "there is no such ACL. `ottla acl list` shows all that there are");
+        throw Error(ErrorCode::resource_not_found, "there is no such ACL. `ottla acl list` lists them all");
       });
 }
 
@@ -260,7 +261,7 @@ Future<AclDecision> explain_acl(Admin admin, AclWords words) {
     text = "No: no ACL allows it. This one would: ottla acl allow " + words.user + " " + words.operation + " " +
            words.type + " " + words.name;
     if (principal_words(wanted.principal) == kAdmin)
-      text += "\nBut in a secure cluster admin is the super user, and needs no ACL.";
+      text += "\nIn a secure cluster, however, admin is the super user and needs no ACL.";
     return decision;
   });
 }
@@ -321,7 +322,7 @@ SaltedPassword salt_password(ScramMechanism mechanism, const std::string& passwo
 }
 
 Future<Done> set_password(Admin admin, std::string user, std::string password) {
-  if (password.empty()) throw Error(ErrorCode::invalid_argument, "password: expects one that is not empty");
+  if (password.empty()) throw Error(ErrorCode::invalid_argument, "password: must not be empty");
   return change_credentials(admin, user, password).then([](bool) { return Done(); });
 }
 
@@ -329,12 +330,11 @@ Future<Done> delete_user(Admin admin, std::string user) {
   if (user == kAdmin) {
     throw Error(
         ErrorCode::invalid_argument,
-        "without its admin, a secure cluster may lock everybody out. `ottla user add admin` replaces the password");
+        "removing the admin could lock everyone out of a secure cluster. `ottla user add admin` replaces the password");
   }
   return change_credentials(admin, user, std::nullopt).then([user](bool was_there) {
     if (was_there) return Done();
-    throw Error(ErrorCode::resource_not_found,
-                "there is no user " + user + ". `ottla user list` shows all that there are");
+    throw Error(ErrorCode::resource_not_found, "there is no user " + user + ". `ottla user list` lists them all");
   });
 }
 

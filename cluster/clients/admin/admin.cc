@@ -36,7 +36,7 @@ Error send_error(ErrorCode code, const wire::Message& message, const Route& rout
   if (!is_local(code)) return response_error(code, "cannot send a request to " + target);
   Error error(code, target + (code == ErrorCode::timed_out   ? " does not respond"
                               : code == ErrorCode::malformed ? " sent a response that cannot be decoded"
-                                                             : " has closed the connection"));
+                                                             : " closed the connection"));
   return with_unknown_outcome(std::move(error), route);
 }
 

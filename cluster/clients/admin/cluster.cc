@@ -295,8 +295,8 @@ Future<QuorumInfo> fetch_quorum(Admin admin) {
   return describe_quorum(admin).then([admin](std::optional<QuorumInfo> quorum) -> Future<QuorumInfo> {
     if (!quorum) {
       throw Error(ErrorCode::not_controller,
-                  "the metadata quorum has no leader. A majority of its voters must run, and reach each other. "
-                  "`ottla cluster` shows which nodes are unreachable");
+                  "the metadata quorum has no leader. A majority of its voters must be running and able to reach each "
+                  "other. `ottla cluster` shows which nodes are unreachable");
     }
     // Only the advice for too few voters depends on the machines.
     if (std::ranges::count(quorum->members, true, &QuorumMember::votes) >= 3) return std::move(*quorum);

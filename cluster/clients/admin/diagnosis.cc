@@ -97,7 +97,7 @@ void find_down(const ClusterDescription& cluster, const ByNodes& offline, std::v
       found.push_back({partitions_text(partitions) + (partitions.size() == 1 ? " is" : " are") +
                            " offline, because only " + nodes_text(nodes) + (nodes.size() == 1 ? " has" : " have") +
                            " the records.",
-                       "They return when the controller hears from " + nodes_text(nodes) + " again."});
+                       "They come back online when the controller hears from " + nodes_text(nodes) + " again."});
     }
     return;
   }
@@ -113,10 +113,10 @@ void find_down(const ClusterDescription& cluster, const ByNodes& offline, std::v
                                ? replacement_text(first)
                                : "If node " + std::to_string(first) + " is permanently gone, `ottla cluster remove " +
                                      std::to_string(first) + "` unregisters it.";
-  found.push_back(
-      {what, "Start " + nodes_text(down) + " again. " +
-                 (is_single ? "If it runs, its log shows the cause. " : "If they run, their logs show the cause. ") +
-                 gone});
+  found.push_back({what, "Restart " + nodes_text(down) + ". " +
+                             (is_single ? "If it is running, its log shows the cause. "
+                                        : "If they are running, their logs show the cause. ") +
+                             gone});
 }
 
 // A node that has lost its directory has lost its id, too. If it joins again, it gets a new one.
@@ -129,7 +129,7 @@ void diagnose_changed_node_ids(const ClusterDescription& cluster, std::vector<Di
         continue;
       const std::string was = std::to_string(id);
       const std::string is = std::to_string(new_id);
-      found.push_back({"Node " + is + " runs at the address of node " + was + ", and has no replicas.",
+      found.push_back({"Node " + is + " is running at the address of node " + was + ", and has no replicas.",
                        "If it is node " + was + " with an empty directory, stop it, run `ottla cluster remove " + is +
                            "`, delete its directory, and start it with `--set node.id=" + was + "`."});
     }
@@ -169,8 +169,8 @@ void find_under_replicated(const ClusterDescription& cluster, std::vector<Diagno
     for (const LogDirectory& directory : cluster.directories) {
       if (behind.contains(directory.node) && (directory.is_full || directory.is_stalled)) unable.insert(directory.node);
     }
-    if (unable.empty()) return "Replicas catch up by themselves while their node runs.";
-    return "The replicas catch up once the problem of " + nodes_text(unable) + " is solved.";
+    if (unable.empty()) return "Replicas catch up automatically while their node is running.";
+    return "The replicas catch up once the problem with " + nodes_text(unable) + " is fixed.";
   };
   for (const auto& [nodes, partitions] : refusing) {
     found.push_back({partitions_text(partitions) + (partitions.size() == 1 ? " refuses" : " refuse") +
@@ -204,7 +204,7 @@ void find_cordoned(const ClusterDescription& cluster, std::vector<Diagnosis>& fo
   found.push_back({capital(nodes_text(cordoned)) +
                        (cordoned.size() == 1 ? " is cordoned, and gets" : " are cordoned, and get") +
                        " no new replicas.",
-                   "`ottla cluster drain " + std::to_string(*cordoned.begin()) + " --cancel` ends that."});
+                   "`ottla cluster drain " + std::to_string(*cordoned.begin()) + " --cancel` undoes that."});
 }
 
 void find_unresponsive_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& found) {
@@ -214,10 +214,9 @@ void find_unresponsive_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& 
     if (!member.votes) continue;
     ++voter_count;
     if (has_new_disk(quorum, member.id)) {
-      found.push_back(
-          {"Node " + std::to_string(member.id) + " runs with a new disk, and is not a voter yet.",
-           "It rejoins the voters as soon as it has caught up, if its process.roles has controller. Do not stop "
-           "another node until then."});
+      found.push_back({"Node " + std::to_string(member.id) + " has a new disk, and is not a voter yet.",
+                       "It rejoins the voters as soon as it has caught up, if its process.roles includes controller. "
+                       "Do not stop another node until then."});
     } else if (!quorum.is_responsive(member)) {
       unreachable.insert(member.id);
     }
@@ -228,8 +227,8 @@ void find_unresponsive_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& 
   found.push_back({capital(nodes_text(unreachable)) + (is_single ? " is a voter, and does" : " are voters, and do") +
                        " not fetch from the leader. " +
                        (spare == 0 ? "If one more voter stops, " + std::string(kMetadataUnavailable) + "."
-                                   : "Another voter may stop without harm."),
-                   "Start " + nodes_text(unreachable) + " again. If " + (is_single ? "it is" : "one is") +
+                                   : "One more voter can stop safely."),
+                   "Restart " + nodes_text(unreachable) + ". If " + (is_single ? "it is" : "one is") +
                        " permanently gone, remove it from the voters: `ottla quorum remove " +
                        std::to_string(*unreachable.begin()) + "`."});
 }
@@ -270,15 +269,15 @@ void diagnose_too_few_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& f
   const auto is_down = [&](const QuorumMember& member) { return !member.votes && !quorum.is_responsive(member); };
   if (others.size() == 1 && std::ranges::any_of(quorum.members, is_down)) {
     found.push_back({"Only " + first + " is a voter: without it, " + kMetadataUnavailable + ".",
-                     "Start the nodes that are down. Others become voters when three " + unit + "s are up."});
+                     "Start the nodes that are down. Other nodes become voters when three " + unit + "s are up."});
   } else if (others.size() == 1) {
     found.push_back(
         {"There are two " + unit + "s, and " + first + " must stay up: without it, " + kMetadataUnavailable + ".",
-         "Start a third " + unit + ". Once it is up, any one of the three may stop."});
+         "Start a third " + unit + ". Once it is up, any one of the three can stop."});
   } else {
-    found.push_back(
-        {"Only " + first + " is a voter: without it, " + kMetadataUnavailable + ".",
-         "Others become voters when they have caught up. " + add + " requests that, and reports what prevents it."});
+    found.push_back({"Only " + first + " is a voter: without it, " + kMetadataUnavailable + ".",
+                     "Other nodes become voters when they have caught up. " + add +
+                         " requests that, and reports what prevents it."});
   }
 }
 
@@ -290,7 +289,7 @@ void find_unknown_names(const ClusterDescription& cluster, std::vector<Diagnosis
       by_host[broker.endpoint.host].insert(id);
   }
   const std::string remedy =
-      "Clients and other nodes must know it. If it is wrong, start the node again with another --name or "
+      "Clients and other nodes must be able to resolve it. If it is wrong, restart the node with a different --name or "
       "advertised.listeners.";
   if (by_host.size() > kGroupsMax) {
     Nodes all;
@@ -315,17 +314,17 @@ void find_unresponsive(const ClusterDescription& cluster, std::vector<Diagnosis>
   }
   if (nodes.empty()) return;
   found.push_back({capital(nodes_text(nodes)) + (nodes.size() == 1 ? " is" : " are") +
-                       " up for the controller, but cannot be reached from this machine.",
-                   "Clients here wait for the partitions that are led there. Unless a node has just stopped, check "
+                       " up according to the controller, but cannot be reached from this machine.",
+                   "Clients on this machine cannot use the partitions led there. Unless a node has just stopped, check "
                    "advertised.listeners, the network and the firewalls."});
 }
 
 void find_foreign_clusters(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
   for (const auto& [id, other] : cluster.foreign_clusters) {
-    found.push_back({"Another cluster, " + other + ", runs at the address of " + nodes_text({id}) +
+    found.push_back({"Another cluster, " + other + ", is running at the address of " + nodes_text({id}) +
                          ". Clients that connect there first write to that cluster.",
-                     "If the node has started without its volume, stop it, and mount the volume. With ottla.join, a "
-                     "node bootstraps no cluster on an empty directory."});
+                     "If the node started without its volume, stop it and mount the volume. Set ottla.join so that a "
+                     "node never bootstraps a cluster in an empty directory."});
   }
   if (!cluster.foreign_clusters.empty()) return;
   std::map<std::string, Nodes> refused;
@@ -333,10 +332,10 @@ void find_foreign_clusters(const ClusterDescription& cluster, std::vector<Diagno
     for (const std::string& other : directory.foreign_nodes) refused[other].insert(directory.node);
   }
   for (const auto& [other, nodes] : refused) {
-    found.push_back({capital(other) + " belongs to another cluster than " + nodes_text(nodes) +
-                         ". The two clusters were founded separately, and refuse each other.",
-                     "One side has probably started without its volume. Stop that node, and start it with its volume. "
-                     "If the disk is lost, move its new directory away, and start it with --join and its node.id."});
+    found.push_back({capital(other) + " belongs to a different cluster than " + nodes_text(nodes) +
+                         ". The two clusters were created separately, and reject each other.",
+                     "One side probably started without its volume. Stop that node, and start it with its volume. If "
+                     "the disk is lost, move its new directory away, and start it with --join and its node.id."});
   }
 }
 
@@ -380,7 +379,7 @@ void find_shared_machines(const ClusterDescription& cluster, std::vector<Diagnos
   }
   if (voters.size() < 3 || count_machines(cluster, voters).second * 2 < voters.size()) return;
   found.push_back(
-      {"Half of the voters or more are on one machine: without it, " + std::string(kMetadataUnavailable) + ".",
+      {"At least half of the voters are on one machine: without it, " + std::string(kMetadataUnavailable) + ".",
        "Move a vote to another machine, with `ottla quorum add` and `ottla quorum remove`."});
 }
 
@@ -391,30 +390,30 @@ void find_bad_disks(const ClusterDescription& cluster, std::vector<Diagnosis>& f
     if (directory.error != ErrorCode::none) {
       found.push_back(
           {disk + " has failed. Its replicas are rebuilt on the node's other disks, if other nodes have them.",
-           "Replace the disk or take it out of log.dirs, and restart the node."});
+           "Replace the disk or remove it from log.dirs, and restart the node."});
     } else if (directory.is_full) {
       found.push_back({disk + " is full. Its partitions refuse writes, unless enough other replicas have space.",
-                       "Free space, enlarge the disk, lower retention.ms of a topic, or delete one. Writes return by "
-                       "themselves. A lower retention.bytes does not free the newest segment of a partition."});
+                       "Free up space, enlarge the disk, lower a topic's retention.ms, or delete a topic. Writes "
+                       "resume automatically. Lowering retention.bytes does not free a partition's newest segment."});
     }
     constexpr int64_t kSyncAgeMaxMs = 3'000;
     if (directory.is_stalled || directory.sync_age_ms >= kSyncAgeMaxMs) {
       const std::string age = directory.sync_age_ms < kSyncAgeMaxMs
-                                  ? " has hung a moment ago."
-                                  : " hangs: a sync has not finished for " + time_text(directory.sync_age_ms) + ".";
-      found.push_back({disk + age + (directory.is_stalled ? " Other nodes lead its partitions, where they can." : ""),
-                       "Look at the device and at the kernel's log. The node takes its partitions back when its syncs "
-                       "are quick again."});
+                                  ? " hung a moment ago."
+                                  : " is hung: a sync has been running for " + time_text(directory.sync_age_ms) + ".";
+      found.push_back(
+          {disk + age + (directory.is_stalled ? " Other nodes lead its partitions where possible." : ""),
+           "Check the device and the kernel log. The node takes its partitions back when its syncs are fast again."});
     } else if (directory.slow_sync_ms > 0) {
-      found.push_back({disk + " is slow: a sync has just taken " + time_text(directory.slow_sync_ms) + ".",
-                       "Writes wait for such syncs. Look at the device, and at what else uses it.", true});
+      found.push_back({disk + " is slow: a recent sync took " + time_text(directory.slow_sync_ms) + ".",
+                       "Writes wait for these syncs. Check the device, and what else is using it.", true});
     }
     for (const ReplicaDamage& damage : directory.damage) by_state[damage.state].push_back(&damage);
     if (directory.strays.empty()) continue;
-    found.push_back({capital(nodes_text({directory.node})) + " has set records aside, which no client can read: " +
+    found.push_back({capital(nodes_text({directory.node})) + " has set aside records that no client can read: " +
                          directory.path + "/" + directory.strays.front() +
                          (directory.strays.size() > 1 ? ", and other folders that end in -stray." : "."),
-                     "The node's log says why. It happens if a topic is deleted or moved while the node is down. "
+                     "The node's log says why. This happens when a topic is deleted or moved while the node is down. "
                      "`ottla log dump` prints the records. Delete the folders if nobody needs them.",
                      true});
   }
@@ -430,19 +429,20 @@ void find_bad_disks(const ClusterDescription& cluster, std::vector<Diagnosis>& f
   };
   add("lost", " has lost records", "Its other records are readable. Delete the report to acknowledge the loss.");
   add("damaged", " is damaged",
-      "It is repaired from the other replicas when their nodes run. If there is no other, restore a backup, or set "
-      "unclean.leader.election.enable=true for the topic to go on without the damaged records.");
+      "It is repaired from the other replicas once their nodes are running. If there is no other replica, restore a "
+      "backup, or set unclean.leader.election.enable=true on the topic to continue without the damaged records.");
   add("ahead", " has records that its leader lacks",
       "The replica keeps them. It takes over from the leader, or copies them to a folder before it follows.");
-  add("copying", " was damaged", "The node copies it from the leader, and needs no help.");
+  add("copying", " was damaged", "The node is copying it from the leader. No action is needed.");
 }
 
 Diagnosis describe_shortage(const std::string& node, const MemoryShortage& shortage) {
   const std::string percent = std::to_string(shortage.percent) + " %";
   if (shortage.what == "producers") {
-    return {capital(node) + " remembers " + percent + " of the producers that it can. At 100 % it makes new ones wait.",
-            "Let applications keep their producers, instead of making one for each task. Or raise "
-            "ottla.memory.budget.bytes."};
+    return {
+        capital(node) + " is at " + percent + " of its limit for producer state. At 100 %, new producers have to wait.",
+        "Have applications reuse their producers instead of creating one per task, or raise "
+        "ottla.memory.budget.bytes."};
   }
   const bool are_groups = shortage.what == "groups";
   const std::string after =
@@ -450,10 +450,10 @@ Diagnosis describe_shortage(const std::string& node, const MemoryShortage& short
           ? ""
           : ", and would fill " + std::to_string(shortage.failover_percent) + " % after a failover";
   return {"Groups and transactional ids fill " + percent + " of their memory on " + node + after +
-              ". From 75 % on, new ones are refused. The " + (are_groups ? "groups" : "transactional ids") + " of " +
-              (shortage.user.empty() ? "anonymous clients" : "user " + shortage.user) + " hold most.",
+              ". At 75 % or more, new ones are refused. The " + (are_groups ? "groups" : "transactional ids") + " of " +
+              (shortage.user.empty() ? "anonymous clients" : "user " + shortage.user) + " use the most.",
           std::string(are_groups ? "Delete unused groups with `ottla group delete`, or lower offsets.retention.minutes."
-                                 : "Let applications reuse their ids, and lower transactional.id.expiration.ms.") +
+                                 : "Have applications reuse their ids, and lower transactional.id.expiration.ms.") +
               " Or raise ottla.memory.budget.bytes."};
 }
 
@@ -465,8 +465,8 @@ void find_sick_nodes(const ClusterDescription& cluster, std::vector<Diagnosis>& 
     const auto hangs = [&](const LogDirectory& other) { return other.node == directory.node && other.is_stalled; };
     if (directory.is_isolated && std::ranges::none_of(cluster.directories, hangs)) {
       found.push_back(
-          {capital(node) + " runs, but is cut off from the other nodes. It sends its clients to them.",
-           "Check the network and the firewalls between the nodes, in both directions. It rejoins by itself."});
+          {capital(node) + " is running, but is cut off from the other nodes. It redirects its clients to them.",
+           "Check the network and the firewalls between the nodes, in both directions. It rejoins automatically."});
     }
     for (const MemoryShortage& shortage : directory.shortages) found.push_back(describe_shortage(node, shortage));
     if (directory.clock_skew_ms == 0) continue;
@@ -475,27 +475,27 @@ void find_sick_nodes(const ClusterDescription& cluster, std::vector<Diagnosis>& 
     const std::string what = directory.has_clock_jumped
                                  ? " has jumped " + std::string(is_ahead ? "ahead" : "back") + " by " + skew
                                  : " is " + skew + (is_ahead ? " ahead of" : " behind") + " those of other nodes";
-    found.push_back({"The clock of " + node + what + ". That node deletes nothing by time, and compacts nothing.",
+    found.push_back({"The clock of " + node + what + ". Time-based deletion and compaction are suspended on that node.",
                      directory.has_clock_jumped
-                         ? "Set the clock right. If it is right, this ends an hour after the jump."
-                         : "Set the clock right, and let NTP keep it so."});
+                         ? "Correct the clock. If it is already correct, this clears an hour after the jump."
+                         : "Correct the clock, and use NTP to keep it in sync."});
   }
 }
 
 void find_restored(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
   for (const LogDirectory& directory : cluster.directories) {
     if (!directory.is_restored) continue;
-    found.push_back({capital(nodes_text({directory.node})) + " has started on an older copy of " + directory.path + ".",
+    found.push_back({capital(nodes_text({directory.node})) + " started from an older copy of " + directory.path + ".",
                      "Its replicas count again once they have caught up from the other nodes. A partition that has no "
-                     "other replica lacks the newer records. This note ends with the node's next start."});
+                     "other replica lacks the newer records. This notice clears when the node restarts."});
   }
 }
 
 void find_unfinalized_upgrade(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
   if (cluster.finalizable_level == 0) return;
   found.push_back({"All nodes support level " + std::to_string(cluster.finalizable_level) + " of " + kVersionFeature +
-                       ", and it is not finalized. What is new in it stays off.",
-                   "`ottla upgrade finalize` turns it on. No node can go back to an older version afterwards."});
+                       ", but it is not finalized. Its new features stay disabled.",
+                   "`ottla upgrade finalize` enables them. No node can go back to an older version afterwards."});
 }
 
 // Marks what was found from `first` on.
@@ -546,8 +546,8 @@ void find_lost_majority(const QuorumInfo& quorum, const Nodes& stopping, const N
   if (!loses_voter || left_count * 2 > voter_count) return;
   found.push_back({"The metadata quorum would lose its majority: " + std::to_string(left_count) + " of " +
                        count_text(voter_count, "voter") + " would be up and caught up.",
-                   !unfit.empty()    ? "Wait for " + nodes_text(unfit) + " to run and to catch up."
-                   : voter_count < 3 ? "It takes three voters to do without one; `ottla quorum` shows them."
+                   !unfit.empty()    ? "Wait for " + nodes_text(unfit) + " to start and catch up."
+                   : voter_count < 3 ? "You need three voters to tolerate the loss of one; `ottla quorum` lists them."
                                      : "Stop fewer voters at a time."});
 }
 
@@ -565,7 +565,7 @@ StopVerdict judge_stop(const ClusterDescription& cluster, const Nodes& stopping)
     const auto left_count = static_cast<size_t>(std::ranges::count_if(partition.replicas, stays));
     if (left_count > 0 && partition.min_isr == 0) {
       throw Error(ErrorCode::invalid_state, "cannot tell: min.insync.replicas of topic " + partition.topic +
-                                                " is not known. The user needs the ACL describe_configs for it");
+                                                " is not known. The user needs a describe_configs ACL on it");
     }
     if (left_count > 0 && left_count >= partition.min_isr) continue;
     (left_count == 0 ? offline : refusing).push_back(&partition);
@@ -595,9 +595,8 @@ StopVerdict judge_stop(const ClusterDescription& cluster, const Nodes& stopping)
 
 void check_can_judge(const ClusterDescription& cluster, const Nodes& stopping) {
   if (cluster.hides_quorum) {
-    throw Error(
-        ErrorCode::cluster_authorization_failed,
-        "cannot tell: this user may not describe the metadata quorum. It needs the ACL describe for the cluster");
+    throw Error(ErrorCode::cluster_authorization_failed,
+                "cannot tell: this user may not describe the metadata quorum. It needs a describe ACL on the cluster");
   }
   if (!cluster.quorum) {
     throw Error(ErrorCode::not_controller,
@@ -615,10 +614,10 @@ void check_can_judge(const ClusterDescription& cluster, const Nodes& stopping) {
 
 std::string replacement_text(int32_t node) {
   return "If node " + std::to_string(node) +
-         " is permanently gone, start one in its place, with an empty directory: `ottla node --join ADDRESS --set "
+         " is permanently gone, start a replacement with an empty directory: `ottla node --join ADDRESS --set "
          "node.id=" +
          std::to_string(node) +
-         "`. It gets back the records that other nodes have. A secure cluster admits it with a token of `ottla "
+         "`. It gets back the records that other nodes have. A secure cluster admits it with a token from `ottla "
          "invite`.";
 }
 
@@ -637,7 +636,7 @@ std::vector<Diagnosis> diagnose_partitions(const ClusterDescription& cluster) {
   if (!cluster.quorum.has_value() && !cluster.hides_quorum) {
     found.push_back(
         {"The metadata quorum has no leader: " + std::string(kMetadataUnavailable) + ", and failures go unnoticed.",
-         "A majority of the voters must run, and reach each other. " +
+         "A majority of the voters must be running and able to reach each other. " +
              (cluster.unreachable.empty()
                   ? "The nodes' logs show the cause."
                   : capital(nodes_text(cluster.unreachable)) + " cannot be reached from here.")});

@@ -25,8 +25,7 @@ constexpr wire::Version kOffsetsByName = 9;  // later versions of OffsetFetch an
 using FoundGroup = std::optional<GroupDescription>;
 
 Error unknown_group(const std::string& group) {
-  return {ErrorCode::group_id_not_found,
-          "there is no group \"" + group + "\". `ottla group list` shows all that there are"};
+  return {ErrorCode::group_id_not_found, "there is no group \"" + group + "\". `ottla group list` lists them all"};
 }
 
 template <class Member>
@@ -44,7 +43,7 @@ void charge_rows(size_t& size_left, size_t count, size_t names_size) {
   const size_t size = count * (kRowSize + names_size);
   if (size > size_left) {
     throw Error(ErrorCode::policy_violation,
-                "the group has too many partitions or too long names for ottla.memory.budget.bytes; `ottla group` has "
+                "the group has too many partitions or names too long for ottla.memory.budget.bytes; `ottla group` has "
                 "no such limit");
   }
   size_left -= size;
@@ -290,8 +289,9 @@ Future<GroupDescription> fetch_group_to_reset(Admin admin, const ResetGoal& goal
   return fetch_members(admin, goal.group).then([admin, goal](const FoundGroup& found) -> Future<GroupDescription> {
     if (!found) return GroupDescription{goal.group, goal.is_share ? "share" : "classic", "empty"};
     if (goal.is_share && !found->is_share()) {
-      throw Error(ErrorCode::invalid_argument, "group " + goal.group + " is a " + found->type +
-                                                   " group, not a share group. Delete it first, or take another name");
+      throw Error(ErrorCode::invalid_argument,
+                  "group " + goal.group + " is a " + found->type +
+                      " group, not a share group. Delete it first, or choose another name");
     }
     if (found->members.empty()) return add_progress(admin, *found);
     throw Error(ErrorCode::non_empty_group, "group " + goal.group +
@@ -304,7 +304,7 @@ Future<GroupDescription> fetch_group_to_reset(Admin admin, const ResetGoal& goal
 Future<GroupPartitions> choose_partitions(Admin admin, const ResetGoal& goal, GroupPartitions known) {
   if (goal.topic.empty() && known.empty()) {
     throw Error(ErrorCode::invalid_argument,
-                "group " + goal.group + " has committed nothing yet. Name the topic that it shall read, too");
+                "group " + goal.group + " has committed nothing yet. Also specify the topic to read");
   }
   if (goal.topic.empty()) return known;
   return fetch_metadata(admin, {goal.topic}).then([goal, known = std::move(known)](const Metadata& metadata) mutable {
@@ -331,7 +331,7 @@ Offset resolve_offset(const OffsetSpec& to, const TopicPartition& name,
   const Offset offset = std::get<Offset>(to);
   if (offset >= start && offset <= end) return offset;
   throw Error(ErrorCode::offset_out_of_range, "offset " + std::to_string(offset.value()) + ": partition " +
-                                                  name.text() + " has the offsets " + std::to_string(start.value()) +
+                                                  name.text() + " has offsets " + std::to_string(start.value()) +
                                                   " to " + std::to_string(end.value()));
 }
 
@@ -465,8 +465,7 @@ Future<Done> commit_offsets(Admin admin, std::string group, std::map<TopicPartit
 }
 
 Future<std::vector<PartitionReset>> reset_offsets(Admin admin, ResetGoal goal) {
-  if (goal.partition && goal.topic.empty())
-    throw Error(ErrorCode::invalid_argument, "a partition needs the name of its topic, too");
+  if (goal.partition && goal.topic.empty()) throw Error(ErrorCode::invalid_argument, "a partition also needs a topic");
   return fetch_group_to_reset(admin, goal).then([admin, goal](GroupDescription group) {
     const auto store = group.is_share() ? alter_share_offsets : commit_offsets;
     return choose_partitions(admin, goal, std::move(group.partitions))

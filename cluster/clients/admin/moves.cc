@@ -240,12 +240,12 @@ std::vector<balance::Move> plan_assignment(const ClusterState& state, const Move
     if (partition == nullptr) refuse_plan("topic " + goal.topic + " has no partition " + std::to_string(index));
     const std::set<int32_t> distinct(replicas.begin(), replicas.end());
     if (replicas.empty() || distinct.size() < replicas.size())
-      refuse_plan("partition " + partition->name() + " needs one node at least, and each only once");
+      refuse_plan("partition " + partition->name() + " needs at least one node, and no duplicates");
     check_nodes_exist(state.cluster, distinct);
     for (const int32_t id : ids_without(replicas, partition->replicas)) {
       if (!state.cluster.brokers.at(id).is_up) refuse_plan(nodes_text({id}) + " is down, and cannot get a replica");
       if (state.cordoned.contains(id)) {
-        refuse_plan(nodes_text({id}) + " is cordoned, and gets no replica until `ottla cluster drain " +
+        refuse_plan(nodes_text({id}) + " is cordoned, and gets no replica until you run `ottla cluster drain " +
                     std::to_string(id) + " --cancel`");
       }
     }
@@ -290,7 +290,7 @@ std::vector<balance::Move> run_planner(const ClusterState& state, const MoveGoal
   const std::string name = "partition " + state.cluster.partitions[moves.error().partition].name();
   if (moves.error().what == balance::Obstacle::What::too_little_space) {
     refuse_plan("no node has enough free disk space for " + name + " (" + std::to_string(stuck.size) +
-                " bytes) besides the other moves. Add a node, or free space");
+                " bytes) on top of the other moves. Add a node, or free up space");
   }
   refuse_plan(name + " needs " + count_text(stuck.factor == 0 ? stuck.replicas.size() : stuck.factor, "replica") +
               ", and " + (targets.empty() ? "no node" : "only " + nodes_text(targets)) +
@@ -300,7 +300,7 @@ std::vector<balance::Move> run_planner(const ClusterState& state, const MoveGoal
 MovePlan make_plan(const ClusterState& state, const MoveGoal& goal) {
   const ClusterDescription& cluster = state.cluster;
   check_nodes_exist(cluster, goal.drained);
-  if (goal.topic.empty() && !goal.balances && goal.drained.empty()) refuse_plan("neither a topic nor a node is named");
+  if (goal.topic.empty() && !goal.balances && goal.drained.empty()) refuse_plan("specify a topic or a node");
   if (!goal.topic.empty() && find_partition(cluster.partitions, {goal.topic, PartitionIndex(0)}) == nullptr)
     check_topic_code(static_cast<int16_t>(ErrorCode::unknown_topic_or_partition), goal.topic);
   MovePlan plan{
@@ -321,16 +321,16 @@ MovePlan make_plan(const ClusterState& state, const MoveGoal& goal) {
     const PartitionInfo& partition = cluster.partitions[move.partition];
     if (partition.leader < 0) {
       refuse_plan("partition " + partition.name() +
-                  " has no leader, so its records cannot be copied. `ottla cluster` tells why");
+                  " has no leader, so its records cannot be copied. `ottla cluster` shows why");
     }
     if (state.has_damaged_leader(partition)) {
       refuse_plan("the leader of partition " + partition.name() +
-                  " is damaged, and its repair needs the other replicas. `ottla cluster` tells what it waits for");
+                  " is damaged, and its repair needs the other replicas. `ottla cluster` shows what it is waiting for");
     }
     if (partition.is_min_isr_set && move.replicas.size() < std::min(partition.min_isr, partition.replicas.size())) {
       refuse_plan("partition " + partition.name() + " would acknowledge writes with " +
                   count_text(move.replicas.size(), "replica") + ", although min.insync.replicas is " +
-                  std::to_string(partition.min_isr) + ". Lower that setting of the topic first");
+                  std::to_string(partition.min_isr) + ". Lower that topic setting first");
     }
     --plan.nodes[partition.replicas.front()].leaders_after;
     ++plan.nodes[move.replicas.front()].leaders_after;
@@ -383,7 +383,8 @@ void await_moves(Admin admin, const Moves& moves, const FutureState::Ptr& done) 
     if (progress.ok() && progress->left_count == 0) {
       outcome.value = std::make_shared<Done>();
     } else if (progress.ok() ? is_late : progress.error().code == ErrorCode::timed_out) {
-      outcome.error = Error(ErrorCode::timed_out, "the moves have started, and are not complete yet. They go on");
+      outcome.error = Error(ErrorCode::timed_out,
+                            "the moves have started but are not complete yet. They continue in the background");
     } else if (!progress.ok()) {
       outcome.error = progress.error();
     }

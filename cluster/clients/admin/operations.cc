@@ -81,7 +81,7 @@ auto run_list_offsets(Admin admin, const Names& topics, const std::vector<Timest
 auto run_alter_topic(Admin admin, const std::string& topic, std::optional<int32_t> count,
                      std::optional<int16_t> factor) {
   if (!count && !factor) throw Error(ErrorCode::invalid_argument, "needs partitions or replicationFactor");
-  if (factor == 0) Arguments::refuse("replicationFactor", "a number from 1 on");
+  if (factor == 0) Arguments::refuse("replicationFactor", "a number of at least 1");
   const auto add = [=](bool only_checks) { return count ? add_partitions(admin, topic, *count, only_checks) : Done(); };
   return add(true)
       .then([=](Done) { return factor ? move_replicas(admin, {.topic = topic, .factor = *factor}) : MovePlan(); })

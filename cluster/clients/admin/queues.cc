@@ -52,7 +52,7 @@ Future<Done> check_every_broker(Admin admin, const SettingsOwner& owner, const W
         if (missing.empty()) return Done();
         throw Error(ErrorCode::timed_out, "node " + std::to_string(node) + " does not show " + missing[0].first + "=" +
                                               *missing[0].second + " for " + owner.text() +
-                                              "; another worker may have set another value");
+                                              "; another worker may have set a different value");
       }));
     }
     return when_all(checks).then([](const std::vector<Done>&) { return Done(); });
@@ -127,8 +127,8 @@ Future<std::string> apply_queue_defaults(Admin admin, const SettingsOwner& owner
     if (error.code != ErrorCode::group_authorization_failed && error.code != ErrorCode::invalid_request)
       throw Error(error);
     return std::string(
-               "this worker cannot give a new group its settings, so the group starts at the latest offset "
-               "unless share.auto.offset.reset is set for it; ") +
+               "this worker cannot configure a new group, so the group starts at the latest offset unless "
+               "share.auto.offset.reset is set for it; ") +
            error.what();
   });
 }

@@ -20,10 +20,10 @@ Future<ScrubReport> ask_nodes(Admin admin, ScrubReport report, const PartitionsB
       for (const LogDirectory& directory : directories) {
         const std::string node = nodes_text({directory.node});
         if (directory.broker_epoch < 0)
-          throw Error(ErrorCode::unsupported_version, node + " has no scrub; expects a node of Ottla");
+          throw Error(ErrorCode::unsupported_version, node + " does not support scrubbing; only Ottla nodes do");
         if (report.broker_epochs.emplace(directory.node, directory.broker_epoch).first->second !=
             directory.broker_epoch)
-          throw Error(ErrorCode::invalid_state, node + " has restarted, which has ended its scrub. Start it again");
+          throw Error(ErrorCode::invalid_state, node + " restarted, which ended its scrub. Start the scrub again");
         report.left_count += directory.scrub_left_count;
         report.replica_count += directory.replica_sizes.size();
         for (const auto& [partition, size] : directory.replica_sizes) report.size += size;
@@ -77,7 +77,8 @@ Future<ScrubReport> scrub(Admin admin, std::vector<std::string> topics) {
       .then([admin](ScrubReport started) { return await_scrub(admin, std::move(started)); })
       .then([](ScrubReport report) {
         if (report.left_count > 0)
-          throw Error(ErrorCode::timed_out, "the scrub has started, and is not complete yet. It goes on");
+          throw Error(ErrorCode::timed_out,
+                      "the scrub has started but is not complete yet. It continues in the background");
         return report;
       });
 }

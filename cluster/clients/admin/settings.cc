@@ -30,9 +30,9 @@ ConfigResource resource_of(const SettingsOwner& owner) {
   if (is_node && owner.name == "all") return {4, ""};
   const auto id = read_integer(owner.name);
   if (!id || *id < 0 || *id > INT32_MAX) {
-    throw Error(ErrorCode::invalid_argument, "there is no node \"" + owner.name +
-                                                 "\". Expects the id of a node, as `ottla cluster` shows it" +
-                                                 (is_node ? ", or all" : ""));
+    throw Error(
+        ErrorCode::invalid_argument,
+        "there is no node \"" + owner.name + "\". Use a node id from `ottla cluster`" + (is_node ? ", or all" : ""));
   }
   return {static_cast<int8_t>(is_node ? 4 : 8), owner.name, BrokerId(static_cast<int32_t>(*id))};
 }
@@ -92,10 +92,10 @@ Future<SettingInfos> fetch_settings(Admin admin, SettingsOwner owner, std::vecto
     add_settings(owner, checked_outcome(owner, response.results), list);
     for (const std::string& name : names) {
       if (std::ranges::count(list, name, &SettingInfo::name) > 0) continue;
-      throw Error(ErrorCode::unknown_setting, (owner.kind == "logger" ? "node " + owner.name + " has no logger"
-                                                                      : owner.text() + " has no setting") +
-                                                  " \"" + name + "\". `ottla config show " + owner.kind + " " +
-                                                  owner.name + " --all` shows all that there are");
+      throw Error(
+          ErrorCode::unknown_setting,
+          (owner.kind == "logger" ? "node " + owner.name + " has no logger" : owner.text() + " has no setting") +
+              " \"" + name + "\". `ottla config show " + owner.kind + " " + owner.name + " --all` lists them all");
     }
     return list;
   };

@@ -107,7 +107,7 @@ Future<Done> delete_records_at(Admin admin, Route route, const std::string& topi
         for (const auto& partition : only_result(response.topics, "topic " + topic).partitions) {
           if (error_from_wire(partition.error_code) == ErrorCode::policy_violation)
             throw Error(ErrorCode::policy_violation,
-                        "topic " + topic + " keeps its records: it is only compacted, or it is a mirror");
+                        "topic " + topic + " does not allow deleting records: it is compact-only, or a mirror");
           check_topic_code(partition.error_code, topic);
         }
         return Done();
@@ -252,7 +252,7 @@ void check_partition(const Metadata& metadata, const std::string& topic, int32_t
   const auto count = std::ranges::count(metadata.partitions, topic, &PartitionInfo::topic);
   if (index >= 0 && index < count) return;
   throw Error(ErrorCode::unknown_topic_or_partition, "topic " + topic + " has no partition " + std::to_string(index) +
-                                                         "; it has " + std::to_string(count) + ", counted from 0");
+                                                         "; it has " + std::to_string(count) + ", numbered from 0");
 }
 
 void check_leader(const PartitionInfo& partition) {
@@ -300,7 +300,7 @@ Future<MissingNodes> ask_coordinators(Admin admin, std::string topic, std::funct
       asked.push_back(ask(metadata.route_to(admin, node)).recover([missing, node](const Error& error) {
         if (!should_retry(error)) throw Error(error);
         missing->reasons[node] =
-            is_local(error.code) ? "does not respond" : "responds with " + std::string(error_name(error.code));
+            is_local(error.code) ? "does not respond" : "responded with " + std::string(error_name(error.code));
         missing->is_complete = false;
         return Done();
       }));

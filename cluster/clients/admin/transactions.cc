@@ -122,7 +122,8 @@ Future<OpenProducers> describe_producers(Admin admin, const Route& leader, std::
 // Those of `open` that no coordinator knows, and that have not ended since.
 Future<OpenProducers> keep_unknown(Admin admin, OpenProducers open, const TransactionList& list) {
   if (!list.missing.is_complete) {
-    throw Error(ErrorCode::coordinator_not_available, "cannot tell which transactions hang: " + list.missing.text());
+    throw Error(ErrorCode::coordinator_not_available,
+                "cannot tell which transactions are hanging: " + list.missing.text());
   }
   std::set<std::pair<int64_t, TopicPartition>> known;
   for (const TransactionDescription& transaction : list.transactions) {
@@ -190,7 +191,7 @@ Future<TransactionDescription> fetch_transaction(Admin admin, std::string id) {
   return describe_transactions(admin, {.to = CoordinatorKey::of_transactions(id)}, {id}).then([id](Transactions found) {
     if (found.size() == 1) return std::move(found.front());
     throw Error(ErrorCode::transactional_id_not_found,
-                "there is no transactional id \"" + id + "\". `ottla transaction list` shows all that there are");
+                "there is no transactional id \"" + id + "\". `ottla transaction list` lists them all");
   });
 }
 
@@ -203,7 +204,7 @@ Future<Done> fence_producer(Admin admin, std::string id) {
 Future<Done> abort_transaction(Admin admin, std::string id) {
   return fetch_transaction(admin, std::move(id)).then([admin](const TransactionDescription& info) {
     if (!info.is_open()) {
-      throw Error(ErrorCode::invalid_txn_state, info.id + " has no transaction open; its state is " + info.state);
+      throw Error(ErrorCode::invalid_txn_state, info.id + " has no open transaction; its state is " + info.state);
     }
     return replace_producer(admin, info);
   });
@@ -244,9 +245,10 @@ Future<Done> abort_hanging_in(Admin admin, std::string partition) {
       if (producer.partition.text() == partition) aborts.push_back(abort_hanging(admin, producer));
     }
     if (!aborts.empty()) return when_all(aborts).then([](const std::vector<Done>&) { return Done(); });
-    throw Error(ErrorCode::invalid_txn_state,
-                "partition " + partition + " has no transaction that its coordinator does not know. " +
-                    "`ottla transaction list` shows the others, which are aborted by their ids");
+    throw Error(
+        ErrorCode::invalid_txn_state,
+        "partition " + partition +
+            " has no hanging transaction. `ottla transaction list` shows the others, which you can abort by id");
   });
 }
 

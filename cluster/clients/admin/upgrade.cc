@@ -117,7 +117,7 @@ int16_t UpgradeStatus::common_level() const {
 std::string UpgradeStatus::obstacle(std::optional<int16_t> target) const {
   if (!has_feature) {
     return std::string("the cluster has no feature ") + kVersionFeature +
-           ": its nodes are Apache Kafka's, or of an Ottla without it";
+           ": its nodes run Apache Kafka, or an Ottla version without it";
   }
   if (target && *target < level()) {
     return "level " + std::to_string(level()) + " is finalized, and cannot be lowered to " + std::to_string(*target);
@@ -135,8 +135,9 @@ std::string UpgradeStatus::obstacle(std::optional<int16_t> target) const {
     return "no node supports level " + std::to_string(wanted) + "; all support level " + std::to_string(common_level());
   }
   if (!older.empty()) return is(older) + " too old for level " + std::to_string(wanted) + ". Upgrade every node first";
-  if (!down.empty()) return is(down) + " down. Every node must run, or be removed with `ottla cluster remove`";
-  if (!unreachable.empty()) return is(unreachable) + " unreachable. Every node must run, and respond at its address";
+  if (!down.empty()) return is(down) + " down. Every node must be running, or be removed with `ottla cluster remove`";
+  if (!unreachable.empty())
+    return is(unreachable) + " unreachable. Every node must be running and respond at its address";
   return "";
 }
 

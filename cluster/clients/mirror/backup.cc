@@ -69,7 +69,7 @@ void await_commit_markers(Host& host, const Cluster& cluster, std::vector<std::s
     }
     if (left.empty()) return;
     if (host.now() - began > Duration::from_s(60))
-      throw Error(ErrorCode::timed_out, "transaction " + *left.begin() + " is committed, and still lacks its markers");
+      throw Error(ErrorCode::timed_out, "transaction " + *left.begin() + " is committed, but still lacks its markers");
     awaited = std::move(left);
   }
 }
@@ -156,15 +156,15 @@ class BackupPass {
     const Manifest& parent = writer_.manifest();
     if (!parent.name.empty() && parent.cluster_id != catalog_.cluster_id) {
       throw Error(ErrorCode::inconsistent_cluster_id,
-                  archive_.url() + " has the backups of the cluster " + parent.cluster_id + ", and this cluster is " +
-                      catalog_.cluster_id + ". Each cluster needs an archive of its own, also a restored one");
+                  archive_.url() + " holds backups of cluster " + parent.cluster_id + ", but this is cluster " +
+                      catalog_.cluster_id + ". Every cluster needs its own archive, even a restored one");
     }
     // An empty backup would become the newest one, and --keep would remove the others.
     if (!catalog_.topics.empty()) return before;
     throw Error(ErrorCode::unknown_topic_or_partition,
                 catalog_.other_topics.empty()
                     ? "no backup was made, because the source has no topic, or none that this user may describe"
-                    : "--topics and --exclude choose no topic of the source");
+                    : "--topics and --exclude select no topic at the source");
   }
 
   // Steps 1 to 4. Returns why they have to be repeated, or an empty text.
@@ -234,8 +234,8 @@ class BackupPass {
       std::ranges::move(options_.anew->unmatched(catalog_.topics, "the source"), std::back_inserter(all));
     std::ranges::move(options_.topics.unmatched(catalog_.topics, "the source"), std::back_inserter(all));
     if (!catalog_.other_topics.empty())
-      all.push_back("left out " + names_text(catalog_.other_topics) + ", as --topics and --exclude ask");
-    if (!source_.export_schemas) all.emplace_back("left out the schemas, as --no-schemas asks");
+      all.push_back("left out " + names_text(catalog_.other_topics) + " because of --topics and --exclude");
+    if (!source_.export_schemas) all.emplace_back("left out the schemas because of --no-schemas");
     std::ranges::move(state_.rules.keep_only(true, true), std::back_inserter(all));
     all.resize(std::min(all.size(), kProblemsMax));
     return all;
@@ -264,7 +264,7 @@ class BackupPass {
       } catch (const Error& error) {
         if (error.code != ErrorCode::group_authorization_failed) throw;
         fetched.groups[name] = archived;
-        add_problem("group " + name + " keeps the offsets of an earlier backup, because DESCRIBE on it is denied now");
+        add_problem("group " + name + " keeps the offsets of an earlier backup, because DESCRIBE on it is now denied");
       }
     }
     return fetched;
@@ -296,12 +296,12 @@ class BackupPass {
         topic->second.schemas.reset();
       } else if (denied.contains(topic->first)) {
         add_problem("topic " + topic->first +
-                    " keeps the records of an earlier backup, because DESCRIBE on it is denied now");
+                    " keeps the records of an earlier backup, because DESCRIBE on it is now denied");
       } else if (!since) {
         since = host_.wall();
         topic->second.schemas = schemas_;
         host_.warn("topic " + topic->first +
-                   " is gone from the source, or is left out now. `ottla restore --topics` can still restore it");
+                   " is gone from the source, or is now excluded. `ottla restore --topics` can still restore it");
       }
       topic = since && options_.keep && host_.wall() - *since > *options_.keep ? state_.topics.erase(topic)
                                                                                : std::next(topic);
@@ -413,7 +413,8 @@ class BackupPass {
       read_next(task, Instant());
       return true;
     }
-    if (step.is_final) archived.stop_reason = step.problem + ". It is not continued; --anew copies its topic again";
+    if (step.is_final)
+      archived.stop_reason = step.problem + ". Its backup cannot continue; use --anew to copy the topic again";
     if (!step.problem.empty()) {
       fail(topic, task.index, step.is_final ? archived.stop_reason : step.problem);
       return false;
@@ -563,7 +564,7 @@ class BackupPass {
 
 std::string pruning_failure(const Error& error) {
   return std::string("cannot remove old backups: ") + error.what() +
-         (is_damage(error) ? ". That ends when the backups with this file have expired" : "");
+         (is_damage(error) ? ". This will clear when the backups that use this file expire" : "");
 }
 
 // Continues the newest backup that can be read, under the name of the newest one.
@@ -592,8 +593,8 @@ void add_backup(Host& host, const Cluster& source, Archive& archive, const Backu
   for (int attempt = 1;; ++attempt) {
     find_newest(host, archive, newest);
     if (!newest.manifest.name.empty() && newest.manifest.time() - host.wall() > kUploadAgeMax)
-      throw Error(ErrorCode::invalid_state, "the newest backup is of " + time_text(newest.manifest.time()) +
-                                                ", and this machine's clock says " + time_text(host.wall()));
+      throw Error(ErrorCode::invalid_state, "the newest backup is from " + time_text(newest.manifest.time()) +
+                                                ", but this machine's clock says " + time_text(host.wall()));
     try {
       const std::vector<std::string> damage = newest.damage;
       newest = BackupPass(host, source, archive, options, newest).run();
@@ -601,7 +602,7 @@ void add_backup(Host& host, const Cluster& source, Archive& archive, const Backu
       return;
     } catch (const Error& error) {
       if (error.code != ErrorCode::concurrent_transactions || attempt == 5) throw;
-      host.tell(std::string("The backup begins again, because ") + error.what() + ".");
+      host.tell(std::string("Restarting the backup, because ") + error.what() + ".");
     }
   }
 }
@@ -644,7 +645,7 @@ void follow(Host& host, const Cluster& source, Archive& archive, BackupOptions o
       next = begun + interval - std::max((host.now() - begun) * 2, Duration::from_ns(interval.ns() / 5));
     } catch (const Error& error) {
       if (error.code == ErrorCode::inconsistent_cluster_id) throw;
-      host.warn(std::string("the backup has failed: ") + error.what());
+      host.warn(std::string("the backup failed: ") + error.what());
       done(nullptr);
       next = host.now() + std::min(interval, Duration::from_s(5));
     }

@@ -53,7 +53,7 @@ std::vector<Pattern> compile_patterns(const std::vector<std::string>& texts) {
         Pattern::compile(text, {.text_size_max = limits::kMiB, .program_size_max = limits::kMiB, .depth_max = 100});
     if (!pattern.ok()) {
       throw Error(ErrorCode::invalid_argument,
-                  text + " is not a regular expression, such as orders.* is: " + pattern.error().text);
+                  text + " is not a valid regular expression (such as orders.*): " + pattern.error().text);
     }
     patterns.push_back(std::move(*pattern));
   }
@@ -160,12 +160,12 @@ std::vector<std::string> warnings_about(const TopicCatalog& catalog, const Clust
   for (const auto& [name, topic] : catalog.topics) {
     for (const std::string& setting : topic.unknown_settings)
       warnings.push_back(
-          std::string("the setting ").append(setting).append(" is not copied, because Ottla does not take it"));
+          std::string("the setting ").append(setting).append(" is not copied, because Ottla does not accept it"));
   }
   if (cluster.export_schemas && !cluster.has_named_registry &&
       (catalog.topics.contains("_schemas") || std::ranges::count(catalog.other_topics, "_schemas") > 0))
     warnings.emplace_back(
-        "the source has the topic _schemas, but no schemas are copied unless an option names its registry");
+        "the source has the topic _schemas, but no schemas are copied unless you specify its registry");
   std::ranges::sort(warnings);
   warnings.erase(std::unique(warnings.begin(), warnings.end()), warnings.end());
   return warnings;
@@ -226,10 +226,10 @@ std::vector<std::string> AccessRules::keep_only(bool with_acls, bool with_quotas
   std::vector<std::string> sentences;
   if (!with_acls && !acls.empty())
     sentences.push_back("left out " + admin::count_text(std::exchange(acls, {}).size(), "ACL") +
-                        ", which --acls copies");
+                        "; use --acls to copy ACLs");
   if (!with_quotas && !quotas.empty()) {
     sentences.push_back("left out the quotas of " + admin::count_text(std::exchange(quotas, {}).size(), "client") +
-                        ", which --quotas copies");
+                        "; use --quotas to copy them");
   }
   for (const std::string& kind : unreadable)
     sentences.push_back("left out the " + kind + ", which the source did not show");

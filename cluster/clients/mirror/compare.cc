@@ -51,14 +51,14 @@ std::string compare_batches(BytesView source, BytesView target, Offset end, bool
     if (copy == nullptr && (is_compacted || batch.record_count() == 0)) continue;
     if (copy == nullptr) return at(base, "is missing at the target");
     if (copy->base_offset() != base || copy->last_offset() != batch.last_offset())
-      return at(base, "begins a batch that has other bounds at the target");
+      return at(base, "begins a batch with different boundaries at the target");
     int64_t same_count = batch.record_count();
     if (copy->bytes().from(batch_format::kMagic) != batch.bytes().from(batch_format::kMagic)) {
       const auto copies = record_checksums(*copy);
       same_count = 0;
       for (const auto& [offset, crc] : record_checksums(batch)) {
         const auto found = copies.find(offset);
-        if (found != copies.end() && found->second != crc) return at(offset, "has another record at the target");
+        if (found != copies.end() && found->second != crc) return at(offset, "has a different record at the target");
         same_count += found != copies.end() ? 1 : 0;
       }
       if (!is_compacted) return at(base, "begins a batch that differs at the target");
@@ -104,14 +104,14 @@ std::deque<ComparedRange> plan_comparison(Host& host, const Cluster& source, con
       result.differences.push_back("topic " + name + " has fewer partitions at the target");
     const auto token = admin::MirrorToken::parse(ours.topics.at(name).mirror_token);
     if (token && token->cluster_id() == theirs.cluster_id && token->source != theirs.cluster_id + "/" + topic.id.text())
-      result.differences.push_back("topic " + name + " is the mirror of another topic of that name");
+      result.differences.push_back("topic " + name + " is the mirror of a different topic with the same name");
     names.push_back(name);
   }
   for (const auto& [name, topic] : ours.topics) {
     if (is_mirror(name) && !theirs.topics.contains(name))
       result.differences.push_back("topic " + name + " is missing at the source");
   }
-  if (!others.empty()) host.warn("left out " + names_text(others) + ", of which the target has no mirror");
+  if (!others.empty()) host.warn("left out " + names_text(others) + ", which the target does not mirror");
   for (const std::string& text : filter.unmatched(theirs.topics, "the source")) host.warn(text);
   if (result.topic_count == 0 && result.differences.empty())
     throw Error(ErrorCode::unknown_topic_or_partition, "no topic of the source matches");
@@ -132,7 +132,7 @@ std::deque<ComparedRange> plan_comparison(Host& host, const Cluster& source, con
       result.lag += std::max<int64_t>(source_end - std::max(end, *partition.offsets[0]), 0);
     }
     if (is_mirror(partition.topic) && start > *partition.offsets[0]) {
-      result.differences.push_back("partition " + partition.name() + " lacks the offsets below " +
+      result.differences.push_back("partition " + partition.name() + " is missing the offsets below " +
                                    std::to_string(start.value()) + " at the target");
     }
     const bool is_compacted = theirs.topics.at(partition.topic).is_compacted();

@@ -82,8 +82,8 @@ void SourceCursor::take_out_of_range(const Read& read, Step& step) {
     return;
   }
   if (read.log_start > first_ && completion_.at != kNeverComplete) {
-    step.warning = "the source has deleted the offsets " + offset_text(first_) + " to " +
-                   offset_text(read.log_start - 1) + " before they were copied";
+    step.warning = "the source deleted offsets " + offset_text(first_) + " to " + offset_text(read.log_start - 1) +
+                   " before they were copied";
   }
   first_ = read.log_start;
   unchecked_.reset();
@@ -131,7 +131,7 @@ void SourceCursor::take_batches(const Read& read, const SourceTopic& topic, Time
   });
   if (step.is_final) {
     step.problem =
-        "the source was truncated, or is another log: it differs from the copy before offset " + offset_text(end_);
+        "the source was truncated, or is a different log: it differs from the copy before offset " + offset_text(end_);
     return;
   }
   // Kafka before 4.0 may compact the last batches away. A source that has deleted everything has none either.

@@ -195,7 +195,7 @@ void Copier::follow_topic(const SourceTopic& present, const TopicCatalog& source
   const auto found = source.topics.find(present.name);
   if (found == source.topics.end()) {
     return replicator_.add(present, present.mirror_token,
-                           "the source has no such topic any more. Its mirror keeps its records");
+                           "the topic no longer exists at the source. Its mirror keeps its records");
   }
   SourceTopic wanted = found->second;
   if (MirrorToken::parse(present.mirror_token)->source != source.cluster_id + "/" + wanted.id.text()) {
@@ -388,7 +388,7 @@ void Copier::follow_groups() {
   if (failure) throw Error(*failure);
   const size_t count = checkpoint_groups_->size();
   if (count >= 2 * told_group_count_.value_or(0) && std::exchange(told_group_count_, count) != count)
-    host_.tell("Copies the offsets of " + admin::count_text(count, "group") + ".");
+    host_.tell("Copying the offsets of " + admin::count_text(count, "group") + ".");
 }
 
 // The floor of ids is raised only once. Two clusters that mirror each other would raise theirs without end.
@@ -462,16 +462,16 @@ void Copier::mirror(std::function<void()> started) {
     if (!goes_on) break;
     if (is_own_source_)
       throw Error(ErrorCode::invalid_argument,
-                  "the source and the target are the same cluster. --bootstrap-server names the target");
+                  "the source and the target are the same cluster. Use --bootstrap-server to specify the target");
     if (!refusals_.empty()) {
       const std::string text =
-          "the target has " + names_text(refusals_) +
-          " already, and not as a mirror of this source. It may have been promoted. --exclude leaves a topic out";
+          "the target already has " + names_text(refusals_) +
+          ", but not as a mirror of this source. It may have been promoted. Use --exclude to skip a topic";
       if (mirrored_.empty()) throw Error(ErrorCode::topic_already_exists, text);
       replicator_.warn_once(text);
     }
     if (const size_t count = replicator_.tokens().size(); count > std::exchange(told_count, count))
-      host_.tell("Mirrors " + admin::count_text(count, "topic") + " from " + source_.bootstrap + ".");
+      host_.tell("Mirroring " + admin::count_text(count, "topic") + " from " + source_.bootstrap + ".");
     if (started) std::exchange(started, nullptr)();
     repeat(groups, "groups", [&] { follow_groups(); });
     repeat(rules, "ACLs and quotas", [&] { copy_access_rules(); });
@@ -494,7 +494,7 @@ void Copier::require_source_registry() {
   if (!source_.export_schemas || source_.has_named_registry || !copied_schemas_.exported.empty()) return;
   if (await(host_.offload<std::string>(target_.export_schemas)).empty()) return;
   throw Error(ErrorCode::invalid_argument,
-              "nothing was promoted, because the target has schemas and the source shows none. Name the source's "
+              "nothing was promoted, because the target has schemas and the source shows none. Specify the source's "
               "registry with --from-schema-registry, or pass --no-schemas");
 }
 
@@ -510,13 +510,13 @@ void Copier::follow_promoted_topics(std::vector<MirrorTopic>& topics) {
     const auto token = MirrorToken::parse(topic.token);
     if (!token || token->cluster_id() != source.cluster_id)
       throw Error(ErrorCode::invalid_argument,
-                  "topic " + topic.name + " is no mirror of the cluster at " + source_.bootstrap);
+                  "topic " + topic.name + " is not a mirror of the cluster at " + source_.bootstrap);
     if (!target.topics.contains(topic.name))
       throw Error(ErrorCode::unknown_topic_or_partition, "topic " + topic.name + " was deleted");
     SourceTopic present = target.topics.at(topic.name);
     if (source.topics.contains(topic.name) && !source.topics.at(topic.name).mirror_token.empty())
       replicator_.warn_once("topic " + topic.name +
-                            " is a mirror at the source too, and may lack records of its own source");
+                            " is also a mirror at the source, and may lack records from its own source");
     present.mirror_token = topic.token;  // the broker that was asked may not know the newest one
     follow_topic(present, source);
     const auto wanted = source.topics.find(topic.name);
@@ -539,7 +539,7 @@ void Copier::await_standstill(Instant since, Duration quiet, Instant deadline) {
                   "cannot promote " + problem + ". `ottla mirror failover` promotes a mirror as it is");
     if (host_.now() >= deadline) throw Error(ErrorCode::timed_out, "nothing was promoted, because " + obstacle);
     if (told.empty() && host_.now() - begun > quiet + Duration::from_s(2))
-      host_.tell("Waits, because " + (told = obstacle) + ".");
+      host_.tell("Waiting, because " + (told = obstacle) + ".");
     run_until([next = host_.now() + Duration::from_ms(20)] { return next; });
   }
 }
@@ -571,7 +571,7 @@ size_t Copier::copy_the_rest(std::vector<MirrorTopic>& topics, Duration quiet, I
       for (const auto& [name, group] : groups) {
         if (moved_groups_.contains(name) || groups_in_use_.contains(name))
           replicator_.warn_once("group " + name +
-                                " has members at the target or is further there, and keeps its offsets there");
+                                " has members at the target or is further ahead there, and keeps its offsets there");
         if (group.has_members)
           replicator_.warn_once("group " + name +
                                 " still has members at the source. What they commit from now on is not copied");
@@ -579,10 +579,11 @@ size_t Copier::copy_the_rest(std::vector<MirrorTopic>& topics, Duration quiet, I
       return groups.size();
     }
     if (host_.now() >= deadline) {
-      throw Error(ErrorCode::timed_out, "nothing was promoted, because " +
-                                            (moving == groups.end() ? "producers still write to"
-                                                                    : "group " + moving->first + " still commits at") +
-                                            " the source");
+      throw Error(ErrorCode::timed_out,
+                  "nothing was promoted, because " +
+                      (moving == groups.end() ? "producers are still writing to"
+                                              : "group " + moving->first + " is still committing at") +
+                      " the source");
     }
     run_until([next = host_.now() + quiet] { return next; });
   }
@@ -628,8 +629,8 @@ std::vector<MirrorTopic> choose_mirrors(std::vector<MirrorTopic> all, const Topi
                 [&](const MirrorTopic& topic) { return !filter.matches(topic.name) || topic.state() == "restoring"; });
   if (!all.empty()) return all;
   throw Error(ErrorCode::unknown_topic_or_partition,
-              filter.names_topics() ? "no mirror topic matches. `ottla mirror status` shows all that there are"
-                                    : "the cluster has no mirror topics. They may have been promoted already");
+              filter.names_topics() ? "no mirror topic matches. `ottla mirror status` lists them all"
+                                    : "the cluster has no mirror topics. They may already have been promoted");
 }
 
 Promotion promote(Host& host, const Cluster& source, const Cluster& target, std::vector<MirrorTopic> topics,

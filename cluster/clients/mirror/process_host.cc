@@ -8,7 +8,7 @@
 namespace ottla::mirror {
 
 ProcessHost::ProcessHost(std::function<bool()> is_interrupted) : is_interrupted_(std::move(is_interrupted)) {
-  if (!wakeup_) throw Error(ErrorCode::invalid_state, "the process has no file descriptor left");
+  if (!wakeup_) throw Error(ErrorCode::invalid_state, "the process is out of file descriptors");
 }
 
 ProcessHost::~ProcessHost() { is_closing_ = true; }

@@ -164,7 +164,7 @@ void Replicator::on_read(const Read& read) {
     step.batches = {};
     step.problem =
         "the copy has lagged for longer than delete.retention.ms, so it may have missed tombstones and transaction "
-        "markers. Delete the mirror to copy the topic again, or raise that setting at the source to go on";
+        "markers. Delete the mirror to copy the topic again, or raise that setting at the source to continue";
   } else {
     partition.cursor = next;
   }
@@ -213,7 +213,7 @@ void Replicator::warn_once(const std::string& text) {
   if (warned_.size() == kWarningsMax || !warned_.insert(text).second) return;
   host_.warn(text);
   if (warned_.size() == kWarningsMax)
-    host_.warn("further warnings are left out for an hour; `ottla mirror status` has the problems of all topics");
+    host_.warn("further warnings are suppressed for an hour; `ottla mirror status` shows the problems of all topics");
 }
 
 std::optional<Offset> Replicator::copied_end(const TopicPartition& name) const {
@@ -262,7 +262,7 @@ std::string Replicator::obstacle(Instant since, Duration quiet) const {
       const bool is_complete = partition.cursor && partition.cursor->is_checked() &&
                                partition.source_end == partition.end && partition.log_start >= partition.source_start;
       if (!is_complete) unsettled = unsettled.empty() ? because(" is still being compared with the source") : unsettled;
-      if (unsettled.empty() && partition.read_at < still_since) unsettled = "producers still write to the source";
+      if (unsettled.empty() && partition.read_at < still_since) unsettled = "producers are still writing to the source";
     }
   }
   return unsettled;

@@ -85,7 +85,7 @@ class OrderedAppender final : public BatchSink {
     if (done.error != ErrorCode::none) {
       const std::string why = done.has_missed() ? "the target has lost records that it had acknowledged" : done.why();
       throw Error(done.error, "partition " + done.name() + ": " + why + (why.ends_with('.') ? "" : ".") +
-                                  " The same command continues the restore");
+                                  " Run the same command again to continue the restore");
     }
     queue.committed_end = done.log_end;
     if (done.log_start >= done.new_start)
@@ -144,7 +144,7 @@ std::vector<MirrorTopic> find_restored_topics(const TopicCatalog& present, const
     const bool is_ours = token && token->source == token_of(plan, *topic).source && token->time == plan.time &&
                          token->phase != MirrorToken::Phase::mirroring;
     if (token && token->phase == MirrorToken::Phase::restoring && token->time != plan.time) {
-      throw Error(ErrorCode::topic_already_exists, "topic " + name + " is of an unfinished restore to " +
+      throw Error(ErrorCode::topic_already_exists, "topic " + name + " belongs to an unfinished restore to " +
                                                        time_text(token->time) +
                                                        ". Continue that without --until, or delete its topics");
     }
@@ -152,10 +152,9 @@ std::vector<MirrorTopic> find_restored_topics(const TopicCatalog& present, const
             : others.push_back(name);
   }
   if (others.empty()) return topics;
-  throw Error(
-      ErrorCode::topic_already_exists,
-      "the cluster has " + names_text(others) +
-          " already, and a restore never overwrites a topic. Delete such a topic, or leave it out with --exclude");
+  throw Error(ErrorCode::topic_already_exists,
+              "the cluster already has " + names_text(others) +
+                  ", and a restore never overwrites a topic. Delete such a topic, or leave it out with --exclude");
 }
 
 // The moment of an unfinished restore from this archive into this cluster. The archive may have got newer backups since.
@@ -245,7 +244,7 @@ void restore_schemas(Host& host, Archive& archive, const Cluster* target, Restor
   for (const std::optional<Part>& part : parts) {
     if (!part || !seen.insert(part->key).second) continue;
     if (target != nullptr && !target->import_schemas)
-      return void(plan.warnings.emplace_back("left out the schemas, as --no-schemas asks"));
+      return void(plan.warnings.emplace_back("left out the schemas because of --no-schemas"));
     std::string text;
     try {
       text = host.await(archive.get(*part));
@@ -294,7 +293,8 @@ size_t restore_groups(Host& host, const Cluster& target, RestorePlan& plan) {
   }
   const StoredGroups stored = host.await(store_groups(target, groups, tokens));
   if (!stored.failed.empty())
-    throw Error(ErrorCode::invalid_state, stored.failed.begin()->second + ". The same command continues the restore");
+    throw Error(ErrorCode::invalid_state,
+                stored.failed.begin()->second + ". Run the same command again to continue the restore");
   for (const std::string& name : stored.in_use)
     plan.warnings.push_back("group " + name + " has members, so its offsets are not restored");
   return groups.size() - stored.in_use.size();
@@ -314,7 +314,7 @@ std::string with_choices(Archive& archive, const RestorePlan& plan, const std::s
 }  // namespace
 
 std::string LostOffsets::text() const {
-  return "the offsets " + std::to_string(first.value()) + " to " + std::to_string(end.value() - 1) + " of partition " +
+  return "offsets " + std::to_string(first.value()) + " to " + std::to_string(end.value() - 1) + " of partition " +
          partition.text();
 }
 
@@ -338,14 +338,14 @@ Restoration restore(Host& host, Archive& archive, const Cluster& target, const R
     if (options.with_acls && rules.acls.empty()) plan.warnings.emplace_back("the backup has no ACLs");
     if (options.with_quotas && rules.quotas.empty()) plan.warnings.emplace_back("the backup has no quotas");
     for (const std::string& text : rules.keep_only(options.with_acls, options.with_quotas))
-      plan.warnings.push_back(text + ". With --exclude '.*' that can be done afterwards");
+      plan.warnings.push_back(text + ". You can do that afterwards with --exclude '.*'");
     if (std::string users = host.await(store_access_rules(target, rules)); !users.empty())
       plan.warnings.push_back(std::move(users));
 
     const bool keeps_origins = !has_later_queries(present, plan);
     if (!keeps_origins)
       plan.warnings.emplace_back(
-          "persistent queries of this cluster that use the restored topics pause, and have to be created again");
+          "this cluster's persistent queries that use the restored topics will pause, and must be recreated");
     topics = create_restored_topics(host, target, plan, options.replication_factor, keeps_origins);
     for (const MirrorTopic& topic : topics) {
       result.topics.push_back(topic.name);
@@ -359,8 +359,8 @@ Restoration restore(Host& host, Archive& archive, const Cluster& target, const R
   } catch (const Error& error) {
     if (!is_damage(error) || options.salvages) throw;
     throw Error(error.code, std::string(error.what()) +
-                                ". The same command with --salvage restores what is intact. For an earlier backup, "
-                                "first delete the unfinished topics, which `ottla mirror status` shows");
+                                ". Run the same command with --salvage to restore what is intact. For an earlier "
+                                "backup, first delete the unfinished topics, which `ottla mirror status` shows");
   }
   result.group_count = restore_groups(host, target, plan);
   enter_phase(host, target, topics, MirrorToken::Phase::promoting);

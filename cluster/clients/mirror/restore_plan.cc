@@ -23,7 +23,7 @@ void choose_backups(Host& host, Archive& archive, std::optional<Timestamp> until
     } catch (const Error& error) {
       if (!is_damage(error)) throw;
       damaged.insert(name);
-      plan.defects.push_back(std::string(error.what()) + ". What only that backup has is lost");
+      plan.defects.push_back(std::string(error.what()) + ". Anything found only in that backup is lost");
       return false;
     }
   };
@@ -61,7 +61,7 @@ void choose_topics(const TopicFilter& filter, RestorePlan& plan) {
       if (topic == nullptr) topic = std::make_shared<RestorePlan::Topic>(RestorePlan::Topic{{name}, &archived});
       if (topic->archived->origin != archived.origin) {
         plan.warnings.push_back("topic " + name +
-                                " is restored as it was before it was created or copied again. --until " +
+                                " is restored as it was before it was recreated or copied again. --until " +
                                 time_text(backup.manifest.time()) + " restores the later one");
       }
       for (size_t index = 0; topic->archived->origin == archived.origin && index < archived.partitions.size();
@@ -80,10 +80,10 @@ void choose_topics(const TopicFilter& filter, RestorePlan& plan) {
     plan.warnings.push_back(
         "left out " + names_text(gone) +
         ", which the source had deleted, or the backup had left out. --topics restores such a topic");
-  if (!others.empty()) plan.warnings.push_back("left out " + names_text(others) + ", as --topics and --exclude ask");
+  if (!others.empty()) plan.warnings.push_back("left out " + names_text(others) + " because of --topics and --exclude");
   for (const std::string& text : filter.unmatched(plan.topics, "the backup")) {
     if (plan.topics.empty())
-      throw Error(ErrorCode::unknown_topic_or_partition, text + ". An earlier backup may have it, for --until");
+      throw Error(ErrorCode::unknown_topic_or_partition, text + ". An earlier backup may have it; try --until");
     plan.warnings.push_back(text);
   }
 }
@@ -248,7 +248,7 @@ class PlanReader {
       if (batch.base_offset() < partition.position || batch.next_offset() > extent.end ||
           batch.last_offset_delta() < 0 || !batch.crc_matches())
         throw Error(ErrorCode::malformed,
-                    "the batch at offset " + std::to_string(batch.base_offset().value()) + " is wrong");
+                    "the batch at offset " + std::to_string(batch.base_offset().value()) + " is invalid");
       size += batch.size();
       partition.position = batch.next_offset();
       result_.record_count += batch.attributes().control() ? 0 : batch.record_count();
@@ -307,8 +307,8 @@ RestorePlan plan_restore(Host& host, Archive& archive, const TopicFilter& filter
   for (const std::string& problem : manifest.problems) plan.defects.push_back(name + " has a problem: " + problem);
   for (const std::string& warning : manifest.warnings) plan.warnings.push_back("the backup: " + warning);
   if (plan.base().is_cut) {
-    plan.warnings.push_back("the oldest backup is of " + time_text(manifest.time()) +
-                            ". So only the timestamps of records decide what is restored, groups begin at their first "
+    plan.warnings.push_back("the oldest backup is from " + time_text(manifest.time()) +
+                            ", so record timestamps alone decide what is restored, groups start at their first "
                             "records, and persistent queries may skip work");
   }
   return plan;

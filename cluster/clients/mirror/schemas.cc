@@ -48,8 +48,8 @@ std::string separate_schema_ids(const Cluster& target, const std::string& export
   const int64_t floor = (highest + kIdRangeSize * 3 / 2) / kIdRangeSize * kIdRangeSize;
   if (!target.raise_id_floor || target.raise_id_floor(static_cast<int32_t>(std::min<int64_t>(floor, INT32_MAX))))
     return "";
-  return "the target's schema registry may give a new schema an id that the source also uses. Register schemas only "
-         "at one of them";
+  return "the target's schema registry may give a new schema an id that the source also uses. Register schemas at only "
+         "one of them";
 }
 
 SchemaComparison compare_schemas(const std::string& source, const std::string& target) {
@@ -61,7 +61,7 @@ SchemaComparison compare_schemas(const std::string& source, const std::string& t
     if (copy == copies.end()) {
       result.missing.push_back(name + " is missing at the target");
     } else if (copy->second.text != schema.text) {
-      result.different.push_back(name + " is another schema at the target, of subject " + copy->second.subject);
+      result.different.push_back(name + " is a different schema at the target, under subject " + copy->second.subject);
     } else {
       ++result.same_count;
     }

@@ -85,9 +85,9 @@ void GroupEnd::on_committed(const admin::CommittedOffsets& committed) {
   // If this member has not committed its own records, the others may be waiting for it in turn.
   has_given_up_ = waited >= (find_unfinished(true) != nullptr ? takeover_time_ : takeover_time_ + poll_interval_max_);
   if (has_given_up_) {
-    warn_("ends without the records of another member, which is alive but does not commit them", *awaited);
+    warn_("stopping without the records of another member, which is alive but has not committed them", *awaited);
   } else if (waited >= kSilentWaitMax && !std::exchange(has_warned_, true)) {
-    warn_("waits for records that another member holds; if that was killed, they come after its session timeout",
+    warn_("waiting for records held by another member; if it was killed, they arrive after its session timeout",
           *awaited);
   }
 }

@@ -366,11 +366,11 @@ ClientError not_assigned(const TopicPartition& partition) {
 
 Result<void, ClientError> GroupReader::set_subscription_type(bool subscribe) {
   if (subscribe && group_.empty()) {
-    return Failure(ClientError{ErrorCode::invalid_group_id, "only a member of a group can subscribe; name the group"});
+    return Failure(ClientError{ErrorCode::invalid_group_id, "only a group member can subscribe; specify a group"});
   }
   if (subscribes_.value_or(subscribe) != subscribe) {
     return Failure(
-        ClientError{ErrorCode::invalid_state, "a consumer subscribes or assigns partitions manually, not both"});
+        ClientError{ErrorCode::invalid_state, "a consumer can subscribe or assign partitions manually, but not both"});
   }
   subscribes_ = subscribe;
   return {};
@@ -388,7 +388,7 @@ Result<void, ClientError> GroupReader::subscribe(const std::string& pattern) {
   auto compiled = Pattern::compile(pattern, kPatternBounds);
   if (!compiled.ok()) {
     return Failure(ClientError{ErrorCode::invalid_regular_expression,
-                               "cannot read the expression " + pattern + ": " + compiled.error().text});
+                               "cannot parse the expression " + pattern + ": " + compiled.error().text});
   }
   const SharedClient::Locked client = client_->lock();
   OTTLA_TRY_DONE(set_subscription_type(true));

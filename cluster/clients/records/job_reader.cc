@@ -32,7 +32,7 @@ std::string lost_jobs_text(const LostRecords& lost) {
   const std::string offset = "offset " + std::to_string(lost.first.value());
   const std::string jobs =
       lost.count == 1 ? "the job at " + offset : std::to_string(lost.count) + " jobs from " + offset;
-  return "this worker no longer holds " + jobs + " of " + lost.partition.text() + ", which may come again. " +
+  return "this worker no longer holds " + jobs + " of " + lost.partition.text() + ", which may be redelivered. " +
          std::string(lost.reason);
 }
 
@@ -45,8 +45,8 @@ std::string dropped_jobs_text(const DroppedRecords& dropped) {
 
 std::string unconfirmed_text(const std::string& group, ErrorCode error) {
   if (error == ErrorCode::none) return {};
-  return "group " + group +
-         " has not confirmed all outcomes, so some jobs may come again: " + std::string(error_info(error).description);
+  return "group " + group + " has not confirmed all outcomes, so some jobs may be redelivered: " +
+         std::string(error_info(error).description);
 }
 
 }  // namespace
@@ -195,7 +195,7 @@ void JobReader::check_ends() {
            [this](const admin::ShareOffsets& progress) {
              for (const auto& [partition, offsets] : progress) {
                if (offsets.dead_letter_problem.empty() || std::exchange(has_warned_of_dead_letters_, true)) continue;
-               warn("this worker cannot end until the dead letters are written, but " + offsets.dead_letter_problem);
+               warn("this worker cannot stop until the dead letters are written, but " + offsets.dead_letter_problem);
              }
              std::erase_if(*ends_, [&](const auto& end) {
                const auto at = progress.find(end.first);

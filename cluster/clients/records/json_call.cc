@@ -16,7 +16,7 @@ namespace ottla {
 namespace {
 
 ClientError full_queue_error() {
-  return {ErrorCode::queue_full, "too many results wait in the queue; take them first"};
+  return {ErrorCode::queue_full, "too many results are waiting in the queue; take them first"};
 }
 
 // Takes `first` off the front of the text if it is there.
@@ -61,8 +61,7 @@ Result<void, ClientError> call_json(SharedClient& client, std::string_view api, 
     return Failure(ClientError{ErrorCode::invalid_argument, std::move(text)});
   };
   const wire::ApiInfo* row = wire::find_api(api);
-  if (row == nullptr)
-    return refuse("there is no request " + std::string(api) + "; `ottla wire list` prints those there are");
+  if (row == nullptr) return refuse("there is no request " + std::string(api) + "; `ottla wire list` lists them all");
   const auto target = read_target(to);
   if (!target) {
     return refuse("cannot send a request to \"" + std::string(to) +
@@ -86,7 +85,7 @@ Result<void, ClientError> call_json(SharedClient& client, std::string_view api, 
     try {
       read_json(*json, row->request(), version, arena, request);
     } catch (const BadJson& error) {
-      *why = std::string("the broker knows ") + row->name + " up to version " + std::to_string(version) + ": " +
+      *why = std::string("the broker supports ") + row->name + " up to version " + std::to_string(version) + ": " +
              error.what();
       return nullptr;
     }

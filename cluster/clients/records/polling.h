@@ -44,7 +44,7 @@ Result<void, ClientError> await_event(Instant deadline, Start&& start) {
   start(Waiter(queue, 0));
   Events events;
   if (!queue->take(events, deadline)) {
-    return Failure(ClientError{ErrorCode::timed_out, "the cluster has not responded in time"});
+    return Failure(ClientError{ErrorCode::timed_out, "the cluster did not respond in time"});
   }
   const auto code = static_cast<ErrorCode>(events.codes[0]);
   if (code == ErrorCode::none) return {};

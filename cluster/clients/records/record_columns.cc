@@ -17,10 +17,10 @@ ClientError error_of(const CompletedFetch& fetched) {
     text += "the log was truncated to offset " + std::to_string(fetched.truncated_to->offset.value()) +
             ", and has lost records that were read";
   } else if (fetched.error == ErrorCode::offset_out_of_range && fetched.log_start >= Offset(0)) {
-    text += "there are records from offset " + std::to_string(fetched.log_start.value()) + " to " +
+    text += "the available offsets are " + std::to_string(fetched.log_start.value()) + " to " +
             std::to_string(fetched.high_watermark.value());
   } else if (fetched.error == ErrorCode::offset_out_of_range) {  // brokers usually omit the valid range
-    text += "the partition does not have this offset; its record may have been deleted meanwhile";
+    text += "the partition does not have this offset; its record may have been deleted in the meantime";
   } else {
     text += error_info(fetched.error).description;
   }

@@ -20,7 +20,7 @@ ClientError queue_full_error(std::string_view why) { return {ErrorCode::queue_fu
 ClientError record_size_error(size_t size, const ProducerOptions& options) {
   const std::string limit =
       size > Producer::kRunSizeMax
-          ? "this client sends at most " + std::to_string(Producer::kRunSizeMax) + ", whatever max.request.size is"
+          ? "this client sends at most " + std::to_string(Producer::kRunSizeMax) + ", regardless of max.request.size"
           : "max.request.size allows " + std::to_string(options.request_size_max);
   return {ErrorCode::message_too_large, "the record takes " + std::to_string(size) + " bytes, and " + limit};
 }
@@ -88,7 +88,8 @@ void RecordWriter::on_turn() {
 // --- Transactions
 
 Result<void, ClientError> RecordWriter::notify_initialized(uint64_t tag) {
-  if (queue_->reserve() == 0) return Failure(queue_full_error("too many results wait in the queue; take them first"));
+  if (queue_->reserve() == 0)
+    return Failure(queue_full_error("too many results are waiting in the queue; take them first"));
   const SharedClient::Locked client = client_->lock();
   init_tag_ = tag;
   client.wake();
@@ -113,7 +114,7 @@ std::optional<ClientError> RecordWriter::record_failure() {
   if (!failed_ || is_retriable(failed_->error)) return std::nullopt;
   const bool has_reason = failed_->reason != nullptr && !failed_->reason->empty();
   return ClientError{failed_->error,
-                     "an earlier record of this transaction is not stored, so abort it: " +
+                     "an earlier record of this transaction was not stored, so abort the transaction: " +
                          (has_reason ? *failed_->reason : std::string(error_info(failed_->error).description))};
 }
 
@@ -129,15 +130,16 @@ Result<void, ClientError> RecordWriter::add_offset(const std::string& group, con
                                                    Offset next) {
   const SharedClient::Locked client = client_->lock();
   if (!producer_->is_in_transaction())
-    return Failure(ClientError{ErrorCode::invalid_state, "offsets can be sent only in a transaction; begin one"});
+    return Failure(ClientError{ErrorCode::invalid_state, "offsets can be sent only in a transaction; begin one first"});
   return stage_offset(group, partition, {next});
 }
 
 Result<void, ClientError> RecordWriter::stage_offset(const std::string& group, const TopicPartition& partition,
                                                      OffsetAndEpoch next) {
   if (!offsets_.offsets.empty() && offsets_.group != group) {
-    return Failure(ClientError{ErrorCode::invalid_state, "this transaction has offsets of group " + offsets_.group +
-                                                             " already; expects one group in a transaction"});
+    return Failure(ClientError{ErrorCode::invalid_state, "this transaction already has offsets of group " +
+                                                             offsets_.group +
+                                                             "; a transaction can include only one group"});
   }
   offsets_.group = group;
   offsets_.offsets[partition] = next;
@@ -145,7 +147,8 @@ Result<void, ClientError> RecordWriter::stage_offset(const std::string& group, c
 }
 
 Result<void, ClientError> RecordWriter::end_transaction(bool commit, uint64_t tag) {
-  if (queue_->reserve() == 0) return Failure(queue_full_error("too many results wait in the queue; take them first"));
+  if (queue_->reserve() == 0)
+    return Failure(queue_full_error("too many results are waiting in the queue; take them first"));
   end_transaction(commit, Waiter(queue_, tag));
   return {};
 }
@@ -193,7 +196,7 @@ Result<void, ClientError> RecordWriter::send(std::string_view topic, std::option
   if (flushing_count_ > 0) producer_->flush();
   if (producer_->wants_tick()) client.wake();
   if (taken == granted && granted < records.size()) {
-    return Failure(queue_full_error("too many results wait in the queue; take them first"));
+    return Failure(queue_full_error("too many results are waiting in the queue; take them first"));
   }
   return sent;
 }
@@ -240,9 +243,10 @@ Result<void, ClientError> RecordWriter::send(SharedClient::Locked& client, Topic
     const ErrorCode error = producer_->append(*chosen, run, tag);
     if (error == ErrorCode::none) return {};
     if (error != ErrorCode::queue_full) {
-      return Failure(ClientError{error, error == ErrorCode::invalid_state
-                                            ? "a transactional producer takes records only in a transaction; begin one"
-                                            : std::string(error_info(error).description)});
+      return Failure(
+          ClientError{error, error == ErrorCode::invalid_state
+                                 ? "a transactional producer accepts records only in a transaction; begin one first"
+                                 : std::string(error_info(error).description)});
     }
     known = nullptr;
     if (producer_->wants_tick()) client.wake();
@@ -300,7 +304,7 @@ Result<const TopicPartition*, ClientError> RecordWriter::choose(TopicStates::val
   if (wanted.has_value() && (wanted->value() < 0 || static_cast<size_t>(wanted->value()) >= partition_count)) {
     return Failure(ClientError{ErrorCode::unknown_topic_or_partition,
                                "topic " + topic.first + " has no partition " + std::to_string(wanted->value()) +
-                                   "; it has " + std::to_string(partition_count) + ", counted from 0"});
+                                   "; it has " + std::to_string(partition_count) + ", numbered from 0"});
   }
   const PartitionIndex chosen =
       wanted ? *wanted : topic_state.partitioner.choose(known.partitions, record.key, record_size, prng_);

@@ -10,7 +10,7 @@ namespace ottla {
 namespace {
 
 Failure<ClientError> unexpected_response(const std::string& why) {
-  return Failure(ClientError{ErrorCode::malformed, "the response is not that of a schema registry: " + why});
+  return Failure(ClientError{ErrorCode::malformed, "the response did not come from a schema registry: " + why});
 }
 
 // A 404 counts as "not found" only with a code that names what is missing. Otherwise a wrong URL would look like a
@@ -147,8 +147,8 @@ Result<JsonValue, ClientError> RegistryClient::call(std::string_view method, con
   return Failure(ClientError{code_of_refusal(response.status, code),
                              message && code != 0
                                  ? std::string(*message) + " (schema registry error " + std::to_string(code) + ")"
-                                 : "the schema registry answers " + std::string(method) + " " + target +
-                                       " with the HTTP status " + std::to_string(response.status)});
+                                 : "the schema registry responded to " + std::string(method) + " " + target +
+                                       " with HTTP status " + std::to_string(response.status)});
 }
 
 // --- Schemas
@@ -270,7 +270,7 @@ Result<ClientSchemaPtr, ClientError> RegistryClient::by_version(std::string_view
 }
 
 Result<ClientSchemaPtr, ClientError> RegistryClient::by_id(std::string_view subject, int32_t id, Instant deadline) {
-  if (id < 0) return Failure(ClientError{ErrorCode::resource_not_found, "no schema has a negative id"});
+  if (id < 0) return Failure(ClientError{ErrorCode::resource_not_found, "a schema id cannot be negative"});
   const CacheKey key(subject, id);
   if (ClientSchemaPtr cached = find_cached(key)) return cached;
   const std::string path = "/schemas/ids/" + std::to_string(id);

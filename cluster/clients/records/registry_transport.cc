@@ -20,7 +20,7 @@ constexpr Duration kRegistryCloseCheck = Duration::from_ms(100);
 Instant next_close_check(Instant deadline) { return std::min(deadline, monotonic_now() + kRegistryCloseCheck); }
 
 Failure<ClientError> registry_was_closed() {
-  return Failure(ClientError{ErrorCode::closed, "the client of the schema registry is closed"});
+  return Failure(ClientError{ErrorCode::closed, "the schema registry client is closed"});
 }
 
 }  // namespace
@@ -61,7 +61,7 @@ void RegistryTransport::close() {
 Result<void, ClientError> RegistryTransport::check_may_send(Instant deadline) const {
   if (must_give_up()) return registry_was_closed();
   if (monotonic_now() < deadline) return {};
-  return Failure(ClientError{ErrorCode::timed_out, "the schema registry must be asked, and no time is left for that"});
+  return Failure(ClientError{ErrorCode::timed_out, "no time is left to query the schema registry"});
 }
 
 bool RegistryTransport::pause_before_retry(Backoff& backoff, Instant deadline) {
@@ -155,7 +155,8 @@ Result<RegistryTransport::Servers, ClientError> RegistryTransport::find_servers(
     if (!answer.url.empty()) {
       auto parsed = HttpUrl::parse(answer.url);
       if (!parsed.ok()) {
-        return Failure(ClientError{ErrorCode::malformed, "the cluster names its schema registry: " + parsed.error()});
+        return Failure(ClientError{ErrorCode::malformed,
+                                   "the cluster advertises an invalid schema registry URL: " + parsed.error()});
       }
       named = std::move(*parsed);
     }
@@ -194,9 +195,9 @@ Result<HttpResponse, ClientError> RegistryTransport::send(HttpRequest request, I
   do {
     OTTLA_TRY(const Servers servers, find_servers(deadline));
     if (servers->empty()) {
-      return Failure(ClientError{ErrorCode::invalid_state,
-                                 "no schema registry is known: the cluster names none, and neither does the setting "
-                                 "schema.registry.url"});
+      return Failure(
+          ClientError{ErrorCode::invalid_state,
+                      "no schema registry is known: the cluster advertises none, and schema.registry.url is not set"});
     }
     const size_t first = preferred_;
     for (size_t tried = 0; tried < servers->size() && monotonic_now() < deadline; ++tried) {

@@ -126,8 +126,8 @@ Result<BytesView, ClientError> Deserializer::select_writer(BytesView bytes, std:
   was_too_large_ = false;
   const auto framed = read_schema_frame(bytes, header);
   if (!framed) {
-    return invalid_record(header ? "its header names no schema; expects a one and a GUID"
-                                 : "it names no schema; expects a zero and an id of four bytes in front");
+    return invalid_record(header ? "its header names no schema; expects the byte 1 followed by a GUID"
+                                 : "it names no schema; expects a leading zero byte followed by a four-byte id");
   }
   const WriterKey key(framed->id, framed->guid);
   if (last_ == nullptr || key != last_key_ || last_->schema == nullptr) OTTLA_TRY_DONE(load_writer(key, deadline));

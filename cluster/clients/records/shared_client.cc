@@ -27,12 +27,12 @@ std::string text_of(const ClientEndpoint& endpoint) { return address_text(endpoi
 
 Result<std::shared_ptr<SharedClient>, ClientError> SharedClient::start(Client::Options options) {
   std::optional<os::Wakeup> wakeup = os::Wakeup::open();
-  if (!wakeup) return Failure(no_resources("no descriptor is left", std::strerror(errno)));
+  if (!wakeup) return Failure(no_resources("out of file descriptors", std::strerror(errno)));
   std::shared_ptr<SharedClient> made(new SharedClient(std::move(options), std::move(*wakeup)));
   try {
     made->thread_ = Thread([self = made.get()] { self->run(); });
   } catch (const std::system_error& error) {
-    return Failure(no_resources("no thread is left", error.what()));
+    return Failure(no_resources("out of threads", error.what()));
   }
   return made;
 }
@@ -159,7 +159,7 @@ std::string SharedClient::connect_error_text() {
       const bool is_controller =
           client_->network().ready(node) && !client_->network().version_for<wire::MetadataRequest>(node);
       text += "; " + text_of(endpoint) + ": " +
-              (is_controller ? "is a port for nodes and administrators; the node's log names the one for clients"
+              (is_controller ? "is a port for nodes and administrators; the node's log shows the client port"
                              : last_error(endpoint));
     }
     if (client_->network().malformed_count() > 0) text += "; the server there does not speak Kafka's protocol";
@@ -172,7 +172,7 @@ std::string SharedClient::connect_error_text() {
     text += "; broker " + std::to_string(broker.value()) + " advertises " + text_of(endpoint) + " (" +
             last_error(endpoint) + ")";
   }
-  return text + "; the brokers' setting advertised.listeners must name addresses that work here";
+  return text + "; the brokers' advertised.listeners must be reachable from here";
 }
 
 Result<Offset, ClientError> find_offset(SharedClient& client, const TopicPartition& partition, Timestamp at,

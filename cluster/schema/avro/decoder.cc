@@ -111,7 +111,7 @@ class PlanDecoder final : public Decoder {
     }
     if (!found->second.problem.empty()) return fault_.set("has an invalid default: " + found->second.problem);
     if (found->second.step_count > default_steps_left_) {
-      return fault_.set("takes its default too often for a payload of this size; expects a smaller default");
+      return fault_.set("uses its default too often for a payload of this size; expects a smaller default");
     }
     default_steps_left_ -= found->second.step_count;
     PayloadReader in(found->second.bytes.view(), fault_, depth);

@@ -128,9 +128,8 @@ bool Encoder::write_integer(const Type& type, const JsonValue& value) {
     if (!time.ok()) return fault_.set(time.error());
     number = *time;
   }
-  if (type.kind == Kind::int64) return number ? put_long(*number) : refuse(value, "an integer of 64 bits");
-  return number && *number == static_cast<int32_t>(*number) ? put_long(*number)
-                                                            : refuse(value, "an integer of 32 bits");
+  if (type.kind == Kind::int64) return number ? put_long(*number) : refuse(value, "a 64-bit integer");
+  return number && *number == static_cast<int32_t>(*number) ? put_long(*number) : refuse(value, "a 32-bit integer");
 }
 
 bool Encoder::write_real(const Type& type, const JsonValue& value) {
@@ -144,7 +143,7 @@ bool Encoder::write_real(const Type& type, const JsonValue& value) {
                                                                    : -kInfinity);
   if (type.kind == Kind::float64) {
     if (input_ == Input::plain && is_rounded_integer(text, number)) {
-      return refuse(value, "an integer that a double holds exactly, or a number with a point");
+      return refuse(value, "an integer that a double holds exactly, or a number with a decimal point");
     }
     std::memcpy(out_->extend(sizeof number), &number, sizeof number);
     return true;

@@ -206,7 +206,7 @@ class Parser {
 
   bool parse_branches(Type& type, std::string_view space) {
     for (const JsonValue& json : type.json->elements()) {
-      if (json.is_array()) return fail("has a union in a union; expects all branches in one array");
+      if (json.is_array()) return fail("has a union inside a union; expects all branches in one array");
       const Type* branch = parse(json, space);
       if (branch == nullptr || !budget_.keep(kChildSize + heap_size(branch->name))) return false;
       if (!type.indexes.emplace(branch->branch_name(), type.children.size()).second) {
@@ -250,7 +250,7 @@ class Parser {
 
   static std::string name_problem(std::string_view what, std::string_view name) {
     return "has the invalid " + std::string(what) + " " + excerpt(name) +
-           "; expects ASCII letters, digits and _, and no digit at the start";
+           "; expects ASCII letters, digits and _, not starting with a digit";
   }
 
   bool check_name(std::string_view name) {
@@ -356,7 +356,7 @@ class Parser {
       if (!check_name(*name)) return false;
       place_.field = *name;
       if (!record.indexes.emplace(*name, record.fields.size()).second)
-        return fail("comes twice; expects each name once");
+        return fail("appears twice; names must be unique");
       const JsonValue* type = json.find("type");
       if (type == nullptr) return fail("has no \"type\"; expects one such as \"string\"");
       Field field{.name = *name, .type = parse(*type, namespace_of(record.name)), .json = &json};

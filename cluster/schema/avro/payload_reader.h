@@ -24,7 +24,7 @@ class PayloadReader {
   bool read_boolean(bool& value) {
     if (at_ == end_) return cut_off();
     value = *at_ == 1;
-    return *at_++ <= 1 || fault_.set("is no boolean; expects the byte 0 or 1");
+    return *at_++ <= 1 || fault_.set("is not a boolean; expects the byte 0 or 1");
   }
 
   bool read_long(int64_t& value) {
@@ -62,7 +62,7 @@ class PayloadReader {
     BytesView bytes;
     if (!read_bytes(type, bytes)) return false;
     value = bytes.text();
-    return is_ascii(bytes) || is_utf8(value) || fault_.set("is no text; expects UTF-8");
+    return is_ascii(bytes) || is_utf8(value) || fault_.set("is not text; expects UTF-8");
   }
 
   // Of a symbol or a branch.
@@ -98,7 +98,7 @@ class PayloadReader {
         if (type.kind == Kind::map && !read_text(type, key)) return fault_.in_element(index);
         if (!read_item(key)) return type.kind == Kind::map ? fault_.in_entry(key) : fault_.in_element(index);
       }
-      if (signed_count < 0 && at_ - start != size) return fault_.set("has a block whose size is not that of its items");
+      if (signed_count < 0 && at_ - start != size) return fault_.set("has a block whose size does not match its items");
     }
     --depth_;
     return true;

@@ -79,7 +79,7 @@ class Planner {
     } else if (reader.kind == Kind::choice) {
       resolve_branch(step);
     } else if (reader.kind != writer.kind && !is_promotion(reader.kind, writer.kind)) {
-      fail(step, difference(step) + "; keep the type, or let the reader have a union with " +
+      fail(step, difference(step) + "; keep the type, or make the reader's type a union with " +
                      std::string(writer.branch_name()));
     } else if (reader.is_named() && !is_named_alike(reader, writer)) {
       fail(step, difference(step) + "; keep the name, or give the reader's type the alias " + writer.name);

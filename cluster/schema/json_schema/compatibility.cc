@@ -289,8 +289,8 @@ class Prover {
         for (const std::string& name : rule.names) {
           if (writer_has([&](const Rule& other) { return other.index_of(name).has_value(); })) continue;
           const Gap* found =
-              gap("the reader requires this property, and the writer may leave it out; take it out of "
-                  "\"required\", even if it has a default",
+              gap("the reader requires this property, and the writer may leave it out; remove it from \"required\", "
+                  "even if it has a default",
                   '.' + abridged(name));
           if (!collect(gaps, found)) break;
         }
@@ -384,13 +384,13 @@ class Prover {
     if (taking == branches.end()) {
       const std::string_view title = values.fitting.empty() ? "" : values.fitting.back()->title;
       return gap(std::string("no branch of the reader's ") + (rule.keyword == Keyword::one_of ? "oneOf" : "anyOf") +
-                 " takes all that the writer allows as " +
+                 " accepts everything that the writer allows as " +
                  (title.empty() ? kinds_text(values.kinds) : in_quotes(title)) + "; keep the writer's branches");
     }
     for (auto other = branches.begin(); rule.keyword == Keyword::one_of && other != branches.end(); ++other) {
       if (other == taking || is_empty(values.with(**other, steps_))) continue;
       return gap(
-          "a value of the writer may fit two branches of the reader's oneOf; use anyOf, or give each branch a "
+          "a value from the writer may match two branches of the reader's oneOf; use anyOf, or give each branch a "
           "required property with a \"const\" of its own");
     }
     return nullptr;
@@ -544,7 +544,7 @@ class Prover {
   Node nothing_;
   const JsonValue constants_[3] = {JsonValue::of_boolean(true), JsonValue::of_boolean(false), JsonValue()};
   const Gap too_complex_{
-      {}, "the schemas are too complex to compare; change less at once, or use the compatibility level NONE"};
+      {}, "the schemas are too complex to compare; make smaller changes, or use the compatibility level NONE"};
   const Gap not_empty_{{}, "the writer allows values that the reader may refuse; keep the writer's rules"};
   std::deque<Gap> gaps_;
   std::map<const Node*, std::vector<std::pair<std::string_view, const Rule*>>> tags_;

@@ -106,7 +106,7 @@ class Compiler {
     return &graph_.regexes.try_emplace(text, text, pattern_memory_left_, budget_).first->second;
   }
   size_t count_of(const JsonValue& json) {
-    if (!expect(kind_of(json) == kInteger && Number(json.text()) >= Number(), json, "an integer from 0 on")) return 0;
+    if (!expect(kind_of(json) == kInteger && Number(json.text()) >= Number(), json, "a non-negative integer")) return 0;
     return static_cast<size_t>(Number(json.text()).floor().value_or(INT64_MAX));
   }
   static void sort_names(Rule& rule) {
@@ -115,7 +115,7 @@ class Compiler {
   }
   Rule required_rule(const JsonValue& json) {
     Rule rule{Keyword::required};
-    expect(json.is_array(), json, "an array with the names of properties");
+    expect(json.is_array(), json, "an array of property names");
     for (const JsonValue& name : json.elements()) {
       if (expect(name.is_string(), name, "the name of a property")) rule.names.push_back(name.text());
     }

@@ -128,14 +128,14 @@ class JsonDecoder final : public Decoder {
       case Kind::int64: {
         auto number = value.integer();
         if (!number && kind_of(value) == kInteger) number = Number(value.text()).floor();
-        if (!number) return refuse(value, "an integer that fits 64 bits");
+        if (!number) return refuse(value, "an integer that fits in 64 bits");
         sink_->integer(*number);
         return true;
       }
       case Kind::uint64: {
         const auto number =
             JsonValue::of_digits(value.is_number() ? Number(value.text()).text() : "").unsigned_integer();
-        if (!number) return refuse(value, "an integer from 0 on that fits 64 bits");
+        if (!number) return refuse(value, "a non-negative integer that fits in 64 bits");
         sink_->unsigned_integer(*number);
         return true;
       }

@@ -219,7 +219,8 @@ Result<Place, std::string> Resources::resolve(const Resource& from, std::string_
   if (!fragment.empty() && fragment[0] != '/') {
     const auto found = resource->anchors.find(fragment);
     if (found != resource->anchors.end()) return Place{found->second, resource};
-    return Failure(in_quotes(reference) + " leads nowhere; expects an $anchor, or a pointer such as \"#/$defs/name\"");
+    return Failure(in_quotes(reference) +
+                   " cannot be resolved; expects an $anchor, or a pointer such as \"#/$defs/name\"");
   }
   Place place{resource->json, resource};
   for (size_t at = 0; at < fragment.size();) {
@@ -230,7 +231,8 @@ Result<Place, std::string> Resources::resolve(const Resource& from, std::string_
     }
     const JsonValue* found = child(*place.json, name);
     if (found == nullptr) {
-      return Failure(in_quotes(reference) + " leads nowhere; expects " + in_quotes(name) + " in " + describe(place));
+      return Failure(in_quotes(reference) + " cannot be resolved; expects " + in_quotes(name) + " in " +
+                     describe(place));
     }
     place = inner(*place.resource, *found);
   }

@@ -44,14 +44,14 @@ std::string expectation(const Rule& rule) {
     case Keyword::unique_items: return "unique items";
     case Keyword::contains:
       return (rule.count_max == SIZE_MAX ? "at least " + count : count + " to " + std::to_string(rule.count_max)) +
-             " items that fit \"contains\"";
+             " items that match \"contains\"";
     case Keyword::min_properties: return "at least " + count + " properties";
     case Keyword::max_properties: return "at most " + count + " properties";
-    case Keyword::property_names: return "names that fit \"propertyNames\"";
-    case Keyword::any_of: return "a value that fits a branch of \"anyOf\"";
-    case Keyword::one_of: return "a value that fits exactly one branch of \"oneOf\"";
-    case Keyword::negation: return "a value that does not fit \"not\"";
-    default: return "a value that fits the schema";
+    case Keyword::property_names: return "names that match \"propertyNames\"";
+    case Keyword::any_of: return "a value that matches a branch of \"anyOf\"";
+    case Keyword::one_of: return "a value that matches exactly one branch of \"oneOf\"";
+    case Keyword::negation: return "a value that does not match \"not\"";
+    default: return "a value that matches the schema";
   }
 }
 
@@ -84,7 +84,7 @@ std::string Validator::problem() const {
                                     : '.' + abridged(step->parent->members()[step->index].name);
   }
   const Rule& rule = *refusing_;
-  if (rule.keyword == Keyword::type && rule.count == 0) return out + ": is not allowed; expects it to be left out";
+  if (rule.keyword == Keyword::type && rule.count == 0) return out + ": is not allowed; leave it out";
   if (rule.keyword == Keyword::required) {
     std::set<std::string_view> missing(rule.names.begin(), rule.names.end());
     for (const JsonValue::Member& member : refused_->members()) missing.erase(member.name);
@@ -93,7 +93,7 @@ std::string Validator::problem() const {
   if (rule.keyword == Keyword::property_names) {
     out += ": has the property " + in_quotes(refused_->members()[detail_].name);
   } else if (rule.keyword == Keyword::one_of) {
-    out += ": fits " + std::string(detail_ == 0 ? "no branch" : "several branches");
+    out += ": matches " + std::string(detail_ == 0 ? "no branch" : "several branches");
   } else {
     out += ": is " + abridged(refused_->dump());
   }

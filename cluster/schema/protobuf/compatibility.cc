@@ -110,7 +110,7 @@ class Comparison {
   void compare(const pb::FieldDescriptor& read, const pb::FieldDescriptor& written) {
     if (!match_types(read, written)) {
       return report({field_title(read), " is ", declared_type(read), " for the reader and ", declared_type(written),
-                     " for the writer; give a field of another type a new number"});
+                     " for the writer; give a field with a different type a new number"});
     }
     const std::string_view label = written_label(read);
     const std::string_view other = written_label(written);

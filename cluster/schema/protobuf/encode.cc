@@ -34,7 +34,7 @@ uint64_t json_real_bits(FieldType type, const JsonValue& value, std::string_view
   const std::optional<double> number = value.real();
   if (!number.has_value()) refuse_value(name, value, "a number");
   if (type == FieldType::TYPE_DOUBLE && is_rounded_integer(value.text(), *number)) {
-    refuse_value(name, value, "an integer that a double holds exactly, or a number with a point");
+    refuse_value(name, value, "an integer that a double holds exactly, or a number with a decimal point");
   }
   const uint64_t bits = real_bits(type, *number);
   if (std::isinf(real_of(type, bits))) refuse_value(name, value, "a number in the range of a float");

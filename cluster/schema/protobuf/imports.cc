@@ -114,12 +114,12 @@ const pb::FileDescriptor& Linker::build(const FileProto& file, SchemaBudget& bud
 
 void Linker::load(const std::string& path, SchemaBudget& budget) {
   if (pool_.FindFileByName(path) != nullptr) return;
-  if (!begun_.insert(path).second) refuse({"the import \"", path, "\" imports itself, directly or not"});
+  if (!begun_.insert(path).second) refuse({"the import \"", path, "\" imports itself, directly or indirectly"});
   const auto file = std::make_unique<FileProto>();
   const auto given = imports_.find(path);
   if (given != imports_.end()) loaded_size_ += given->second->descriptor.size();
   if (begun_.size() > limits::kProtobufImportsMax + 1 || loaded_size_ > limits::kProtobufImportsSizeMax) {
-    refuse({"the schema imports too much, directly or not; expects at most ",
+    refuse({"the schema imports too much, directly or indirectly; expects at most ",
             std::to_string(limits::kProtobufImportsMax), " files with ",
             std::to_string(limits::kProtobufImportsSizeMax), " bytes"});
   }

@@ -150,7 +150,7 @@ Result<CodecPtr, std::string> parse(std::string_view text, std::span<const Resol
     OTTLA_TRY_DONE(
         catch_refusal([&] { schema = parse_or_refuse(text, ProtobufSchema::imports_of(references), budget); }));
   } catch (const FailedCheck& failed) {
-    return Failure(std::string("libprotobuf cannot take this schema: ") + failed.what());
+    return Failure(std::string("libprotobuf cannot handle this schema: ") + failed.what());
   }
   return schema;
 }

@@ -112,7 +112,7 @@ class TokenCheck {
            " levels of messages");
     }
     if (kClosing.find(token()[0]) == std::string_view::npos) return;
-    if (open_.empty()) fail("\"" + token() + "\" closes nothing");
+    if (open_.empty()) fail("unmatched \"" + token() + "\"");
     if (open_.back().closing != token()[0]) {
       fail(std::string("expects \"") + open_.back().closing + "\" before \"" + token() + "\"");
     }

@@ -135,7 +135,7 @@ class WireReader {
 
   WireField next(size_t depth) {
     const uint64_t tag = varint();
-    if (tag < 8 || tag > UINT32_MAX || (tag & 7) > 5) refuse({name_, " has bytes that are no field's tag"});
+    if (tag < 8 || tag > UINT32_MAX || (tag & 7) > 5) refuse({name_, " has bytes that are not a field tag"});
     WireField found{static_cast<uint32_t>(tag >> 3), static_cast<WireType>(tag & 7)};
     if (found.type == WireType::bytes) {
       found.bytes = take(varint());

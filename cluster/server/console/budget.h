@@ -39,8 +39,8 @@ struct LimitError : admin::Error {
   // `what` is a plural.
   LimitError(const std::string& what, size_t size_max, const char* unit = "bytes")
       : LimitError(Limit::job_memory,
-                   what + " are too large for the console: its part of ottla.memory.budget.bytes allows " +
-                       std::to_string(size_max) + " " + unit + ". The program `ottla` has no such limit") {}
+                   what + " are too large for the console: its share of ottla.memory.budget.bytes allows " +
+                       std::to_string(size_max) + " " + unit + ". The `ottla` command has no such limit") {}
 
   Limit limit;
 };

@@ -196,7 +196,7 @@ void Console::dispatch(const RequestPtr& request, bool is_get) {
 void Console::dispatch_fault(const RequestPtr& request, const std::string& name, bool is_get) {
   if (faults_ == nullptr) {
     return respond(request->id, error_response(403, ErrorCode::policy_violation,
-                                               "faults are only for `ottla node --dev` and embedded clusters"));
+                                               "faults require `ottla node --dev` or an embedded cluster"));
   }
   const bool changes = faults_->changes(name);
   request->operation += "/" + name;
@@ -204,7 +204,7 @@ void Console::dispatch_fault(const RequestPtr& request, const std::string& name,
   start(request, {.name = "fault", .changes = changes}, [this, name](const Request& given, const JsonValue& arguments) {
     if (!options_.mechanisms.empty()) given.session->check_fault_permission(given.is_cancelled);
     if (!given.session->may_inject_faults())
-      throw admin::Error(ErrorCode::cluster_authorization_failed, "faults need the ACL alter for the cluster");
+      throw admin::Error(ErrorCode::cluster_authorization_failed, "faults need an alter ACL on the cluster");
     return faults_->run(name, arguments, kFaultTimeout);
   });
 }
@@ -329,9 +329,9 @@ void Console::log_in(const RequestPtr& request) {
                                                                          HttpResponse response) {
     ++counts_.failed_logins;
     if (failure_log_.try_acquire(monotonic_now())) {
-      sink_.info("a login to the console has failed", {{"user", std::string_view(user).substr(0, kLoggedUserSizeMax)},
-                                                       {"address", address},
-                                                       {"suppressed", failure_log_.take_suppressed_count()}});
+      sink_.info("a console login failed", {{"user", std::string_view(user).substr(0, kLoggedUserSizeMax)},
+                                            {"address", address},
+                                            {"suppressed", failure_log_.take_suppressed_count()}});
     }
     record_({"login", user, address, "", response.status});
     port_->server.fail_login(id);
@@ -349,7 +349,7 @@ void Console::log_in(const RequestPtr& request) {
     port_->server.fail_login(request->id);
     return respond(request->id, refusal(429, "too many logins from this address have failed; try again in a minute"));
   }
-  if (!logins_.accepts_link(link)) return fail("", login_needed("the token of the link is wrong, or was used already"));
+  if (!logins_.accepts_link(link)) return fail("", login_needed("the link's token is wrong, or has already been used"));
   if (options_.mechanisms.empty()) return admit(logins_.common_session());
 
   const auto session =

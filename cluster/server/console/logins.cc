@@ -60,12 +60,12 @@ ClientSettings client_settings_for(const Options& options, const Credentials& cr
   const bool has_token = !credentials.token.empty();
   if (has_token ? !takes_tokens(options) : password_mechanism(options).empty())
     throw admin::Error(ErrorCode::invalid_argument,
-                       has_token ? "the cluster takes no tokens" : "the cluster takes only tokens");
+                       has_token ? "the cluster does not accept tokens" : "the cluster accepts only tokens");
   if (!has_token && (credentials.user.empty() || credentials.password.empty()))
     throw admin::Error(ErrorCode::invalid_argument, "a login needs a user and a password");
   // The client takes the first `password=` that follows a space, also inside quotes. So the user comes first and has none.
   if (credentials.user.find(" password=") != std::string::npos)
-    throw admin::Error(ErrorCode::invalid_argument, "a client cannot name this user");
+    throw admin::Error(ErrorCode::invalid_argument, "this user name cannot be used in a client configuration");
   const std::string jaas = has_token ? "OAuthBearerLoginModule required token=" + jaas_quoted(credentials.token) + ";"
                                      : "LoginModule required username=" + jaas_quoted(credentials.user) +
                                            " password=" + jaas_quoted(credentials.password) + ";";

@@ -65,7 +65,7 @@ Json list_queries(Call& call) {
     const auto stored = parse(text);
     if (!stored.ok() || integer_member(*stored, "version") != 1 || stored->find("relation") == nullptr) {
       definitions.add(Fields{{"name", key.substr(kDefinitionKey.size())},
-                             {"error", "its definition is damaged, or of a later version"}});
+                             {"error", "its definition is damaged, or from a later version"}});
       continue;
     }
     JsonArray tasks;

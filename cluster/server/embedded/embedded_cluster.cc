@@ -177,8 +177,8 @@ Result<void, ClusterError> EmbeddedCluster::Components::open_console(Loop& loop,
   options.port = configured ? read_endpoint(*configured)->port : uint16_t{0};
   if (configured) options.host = read_endpoint(*configured)->host;
   if (!is_loopback(options.host))
-    return Failure(
-        ClusterError{ErrorCode::bad_setting, "ottla.console.listener: an embedded cluster expects a loopback address"});
+    return Failure(ClusterError{ErrorCode::bad_setting,
+                                "ottla.console.listener: an embedded cluster requires a loopback address"});
   options.link = has_own_process ? console::Options::Link::open : console::Options::Link::framed;
   options.simulate = simulate;
   auto opened = console::Console::open(loop, *jobs, sink, std::move(options));

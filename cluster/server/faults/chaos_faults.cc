@@ -103,7 +103,7 @@ class ChaosRun : public std::enable_shared_from_this<ChaosRun> {
       Context context(control_, kChaosStepTimeout, is_stopped_);
       if (!is_stopped_) action(context);
     } catch (const std::exception& error) {
-      if (!is_stopped_) registry_.note("chaos has skipped " + std::string(what) + ": " + error.what());
+      if (!is_stopped_) registry_.note("chaos skipped " + std::string(what) + ": " + error.what());
     }
   }
 
@@ -153,7 +153,7 @@ class ChaosRun : public std::enable_shared_from_this<ChaosRun> {
     if (!must_recover_) return;
     context.wait([&](const LocalNodes& nodes) -> std::string {
       if (has_foreign_fault()) return "";
-      return nodes.ready() ? find_under_replicated_partition(nodes) : "not all nodes serve clients";
+      return nodes.ready() ? find_under_replicated_partition(nodes) : "not all nodes are serving clients";
     });
     must_recover_ = false;
   }
@@ -191,7 +191,7 @@ std::string run_chaos(Context& context, const Arguments& given) {
   const auto run = std::make_shared<ChaosRun>(context, seed);
   const Fault fault = context.on_loop([&](LocalNodes&) {
     if (context.registry().find_key("chaos") != 0)
-      throw Error(ErrorCode::invalid_state, "the cluster is under chaos already. End that first");
+      throw Error(ErrorCode::invalid_state, "chaos is already running on this cluster. End it first");
     Fault started = run->start();
     context.state<ChaosState>().latest = run;
     return started;
@@ -203,8 +203,9 @@ std::string run_chaos(Context& context, const Arguments& given) {
 }  // namespace
 
 Subject chaos_faults() {
-  const Parameter seed{"seed", Parameter::number, "Repeats the faults, not the clients' timing; by default random."};
-  return {{{"chaos", "Causes random faults that a correct client must survive.", run_chaos, {seed}}},
+  const Parameter seed{"seed", Parameter::number,
+                       "Reproduces the faults, but not the clients' timing. Random by default."};
+  return {{{"chaos", "Injects random faults that a correct client must survive.", run_chaos, {seed}}},
           [](Loop&) -> std::unique_ptr<State> { return std::make_unique<ChaosState>(); }};
 }
 

@@ -20,7 +20,7 @@ Context::Context(Control& control, Duration timeout, const std::atomic<bool>& is
 size_t Context::node(const Arguments& given, const char* name) const {
   const JsonValue* value = given.find(name);
   if (value == nullptr) return 0;
-  if (!value->integer()) Arguments::refuse(name, "the number of a node, not " + value->dump());
+  if (!value->integer()) Arguments::refuse(name, "a node number, not " + value->dump());
   return number_of(*value->integer());
 }
 

@@ -66,7 +66,7 @@ bool Control::is_admin(const std::string& user, const std::string& password) con
 
 ClientSettings Control::admin_settings() const {
   const Error no_access(ErrorCode::invalid_state,
-                        "this fault needs an admin client, and the cluster has no credentials for its first listener; "
+                        "this fault needs an admin client, but the cluster has no credentials for its first listener; "
                         "expects a listener without authentication, or a secure cluster with its admin.properties");
   if (!access_) throw Error(no_access);
   ClientSettings client = *access_->cluster;

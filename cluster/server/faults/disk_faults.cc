@@ -141,7 +141,7 @@ std::string lose_unsynced_records(const Context& context, const std::vector<Node
         count += tail.end - tail.start;
       }
     }
-    context.registry().note(node_name(node.number) + " has lost " + std::to_string(count) +
+    context.registry().note(node_name(node.number) + " lost " + std::to_string(count) +
                             (count == 1 ? " record" : " records") + " in a power cut");
   }
   return to_json(Fields{{"lost", lost}});
@@ -194,14 +194,14 @@ std::string find_unreported_disk(const Context& context, const LocalNodes& nodes
 
 Subject disk_faults() {
   const Parameter node{"node", Parameter::number, "The node.", Parameter::required};
-  const Parameter delay{"delayMs", Parameter::duration, "How much longer each takes.", Parameter::required};
-  const Parameter nodes{"nodes", Parameter::numbers, "The nodes; by default all.", Parameter::positional};
-  const Parameter restart{"restart", Parameter::flag, "Whether the nodes start again at once; by default they do."};
+  const Parameter delay{"delayMs", Parameter::duration, "The delay added to each.", Parameter::required};
+  const Parameter nodes{"nodes", Parameter::numbers, "The nodes. Defaults to all.", Parameter::positional};
+  const Parameter restart{"restart", Parameter::flag, "Whether the nodes restart immediately. By default they do."};
   return {{
               {"slow_disk", "Delays a node's writes and syncs of records.", run_slow_disk, {node, delay}},
-              {"full_disk", "Leaves a node no disk space for the records of producers.", run_full_disk, {node}},
+              {"full_disk", "Leaves a node with no disk space for produced records.", run_full_disk, {node}},
               {"power_cut",
-               "Ends nodes together, and loses the records that they have not synced.",
+               "Kills nodes at the same instant, losing the records that they have not synced.",
                run_power_cut,
                {nodes, restart}},
           },

@@ -84,7 +84,7 @@ Subject group_faults() {
        run_evict,
        {group,
         {"member", Parameter::text,
-         "Its member id, instance id or client id; by default the one with the most partitions.",
+         "Its member id, instance id or client id. Defaults to the member with the most partitions.",
          Parameter::positional}}},
       {"fence_producer",
        "Fences a transactional producer, and aborts its open transaction.",

@@ -119,20 +119,21 @@ std::string run_operations(Context&, const Arguments&) {
 
 Subject healing() {
   const Parameter since{"since", Parameter::number,
-                        "Only what is active, or came after these milliseconds since 1970."};
+                        "Only what is active, or happened after this time, in milliseconds since 1970."};
   const Parameter id{"id", Parameter::number, "The id of the fault.", Parameter::required};
   const Parameter after{"after", Parameter::number, "Only the faults with higher ids."};
-  const Parameter restart{"restartFenced", Parameter::flag,
-                          "Restarts the nodes that the controller has fenced, which is faster than their return."};
+  const Parameter restart{
+      "restartFenced", Parameter::flag,
+      "Restarts the nodes that the controller has fenced, which is faster than waiting for them to return."};
   return {{
       {"list", "Lists the faults that are active.", run_list, {}, false},
-      {"history", "Lists the latest faults, also those that have ended.", run_history, {after}, false},
+      {"history", "Lists the latest faults, including those that have ended.", run_history, {after}, false},
       {"describe", "Shows one fault with its hits.", run_describe, {id}, false},
       {"report", "Shows the faults, and the last errors that clients were given.", run_report, {since}, false},
       {"operations", "Lists these operations with their arguments.", run_operations, {}, false},
       {"remove", "Ends one fault.", run_remove, {id}},
       {"heal",
-       "Ends all faults, and waits until all nodes run and all replicas are in sync.",
+       "Ends all faults, and waits until all nodes are running and all replicas are in sync.",
        run_heal,
        {after, restart}},
   }};

@@ -53,7 +53,7 @@ class ReplicaSurvey {
     const std::string why = wanted != kNoBroker ? node_name(wanted.value()) + " is killed, paused or cut off"
                             : all.size() > 1    ? "its followers are killed, paused or cut off"
                                                 : "it has only one replica. Use several nodes and replicas";
-    throw Error(ErrorCode::invalid_state, name_.text() + " cannot get another leader, because " + why);
+    throw Error(ErrorCode::invalid_state, name_.text() + " cannot get a different leader, because " + why);
   }
 
   // Nothing if its node is killed, or its log is not loaded.
@@ -121,7 +121,7 @@ bool choose_behind(const ReplicaSurvey& survey, LeaderChange& change, Instant gi
         ErrorCode::invalid_state,
         (change.to == kNoBroker ? "no replica is" : node_name(shortest.value()) + " is not") +
             " behind the leader of " + change.name.text() +
-            ", so nothing would be lost. First make a follower slow, with a delay of a minute, and write records");
+            ", so nothing would be lost. First slow down a follower with a one-minute delay, then write records");
   }
   change.to = shortest;
   return true;
@@ -174,7 +174,7 @@ std::string run_move_leader(Context& context, const Arguments& given) {
 std::string run_unclean_election(Context& context, const Arguments& given) {
   const TopicPartition name = given_partition(given);
   if (is_internal_topic(name.topic))
-    Arguments::refuse("topic", "a topic of an application, not the internal " + name.topic);
+    Arguments::refuse("topic", "an application's topic, not the internal " + name.topic);
   return change_leader(context, given, {.name = name, .is_unclean = true}, "the leader of " + name.text());
 }
 
@@ -200,7 +200,7 @@ std::string run_slow_follower(Context& context, const Arguments& given) {
   const size_t number = context.node(given);
   const auto delay = Duration::from_ms(static_cast<int64_t>(given.count("delayMs", 0, 1, INT32_MAX)));
   if (context.node_count() == 1)
-    throw Error(ErrorCode::invalid_state, "a cluster of one node has no followers. Use several nodes");
+    throw Error(ErrorCode::invalid_state, "a single-node cluster has no followers. Use several nodes");
   const BrokerId id = context.id_of(number);
   const auto undo = [id, delay](Context& healing) {
     healing.on_loop([&](LocalNodes& nodes) { nodes.network().remove_replication_delay(id, delay); });
@@ -231,10 +231,14 @@ std::string run_leader(Context& context, const Arguments& given) {
 
 Subject leader_faults() {
   const Parameter topic{"topic", Parameter::text, "The topic.", Parameter::required};
-  const Parameter partition{"partition", Parameter::number, "The partition; by default 0.", Parameter::positional};
-  const Parameter to{"to", Parameter::number, "The node that takes over; by default one that can."};
+  const Parameter partition{"partition", Parameter::number, "The partition. Defaults to 0.", Parameter::positional};
+  const Parameter to{"to", Parameter::number, "The node that takes over. Defaults to any that can."};
   return {{
-      {"leader", "Shows the leader of a partition. It waits for an election.", run_leader, {topic, partition}, false},
+      {"leader",
+       "Shows the leader of a partition, waiting for an election if needed.",
+       run_leader,
+       {topic, partition},
+       false},
       {"move_leader",
        "Makes another in-sync replica the leader of a partition.",
        run_move_leader,

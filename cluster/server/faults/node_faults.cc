@@ -30,7 +30,7 @@ bool is_link_cut(const Context& context, const LocalNodes& nodes, size_t node, s
 }
 
 Node& unkilled_node(const LocalNodes& nodes, size_t number) {
-  if (nodes.node(number) == nullptr) throw Error(ErrorCode::invalid_state, node_name(number) + " does not run");
+  if (nodes.node(number) == nullptr) throw Error(ErrorCode::invalid_state, node_name(number) + " is not running");
   return *nodes.node(number);
 }
 
@@ -102,7 +102,8 @@ std::string run_add_node(Context& context, const Arguments&) {
   std::string address;
   const size_t number = context.on_loop([&](const LocalNodes& nodes) {
     if (!nodes.has_majority())
-      throw Error(ErrorCode::invalid_state, "no node can join, because too few nodes run to have a controller");
+      throw Error(ErrorCode::invalid_state,
+                  "no node can join, because too few nodes are running to elect a controller");
     const size_t added = context.control().add_node();
     address = nodes.node(added)->bootstrap();
     return added;
@@ -112,7 +113,7 @@ std::string run_add_node(Context& context, const Arguments&) {
   context.wait([&](const LocalNodes& nodes) {
     const Node& node = unkilled_node(nodes, number);
     if (const auto& failed = node.failed()) throw Error(failed->code, failed->text);
-    return node.readiness() == Readiness::ready ? "" : node_name(number) + " runs, but has not joined yet";
+    return node.readiness() == Readiness::ready ? "" : node_name(number) + " is running, but has not joined yet";
   });
   await_ready(context);
   JsonValue result = JsonValue::object();
@@ -128,11 +129,11 @@ void await_whole_cluster(const Context& context) {
     for (size_t number = 1; number <= nodes.count(); ++number) {
       const Node* node = nodes.node(number);
       if (node == nullptr || node->paused())
-        problem = node_name(number) + (node == nullptr ? " does not run" : " is paused");
+        problem = node_name(number) + (node == nullptr ? " is not running" : " is paused");
     }
     if (problem.empty()) return find_unhealed(nodes);
     throw Error(ErrorCode::invalid_state,
-                "a rolling restart needs all nodes and links, and " + problem + "; heal the cluster first");
+                "a rolling restart needs all nodes and links, but " + problem + "; heal the cluster first");
   });
 }
 
@@ -196,7 +197,7 @@ std::vector<size_t> link_ends(const Context& context, const LocalNodes& nodes, c
     if (other == node)
       throw Error(ErrorCode::invalid_argument, node_name(node) + " has no link to itself; expects two nodes");
     if (is_link_cut(context, nodes, node, other) != is_cut)
-      throw Error(ErrorCode::invalid_state, link_name(node, other) + (is_cut ? " is not cut" : " is cut already"));
+      throw Error(ErrorCode::invalid_state, link_name(node, other) + (is_cut ? " is not cut" : " is already cut"));
   }
   return ends;
 }
@@ -259,7 +260,7 @@ Fault kill_node(const Context& context, LocalNodes& nodes, size_t number, std::s
 void restart_node(const Context& context, LocalNodes& nodes, size_t number) {
   if (const Node* node = nodes.node(number))
     throw Error(ErrorCode::invalid_state,
-                node_name(number) + (node->paused() ? " is paused; resume it" : " runs already"));
+                node_name(number) + (node->paused() ? " is paused; resume it" : " is already running"));
   if (const auto started = nodes.start(number); !started.ok()) throw Error(started.error().code, started.error().text);
   end_fault(context, node_name(number));
 }
@@ -282,7 +283,8 @@ void restore_nodes(const Context& context, LocalNodes& nodes) {
 // A former controller that is cut off has an older epoch.
 Node* find_controller(const Context& context, const LocalNodes& nodes) {
   if (!nodes.has_majority())
-    throw Error(ErrorCode::invalid_state, "no leader can be elected, because too few nodes run to have a controller");
+    throw Error(ErrorCode::invalid_state,
+                "no leader can be elected, because too few nodes are running to elect a controller");
   QuorumView newest;
   for (const Node* node : nodes.nodes()) {
     const QuorumView view = node->broker().quorum();
@@ -297,35 +299,35 @@ std::string find_unhealed(const LocalNodes& nodes) {
   for (const Node* node : nodes.nodes()) {
     if (node->broker().image()->end() < newest->end()) return "not all nodes have the newest metadata";
   }
-  return nodes.ready() ? find_under_replicated_partition(nodes) : "not all nodes serve clients";
+  return nodes.ready() ? find_under_replicated_partition(nodes) : "not all nodes are serving clients";
 }
 
 void await_ready(const Context& context) {
   context.wait([&](const LocalNodes& nodes) {
     if (const auto failed = nodes.failed()) throw Error(failed->code, failed->text);
     const bool may_wait = nodes.has_majority() && !nodes.network().has_cuts();
-    return !may_wait || nodes.ready() ? find_unreported_disk(context, nodes) : "not all nodes serve clients";
+    return !may_wait || nodes.ready() ? find_unreported_disk(context, nodes) : "not all nodes are serving clients";
   });
 }
 
 Subject node_faults() {
   const Parameter node{"node", Parameter::number, "The node.", Parameter::required};
-  const Parameter others{"others", Parameter::numbers, "The nodes at the other ends; by default all.",
+  const Parameter others{"others", Parameter::numbers, "The nodes at the other end. Defaults to all.",
                          Parameter::positional};
   return {{
-      {"kill", "Ends a node, as kill -9 ends a process.", run_kill, {node}},
+      {"kill", "Kills a node, as kill -9 does.", run_kill, {node}},
       {"stop", "Shuts a node down cleanly, as SIGTERM does.", run_stop, {node}},
-      {"restart", "Starts a stopped or killed node, with its data and at its port.", run_restart, {node}},
+      {"restart", "Starts a stopped or killed node, with the same data and port.", run_restart, {node}},
       {"rolling_restart", "Stops and restarts each node in turn, and waits for the ISRs in between.",
        run_rolling_restart},
-      {"add_node", "Starts a further node, which joins the cluster.", run_add_node},
-      {"controller", "Shows the active controller. It waits for an election.", run_controller, {}, false},
+      {"add_node", "Starts an additional node, which joins the cluster.", run_add_node},
+      {"controller", "Shows the active controller, waiting for an election if needed.", run_controller, {}, false},
       {"pause", "Pauses a node, as SIGSTOP pauses a process.", run_pause, {node}},
       {"resume", "Resumes a paused node.", run_resume, {node}},
       {"cut", "Cuts the links between a node and others. Clients still reach it.", run_cut, {node, others}},
       {"reconnect", "Heals the links between a node and others.", run_reconnect, {node, others}},
       {"nodes",
-       "Shows which nodes run, and which links are cut.",
+       "Shows which nodes are running, and which links are cut.",
        run_nodes,
        {{"node", Parameter::number, "Only this node.", Parameter::positional}},
        false},

@@ -63,7 +63,7 @@ intercept::Interception& interception(const Context& context) { return *context.
 const wire::ApiInfo* read_api(const Arguments& given) {
   if (given.find("api") == nullptr) return nullptr;
   const std::string name = given.text("api");
-  if (name == kRegistryApi) refuse_arguments("the request log has no requests of the schema registry");
+  if (name == kRegistryApi) refuse_arguments("the request log does not record schema registry requests");
   std::vector<std::string_view> known{kRegistryApi};
   for (const SupportedApi& served : supported_apis()) {
     if (known.emplace_back(served.api().name) == name) return &served.api();
@@ -123,7 +123,7 @@ void read_rule_action(const Arguments& given, intercept::Rule& rule) {
   const std::string drop = given.text("drop");
   if (drop != "request" && drop != "response")
     Arguments::refuse("drop", R"("request" or "response", not )" + ottla::quoted(drop));
-  if (rule.disconnects) refuse_arguments("a drop ends with a disconnect; expects only one of the two");
+  if (rule.disconnects) refuse_arguments("a drop already ends with a disconnect; specify only one of the two");
   if (rule.is_applied && drop == "request")
     refuse_arguments("a dropped request cannot be applied; drop the response instead");
   rule.disconnects = true;
@@ -197,7 +197,7 @@ int32_t read_registry_error(const Arguments& given) {
   const int32_t error = parse_integer<int32_t>(text).value_or(0);
   const int32_t status = error < 1000 ? error : error / 100;
   if (status < 400 || status > 599)
-    Arguments::refuse("error", "an HTTP status from 400 to 599, or a code of the registry such as 40401 or 50001");
+    Arguments::refuse("error", "an HTTP status from 400 to 599, or a registry error code such as 40401 or 50001");
   return error;
 }
 
@@ -212,7 +212,7 @@ std::string inject_registry_error(Context& context, const Arguments& given) {
   };
   const auto respond = [rules]() -> std::optional<HttpResponse> {
     for (const RegistryRule& each : *rules) {
-      if (each.frequency->draw()) return registry::error_response(each.error, "A test has injected this error.");
+      if (each.frequency->draw()) return registry::error_response(each.error, "This error was injected by a test.");
     }
     return std::nullopt;
   };
@@ -353,10 +353,10 @@ intercept::Rules& request_rules(const Context& context) { return interception(co
 Subject request_faults() {
   const std::vector<Parameter> of_inject = with_request_filter({
       {"error", Parameter::text,
-       "Answers with this error, such as NOT_LEADER_OR_FOLLOWER, or 503 for the API SchemaRegistry."},
+       "Responds with this error, such as NOT_LEADER_OR_FOLLOWER, or 503 for the SchemaRegistry API."},
       {"delayMs", Parameter::duration, "Holds each request for this long."},
       {"throttleMs", Parameter::duration, "Throttles the client for this long, as a quota does."},
-      {"drop", Parameter::text, "Loses the request or the response. The connection closes after the delay, or 1 s."},
+      {"drop", Parameter::text, "Drops the request or the response. The connection closes after the delay, or 1 s."},
       {"disconnect", Parameter::flag, "Closes the connection."},
       {"applied", Parameter::flag, "The request takes effect, and the fault hits only its response."},
       {"times", Parameter::number, "Hits at most this many requests in the whole cluster."},
@@ -369,14 +369,14 @@ Subject request_faults() {
       {"failed", Parameter::flag, "Only requests that got an error or were lost; if false, only the others."},
       {"last", Parameter::number, "Only this many of the newest."},
   });
-  const Parameter enabled{"enabled", Parameter::flag, "If false, it turns the log off."};
-  const Parameter clear{"clear", Parameter::flag, "Forgets them afterwards."};
+  const Parameter enabled{"enabled", Parameter::flag, "If false, turns the log off."};
+  const Parameter clear{"clear", Parameter::flag, "Clears them afterwards."};
   return {{
               {"inject", "Makes requests fail, wait or get lost, and turns the request log on.", run_inject, of_inject},
               {"record_requests", "Clears the request log, and turns it on.", run_record_requests, {enabled}},
               {"requests", "Shows the request log.", run_requests, of_requests, false},
               {"client_errors",
-               "Shows the last errors that clients were given since its first call.",
+               "Shows the last errors that clients were given since this was first called.",
                run_client_errors,
                {clear},
                false},

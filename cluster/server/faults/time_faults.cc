@@ -30,14 +30,14 @@ class UnfencedBrokers {
       if (known == nullptr || known->fenced) continue;
       const Node* node = nodes.node(number);
       if (node == nullptr || node->paused() || !node->ready()) {
-        unsettled_ = "the controller has not fenced " + node_name(number) + ", which does not serve";
+        unsettled_ = "the controller has not fenced " + node_name(number) + ", which is not serving";
       } else if (node->broker().image()->end() < image_->end()) {
         unsettled_ = node_name(number) + " lacks the latest metadata";
       } else {
         brokers_[known->id] = node->broker().time_catch_up();
       }
     }
-    if (brokers_.empty() && unsettled_.empty()) unsettled_ = "no node serves";
+    if (brokers_.empty() && unsettled_.empty()) unsettled_ = "no node is serving";
   }
 
   // Why leaders may be about to change; empty if they are not.
@@ -78,7 +78,7 @@ class UnfencedBrokers {
 
  private:
   static std::string waits(BrokerId id, const std::string& what) {
-    return node_name(static_cast<size_t>(id.value())) + " waits for " + what;
+    return node_name(static_cast<size_t>(id.value())) + " is waiting for " + what;
   }
 
   [[nodiscard]] std::optional<TimeCatchUp::LogRange> log_range(BrokerId id, const TopicImage& topic,
@@ -172,7 +172,7 @@ std::string run_advance_time(Context& context, const Arguments& given) {
 
 Subject time_faults() {
   return {{{"advance_time",
-            "Ages what the cluster holds, and waits for retention, compaction and expiration.",
+            "Ages the cluster's data, and waits for retention, compaction and expiration.",
             run_advance_time,
             {{"byMs", Parameter::duration, "How much older everything becomes.", Parameter::required}}}},
           [](Loop&) -> std::unique_ptr<State> { return std::make_unique<TimeState>(); }};

@@ -79,7 +79,7 @@ void MonitoringPort::probe(HttpCallId id, const HttpRequest& request) {
   if (request.method != "GET") return respond(method_not_allowed());
   const std::string_view path = std::string_view(request.target).substr(0, request.target.find('?'));
   if (path == "/health/live") return respond(plain_error(200, "live"));
-  if (path != "/health/ready") return respond(plain_error(404, "there is only /health/live /health/ready"));
+  if (path != "/health/ready") return respond(plain_error(404, "the only paths are /health/live /health/ready"));
   const Readiness readiness = readiness_();
   respond(plain_error(readiness == Readiness::ready ? 200 : 503, text(readiness)));
 }
@@ -91,7 +91,7 @@ void MonitoringPort::scrape(HttpCallId id, const HttpRequest& request, const Cli
   if (request.method != "GET") return respond(method_not_allowed());
   if (broker_ == nullptr) return respond(plain_error(503, text(Readiness::starting)));
   if (!needs_login_) return void(scrapes_.emplace_back(id, resets_turn));
-  if (!address.is_encrypted) return respond(plain_error(403, "the metrics of this node need https and a login"));
+  if (!address.is_encrypted) return respond(plain_error(403, "this node's metrics require https and a login"));
   auto pending = broker_->authorize_scrape(
       request, kFirstClientListener, address, [this, id, resets_turn](std::optional<HttpResponse> refusal) {
         refusal ? port_->server.respond(id, std::move(*refusal)) : void(scrapes_.emplace_back(id, resets_turn));

@@ -114,8 +114,9 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
   auto components = std::make_unique<Components>();
   SettingValues& settings = *options.settings;
   if (const auto foreign = find_foreign_voter(settings)) {
-    return Failure(StartError{*foreign + " is refused: it names this node, but the address is not one of this machine",
-                              ErrorCode::unsupported_setting});
+    return Failure(
+        StartError{*foreign + " is refused: it names this node, but the address does not belong to this machine",
+                   ErrorCode::unsupported_setting});
   }
   const bool joins = !join_addresses(settings).empty();
   // Nodes of one process know each other, and accept no connections from other nodes.
@@ -131,7 +132,7 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
     OTTLA_TRY(controllers, bind_listeners(settings, controller_endpoints(settings), *options.sink));
   }
   if (clients.empty() && (controllers.empty() || has_role(settings, "broker"))) {
-    return Failure(StartError{"listeners: none is for clients; expects one", ErrorCode::bad_setting});
+    return Failure(StartError{"listeners: there is no client listener; add one", ErrorCode::bad_setting});
   }
   const bool needs_login = !clients.empty() && authenticates_over_tls(settings, clients.front());
   OTTLA_TRY(
@@ -186,15 +187,15 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
     // Such nodes count as one machine. Here each would count by itself, and topics would get replicas on all of them.
     OTTLA_TRY(const std::optional<DirectoryOwner> owner, Broker::find_meta_properties(components->all_disks()));
     if (owner.has_value() && owner->joined) {
-      return Failure(StartError{
-          std::string(components->disks.front()->name()) +
-              ": has the data of a node that was run with --nodes or --join; expects to be started that way again",
-          ErrorCode::bad_setting});
+      return Failure(
+          StartError{std::string(components->disks.front()->name()) +
+                         ": holds the data of a node that was run with --nodes or --join; start it the same way again",
+                     ErrorCode::bad_setting});
     }
     // The links within a process do not compare recoveries.
     if (owner.has_value() && owner->recovery > Offset(0) && options.cluster->voters.size() > 1) {
       return Failure(StartError{std::string(components->disks.front()->name()) +
-                                    ": its metadata quorum was recovered; expects a process for each node",
+                                    ": its metadata quorum was recovered; run each node in its own process",
                                 ErrorCode::bad_setting});
     }
     broker.cluster_id = options.cluster->id;
@@ -217,8 +218,8 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
   }
   if (const auto wanted = settings.find(settings::kClusterId)) {
     if (broker.cluster_id.value_or(std::string(*wanted)) != *wanted) {
-      return Failure(StartError{"ottla.cluster.id: is " + std::string(*wanted) + ", and this node's cluster is " +
-                                    *broker.cluster_id + "; expects that id, or none",
+      return Failure(StartError{"ottla.cluster.id: is " + std::string(*wanted) + ", but this node belongs to cluster " +
+                                    *broker.cluster_id + "; use that id, or leave it unset",
                                 ErrorCode::bad_setting});
     }
     broker.cluster_id = *wanted;

@@ -74,10 +74,10 @@ Result<std::unique_ptr<console::Console>, StartError> open_node_console(Loop& lo
   const auto configured = node.find(settings::kConsoleListener);
   std::optional<console::Options> console = configured == "off" ? std::nullopt : console_options_for(nodes, node);
   if (!console && configured && configured != "off") {
-    return Failure(StartError{name +
-                                  ": the console acts as its user at the first client listener, and this node has "
-                                  "none, or it needs client certificates; expects off. `ottla console` can present one",
-                              ErrorCode::bad_setting});
+    return Failure(StartError{
+        name + ": the console connects to the first client listener on behalf of its user, but this node has none, or "
+               "it requires client certificates; set it to off. `ottla console` can present a certificate",
+        ErrorCode::bad_setting});
   }
   if (!console) return std::unique_ptr<console::Console>();
   console->tls = nodes.front()->first_client_listener()->tls;

@@ -169,7 +169,8 @@ class NodeThread final : public NodeSupervisor {
     while (true) {
       auto invitation = invite(secrets, entropy);
       if (invitation.ok()) return invitation;
-      if (is_stopping() || monotonic_now() >= deadline) return Failure("gets no invitation: " + invitation.error());
+      if (is_stopping() || monotonic_now() >= deadline)
+        return Failure("cannot get an invitation: " + invitation.error());
       std::this_thread::sleep_for(kInvitationRetryDelay);
     }
   }
@@ -216,8 +217,8 @@ class NodeThreads {
   int run(const SettingsSource& source, Instant begun) {
     if (would_bootstrap_again()) {
       return print_error(nodes_.front().directory() +
-                             " has no data, and the other nodes have. It must not bootstrap a second cluster; expects "
-                             "--join with the address of a node that runs",
+                             " has no data, but the other nodes do. It must not bootstrap a second cluster; use --join "
+                             "with the address of a running node",
                          kNodeFailed);
     }
     if (start_all(source)) {

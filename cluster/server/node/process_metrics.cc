@@ -19,18 +19,19 @@ void write_host_metrics(PrometheusPage& page, const HostStats& counts) {
   page.one("ottla_sockets", "gauge", "Open connections.", counts.connections);
   page.one("ottla_sockets_accepted_total", "counter", "Connections accepted.", counts.accepted);
   page.one("ottla_sockets_rejected_total", "counter",
-           "Connections closed at once, because there were too many from their address or at their listener.",
+           "Connections closed immediately, because there were too many from their address or on their listener.",
            counts.rejected);
   page.one("ottla_sockets_accept_failures_total", "counter",
-           "Connections that had to wait because descriptors or memory were missing.", counts.accept_failed);
-  page.one("ottla_turns_total", "counter", "Turns of the event loop.", counts.turns);
+           "Connections that had to wait for lack of file descriptors or memory.", counts.accept_failed);
+  page.one("ottla_turns_total", "counter", "Event loop iterations.", counts.turns);
 }
 
 void write_http_metrics(PrometheusPage& page, const HttpServer::Counts& counts) {
-  page.one("ottla_http_connections", "gauge", "Open connections at the schema registry's port.", counts.connections);
-  page.one("ottla_http_requests_in_progress", "gauge", "Requests at that port that wait for their responses.",
-           counts.calls);
-  page.one("ottla_http_buffered_bytes", "gauge", "Requests and unsent responses at that port.", counts.buffered_size);
+  page.one("ottla_http_connections", "gauge", "Open connections on the schema registry's port.", counts.connections);
+  page.one("ottla_http_requests_in_progress", "gauge",
+           "Requests on the schema registry's port that are waiting for a response.", counts.calls);
+  page.one("ottla_http_buffered_bytes", "gauge",
+           "Size of the requests and unsent responses on the schema registry's port.", counts.buffered_size);
   page.one("ottla_http_requests_total", "counter", "Requests that were passed to the schema registry.",
            counts.requests);
   page.one("ottla_http_refused_total", "counter",
@@ -41,9 +42,10 @@ void write_http_metrics(PrometheusPage& page, const HttpServer::Counts& counts) 
 }
 
 void write_console_metrics(PrometheusPage& page, const console::Console::Counts& counts) {
-  page.one("ottla_console_sessions", "gauge", "Logins to the web console that have not ended.", counts.sessions);
+  page.one("ottla_console_sessions", "gauge", "Active web console sessions.", counts.sessions);
   page.one("ottla_console_requests_total", "counter", "Requests to the console's API.", counts.requests);
-  page.one("ottla_console_changes_total", "counter", "Those of them that have changed something.", counts.changes);
+  page.one("ottla_console_changes_total", "counter", "Requests to the console's API that changed something.",
+           counts.changes);
   page.one("ottla_console_failed_logins_total", "counter", "Logins to the console that were refused.",
            counts.failed_logins);
 }
@@ -68,15 +70,16 @@ void write_link_metrics(PrometheusPage& page, const LinkStats& counts) {
   by_kind("ottla_link_messages_total", "Messages between this node and others.", &LinkStats::Traffic::messages);
   by_kind("ottla_link_bytes_total", "Bytes of these messages.", &LinkStats::Traffic::bytes);
   const std::string round_trip = "ottla_link_round_trip_seconds";
-  page.describe(round_trip, "summary",
-                "Time until the other node acknowledged a message. An acknowledgement may wait 5 ms for others.");
+  page.describe(
+      round_trip, "summary",
+      "Time until the other node acknowledged a message. An acknowledgement may be delayed by 5 ms for batching.");
   page.value(round_trip + "_sum", "", counts.ack_time);
   page.value(round_trip + "_count", "", counts.acks);
 }
 
 void write_certificate_metrics(PrometheusPage& page, std::span<const ListenerKeys> listeners) {
   constexpr std::string_view kName = "ottla_certificate_expiry_timestamp_seconds";
-  page.describe(kName, "gauge", "When the certificate of a listener with TLS expires, in seconds since 1970.");
+  page.describe(kName, "gauge", "When a TLS listener's certificate expires, in seconds since 1970.");
   for (const ListenerKeys& keys : listeners) {
     if (keys.tls != nullptr)
       page.value(kName, PrometheusPage::label("listener", keys.listener), keys.expires_at.ms() / 1000);
@@ -90,15 +93,15 @@ void write_issuer_metrics(PrometheusPage& page, std::span<const std::unique_ptr<
   for (const auto& issuer : issuers)
     page.value(kFetched, PrometheusPage::label("listener", issuer->listener()), issuer->fetched_at().ms() / 1000);
   constexpr std::string_view kFailures = "ottla_jwks_fetch_failures_total";
-  page.describe(kFailures, "counter", "Requests for the keys of a token issuer that have failed.");
+  page.describe(kFailures, "counter", "Failed requests for a token issuer's keys.");
   for (const auto& issuer : issuers)
     page.value(kFailures, PrometheusPage::label("listener", issuer->listener()), issuer->failure_count());
 }
 
 void write_rotation_metrics(PrometheusPage& page, RotationStage stage) {
   page.one("ottla_ca_rotation_stage", "gauge",
-           "0: no rotation of the CAs is in progress. 1 and 2: the node still trusts the old CA for nodes. 3: it waits "
-           "for `ottla ca rotate --finish`. 4 and 5: it drops the old CA for clients.",
+           "0: no CA rotation is in progress. 1 and 2: the node still trusts the old CA for nodes. 3: it waits for "
+           "`ottla ca rotate --finish`. 4 and 5: it drops the old CA for clients.",
            static_cast<int>(stage));
 }
 

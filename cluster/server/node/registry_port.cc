@@ -121,7 +121,7 @@ void RegistryPort::handle(HttpCallId id, HttpRequest request, const ClientAddres
   };
   const auto member = std::ranges::max_element(members_, {}, rank);
   if (member == members_.end()) {
-    return port_->server.respond(id, registry::error_response(503, "No node of this process is running. Try again."));
+    return port_->server.respond(id, registry::error_response(503, "No node in this process is running. Try again."));
   }
   calls_.emplace(id.value(), member->handler);
   member->handler->queue_registry_request(id, std::move(request), address);

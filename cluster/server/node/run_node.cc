@@ -314,7 +314,7 @@ int run_node(const SettingsSource& source, MakeDevFaults make_faults, const Open
   const Instant begun = monotonic_now();
   LoadedSettings loaded = read_node_settings(source);
   if (dev_nodes == 1 && (!join_addresses(loaded.values).empty() || !initial_voters(loaded.values).empty()))
-    loaded.errors.emplace_back("--dev: is a cluster of its own, and the settings name other nodes; expects none");
+    loaded.errors.emplace_back("--dev: runs a standalone cluster, but the settings name other nodes; remove them");
   auto secure = prepare(loaded, source, node_count, nullptr);
   if (!secure.ok()) return secure.error();
   set_up_process(1);

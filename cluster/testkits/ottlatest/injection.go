@@ -4,10 +4,10 @@ package ottlatest
 
 // An Injection says which requests to hit, and how. A field with its zero value is not set.
 type Injection struct {
-	Error       string  `json:"error,omitempty"`       // Answers with this error, such as NOT_LEADER_OR_FOLLOWER, or 503 for the API SchemaRegistry.
+	Error       string  `json:"error,omitempty"`       // Responds with this error, such as NOT_LEADER_OR_FOLLOWER, or 503 for the SchemaRegistry API.
 	DelayMs     int     `json:"delayMs,omitempty"`     // Holds each request for this long.
 	ThrottleMs  int     `json:"throttleMs,omitempty"`  // Throttles the client for this long, as a quota does.
-	Drop        string  `json:"drop,omitempty"`        // Loses the request or the response. The connection closes after the delay, or 1 s.
+	Drop        string  `json:"drop,omitempty"`        // Drops the request or the response. The connection closes after the delay, or 1 s.
 	Disconnect  bool    `json:"disconnect,omitempty"`  // Closes the connection.
 	Applied     bool    `json:"applied,omitempty"`     // The request takes effect, and the fault hits only its response.
 	Times       int     `json:"times,omitempty"`       // Hits at most this many requests in the whole cluster.

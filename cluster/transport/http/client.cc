@@ -177,7 +177,7 @@ Result<std::optional<HttpUrl>, std::string> find_proxy(const HttpUrl& server) {
   auto proxy = HttpUrl::parse(text.find("://") == std::string::npos ? "http://" + text : text);
   if (proxy.ok() && !proxy->is_tls) return std::optional(std::move(*proxy));
   return Failure(
-      std::string("the proxy that the environment names is not valid; expects http://[user:password@]host[:port]"));
+      std::string("the proxy set in the environment is not valid; expects http://[user:password@]host[:port]"));
 }
 
 class HttpClient::Connection {
@@ -259,7 +259,7 @@ class HttpClient::Connection {
     if (!response.ok()) return Failure(HttpError{Kind::unreachable, response.error().text});
     if (response->status / 100 == 2) return {};
     return Failure(HttpError{response->status < 500 ? Kind::rejected : Kind::unreachable,
-                             "the proxy refuses the tunnel with the status " + std::to_string(response->status)});
+                             "the proxy refused the tunnel with status " + std::to_string(response->status)});
   }
 
   static bool is_end(Outcome outcome) { return outcome == Outcome::ended || outcome == Outcome::failed; }
@@ -360,7 +360,7 @@ Result<HttpResponse, HttpError> HttpClient::send(const HttpRequest& request, Dur
                                                  const std::function<bool()>& is_cancelled) {
   using Kind = HttpError::Kind;
   const auto fail = [this](HttpError error) {
-    error.text = options_.url.text() + (proxy_ ? " by the proxy " + proxy_->text() : "") + ": " + error.text;
+    error.text = options_.url.text() + (proxy_ ? " via the proxy " + proxy_->text() : "") + ": " + error.text;
     return Failure(std::move(error));
   };
   if (is_cancelled_) return fail({Kind::cancelled, "the request was cancelled"});

@@ -169,8 +169,8 @@ bool HttpParser::check_lines(const char* end) {
 
 bool HttpParser::check_head() {
   if (kind_ == Kind::request) message_.method = llhttp_method_name(static_cast<llhttp_method_t>(llhttp_->method));
-  if (llhttp_->http_major != 1) return fail(505, "the version of HTTP is neither 1.0 nor 1.1");
-  if (message_.method == "CONNECT") return fail(501, "this server is no proxy");
+  if (llhttp_->http_major != 1) return fail(505, "the HTTP version is neither 1.0 nor 1.1");
+  if (message_.method == "CONNECT") return fail(501, "this server is not a proxy");
   size_t length_count = 0;
   for (HttpField& header : message_.headers) {
     header.value.erase(header.value.find_last_not_of(" \t") + 1);

@@ -34,13 +34,13 @@ std::optional<HttpRefusal> check_request(const HttpRequest& request, bool needs_
                                          std::span<const std::string> host_names) {
   for (const std::string_view name : {"host", "origin", "authorization"}) {
     if (std::ranges::count(request.headers, name, &HttpField::name) > 1)
-      return HttpRefusal{400, "there is more than one header " + std::string(name)};
+      return HttpRefusal{400, "there is more than one " + std::string(name) + " header"};
   }
   const auto host = request.header("host");
-  if (!host && needs_host) return HttpRefusal{400, "the header Host is missing"};
+  if (!host && needs_host) return HttpRefusal{400, "the Host header is missing"};
   if (host && !is_known_host(*host, host_names)) {
-    return HttpRefusal{403, "the header Host has a name that this node does not know as its own; the setting " +
-                                std::string(settings::kHttpHostNames.name) + " adds names"};
+    return HttpRefusal{403, "the Host header has a name that this node does not recognize as its own; add it to " +
+                                std::string(settings::kHttpHostNames.name)};
   }
   if (!request.target.starts_with('/')) return HttpRefusal{400, "the target is not a path that begins with /"};
   if (request.method == "GET") return std::nullopt;
@@ -53,7 +53,7 @@ std::optional<HttpRefusal> check_request(const HttpRequest& request, bool needs_
   }
   if ((request.method == "POST" || !request.body.empty()) &&
       !is_json_media_type(request.header("content-type").value_or(""))) {
-    return HttpRefusal{415, "Content-Type is not that of JSON; expects application/json"};
+    return HttpRefusal{415, "Content-Type is not JSON; expects application/json"};
   }
   return std::nullopt;
 }

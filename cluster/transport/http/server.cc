@@ -14,7 +14,8 @@ namespace {
 
 constexpr size_t kHttpReadSize = 16 * limits::kKiB;
 constexpr size_t kHttpSmallReadSize = limits::kKiB;
-constexpr const char* kNoHttpMemory = "the request does not fit into this port's part of ottla.memory.budget.bytes now";
+constexpr const char* kNoHttpMemory =
+    "the request does not currently fit in this port's share of ottla.memory.budget.bytes";
 constexpr Duration kSweepPauseMin = Duration::from_ms(100);  // a sweep visits every connection
 constexpr std::string_view kContinue = "HTTP/1.1 100 Continue\r\n\r\n";
 
@@ -321,7 +322,7 @@ bool HttpServer::dispatch(Connection& connection) {
       check_request(request, !connection.is_version_1_0,
                     takes_any_host ? std::span(any_host) : std::span<const std::string>(options_.host_names));
   if (!refusal && connection.route == nullptr) {
-    refusal = HttpRefusal{404, "there is only"};
+    refusal = HttpRefusal{404, "the only paths are"};
     for (const HttpRoute& route : options_.routes) refusal->why += " " + route.path;
   }
   // Clients that leave without their responses could make any number of calls.

@@ -62,7 +62,7 @@ TokenSource::State TokenClient::current() {
   try {
     if (http_ != nullptr && !thread_.joinable()) thread_ = Thread([this] { keep_renewing(); });
   } catch (const std::system_error& error) {
-    return {.error = std::string("cannot get a token: no thread is left: ") + error.what()};
+    return {.error = std::string("cannot get a token: out of threads: ") + error.what()};
   }
   return {monotonic_now() < valid_until_ ? token_ : "", error_};
 }
@@ -130,7 +130,7 @@ Result<TokenClient::Token, std::string> TokenClient::request() {
   const JsonValue& body = parsed.ok() ? *parsed : none;
   const std::string provider = http_->url().text() + ": ";
   if (response->status != 200) {
-    std::string why = provider + "its response has the status " + std::to_string(response->status);
+    std::string why = provider + "it responded with status " + std::to_string(response->status);
     // Providers repeat the request in their errors, in any encoding. So only the codes of RFC 6749 go into logs.
     constexpr std::string_view kCodes[] = {"invalid_request",     "invalid_client",         "invalid_grant",
                                            "unauthorized_client", "unsupported_grant_type", "invalid_scope",
@@ -146,7 +146,7 @@ Result<TokenClient::Token, std::string> TokenClient::request() {
   const std::string_view digits = member_text(body, "expires_in");
   int64_t seconds = kAssumedTokenLifetime.s();
   std::from_chars(digits.data(), digits.data() + digits.size(), seconds);
-  if (seconds <= 0) return Failure(provider + "its token has expired already");
+  if (seconds <= 0) return Failure(provider + "its token has already expired");
   // A token has its times in whole seconds, so it may expire a second early.
   const Duration lifetime = std::min(Duration::from_s(seconds), kTokenUseMax);
   return Token{std::string(token), std::max(lifetime - Duration::from_s(1), lifetime / 2)};

@@ -86,7 +86,7 @@ Result<std::string, std::string> issue_certificate(const std::string& authority,
   }
   if (!succeeded || ssl.X509_sign(made.get(), issuer_key.get(), ssl.EVP_sha256()) == 0) {
     ssl.ERR_clear_error();
-    return Failure("OpenSSL cannot make a certificate for " + (names.empty() ? name : names));
+    return Failure("OpenSSL cannot create a certificate for " + (names.empty() ? name : names));
   }
   return pem_of(made.get());
 }
@@ -98,7 +98,7 @@ Result<KeyPair, std::string> make_key_pair() {
   const SslPtr<EVP_PKEY> key(ssl->EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"), ssl->EVP_PKEY_free);
   const MemoryBio public_key;
   if (key == nullptr || ssl->PEM_write_bio_PUBKEY(public_key.bio(), key.get()) != 1)
-    return Failure(std::string("OpenSSL cannot make a key"));
+    return Failure(std::string("OpenSSL cannot generate a key"));
   return KeyPair{pem_of(key.get()), public_key.written()};
 }
 
@@ -113,7 +113,7 @@ Result<std::string, std::string> make_ca(const std::string& name) {
 Result<void, std::string> check_host_name(const std::string& name) {
   const auto fits = [](unsigned char c) { return std::isalnum(c) != 0 || c == '.' || c == '-' || c == '_'; };
   if (is_ip_address(name) || (!name.empty() && name.size() < 254 && std::ranges::all_of(name, fits))) return {};
-  return Failure("\"" + name + "\" cannot stand in a certificate; expects a host's name or address, without a port");
+  return Failure("\"" + name + "\" cannot be used in a certificate; expects a host name or address, without a port");
 }
 
 Result<std::string, std::string> issue_server_certificate(const std::string& authority, const std::string& public_key,
@@ -159,8 +159,8 @@ std::vector<CertificateInfo> read_certificates(const std::string& text) {
 Result<std::string, std::string> keystore_to_pem(const std::string& store, const std::string& password) {
   if (store.starts_with("\xFE\xED\xFE\xED")) {
     return Failure(
-        std::string("is in Java's format JKS; this converts it: keytool -importkeystore -srckeystore FILE "
-                    "-destkeystore store.p12 -deststoretype PKCS12"));
+        std::string("is in Java's JKS format; convert it with: keytool -importkeystore -srckeystore FILE -destkeystore "
+                    "store.p12 -deststoretype PKCS12"));
   }
   if (store.find("-----BEGIN ") != store.npos) return store;
   OTTLA_TRY(const OpenSsl* ssl, OpenSsl::load());
@@ -181,8 +181,8 @@ Result<std::string, std::string> keystore_to_pem(const std::string& store, const
   if (read == nullptr) return Failure(std::string("expects PEM, which begins with -----BEGIN, or PKCS12"));
   if (!is_open)
     return Failure(
-        std::string("cannot be opened; is the store's password right? If it is, the store's cipher is too old, and "
-                    "this converts it: openssl pkcs12 -legacy -in FILE -nodes -out store.pem"));
+        std::string("cannot be opened; is the store's password right? If it is, the store's cipher is too old; convert "
+                    "it with: openssl pkcs12 -legacy -in FILE -nodes -out store.pem"));
   if (pem.empty()) return Failure(std::string("holds no certificate"));
   return pem;
 }

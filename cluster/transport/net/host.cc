@@ -173,8 +173,10 @@ void Host::accept_clients(Listener& listener, Instant now) {
     listener.not_before = is_over_quota ? now : available_at;
     if (!was_blocked && quotas_.is_at_total_limit(listener.name())) ++counts_.accept_failed;
     if (quotas_.is_at_total_limit(listener.name()) && rejection_log_.try_acquire(now)) {
-      sink_.warn("takes no more clients, because they have their share of the file descriptors. Raise `ulimit -n`",
-                 {{"connections", quotas_.count()}, {"suppressed", rejection_log_.take_suppressed_count()}});
+      sink_.warn(
+          "not accepting more clients, because they have used up their share of the file descriptors. Raise `ulimit "
+          "-n`",
+          {{"connections", quotas_.count()}, {"suppressed", rejection_log_.take_suppressed_count()}});
     }
     if (listener.not_before > now) return;
     auto accepted = listener.accept();

@@ -54,7 +54,7 @@ Result<SigningKey, std::string> SigningKey::read(std::string_view kind, const st
   made.key_.reset(ssl->d2i_PUBKEY_bio(MemoryBio(whole).bio(), nullptr), ssl->EVP_PKEY_free);
   made.is_rsa_ = is_rsa;
   ssl->ERR_clear_error();
-  if (made.key_ == nullptr) return Failure(std::string("its numbers are no key"));
+  if (made.key_ == nullptr) return Failure(std::string("its numbers do not form a valid key"));
   if (is_rsa && ssl->EVP_PKEY_get_bits(made.key_.get()) < kRsaBitsMin)
     return Failure(std::string("expects an RSA key of 2048 bits or more"));
   return made;

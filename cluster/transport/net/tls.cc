@@ -60,7 +60,7 @@ std::string use_key(SSL_CTX* context, const std::string& pem, const std::optiona
   if (key == nullptr) {
     (void)take_error();
     return password ? "the private key cannot be read; is its password right?"
-                    : "expects a private key in PEM; if it has a password, ssl.key.password must say it";
+                    : "expects a private key in PEM; if it has a password, set ssl.key.password";
   }
   const int taken = ssl.SSL_CTX_use_PrivateKey(context, key.get());
   if (taken == 1 && ssl.SSL_CTX_check_private_key(context) == 1) return "";
@@ -104,7 +104,7 @@ std::string use_protocols(SSL_CTX* context, bool enable_tls_1_2, bool enable_tls
       const auto name = find_cipher_suite(context, suite);
       if (!name.has_value()) {
         return "ssl.cipher.suites: " + ottla::quoted(suite) +
-               " is no cipher suite that OpenSSL offers here; expects IANA names, as TLS_AES_256_GCM_SHA384. "
+               " is not a cipher suite that OpenSSL offers here; expects IANA names, such as TLS_AES_256_GCM_SHA384. "
                "`openssl ciphers -stdname` lists them";
       }
       std::string& list = suite.find("_WITH_") == suite.npos ? of_1_3 : of_1_2;
@@ -112,7 +112,7 @@ std::string use_protocols(SSL_CTX* context, bool enable_tls_1_2, bool enable_tls
     }
     enable_tls_1_2 &= !of_1_2.empty() && ssl.SSL_CTX_set_cipher_list(context, of_1_2.c_str()) == 1;
     enable_tls_1_3 &= !of_1_3.empty() && ssl.SSL_CTX_set_ciphersuites(context, of_1_3.c_str()) == 1;
-    if (!enable_tls_1_2 && !enable_tls_1_3) return "ssl.cipher.suites: none is for a version of TLS that is enabled";
+    if (!enable_tls_1_2 && !enable_tls_1_3) return "ssl.cipher.suites: none of them works with an enabled TLS version";
     ssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_DH_AUTO, 1, nullptr);  // a server needs parameters for TLS_DHE_ suites
   }
   ssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, enable_tls_1_2 ? TLS1_2_VERSION : TLS1_3_VERSION, nullptr);
@@ -282,7 +282,7 @@ Result<std::shared_ptr<TlsClient>, std::string> TlsClient::make(const Options& o
   } else if (!options.trusted.empty()) {
     problem = trust(context, options.trusted);
   } else if (ssl.SSL_CTX_set_default_verify_paths(context) != 1) {
-    problem = "this system names no certificates to trust; ssl.truststore.location can";
+    problem = "this system has no trusted certificates; set ssl.truststore.location";
   }
   if (problem.empty() && !options.own.empty()) problem = use_certificates(context, options.own);
   if (problem.empty() && !options.own.empty()) problem = use_key(context, options.own, options.key_password);

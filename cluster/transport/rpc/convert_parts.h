@@ -155,7 +155,7 @@ inline void write_ids(const std::vector<BrokerId>& ids, capnp::List<int32_t>::Bu
 
 // Ends the reading of a message that no correct node sends.
 [[noreturn]] inline void reject_long_list() {
-  kj::throwFatalException(KJ_EXCEPTION(FAILED, "a list of a peer's message is too long"));
+  kj::throwFatalException(KJ_EXCEPTION(FAILED, "a list in a peer's message is too long"));
 }
 
 template <class List, class Read>

@@ -119,16 +119,16 @@ class PeerAuthenticator {
   // A member reports that this node is no member any more.
   virtual void on_membership_revoked(const std::string& /*why*/) {}
   virtual CertificateResponse serve(const NodeIdentity& /*asker*/, const CertificateRequest&) {
-    return {.refusal = "nobody serves here"};
+    return {.refusal = "this node does not serve such requests"};
   }
   // The response to a caller that has proved the bootstrap secret, if this node does not admit it now.
   virtual std::optional<CertificateResponse> defer_bootstrap(const CertificateRequest&) { return std::nullopt; }
   // A new node joins in two steps. This uses up its invitation, if it needs one, and returns how the controller is to register it.
   virtual Result<RegisterBroker, std::string> redeem(const CertificateRequest&) {
-    return Failure(std::string("nobody serves here"));
+    return Failure(std::string("this node does not serve such requests"));
   }
   virtual CertificateResponse admit(const CertificateRequest&, const ControllerResponse&) {
-    return {.refusal = "nobody serves here"};
+    return {.refusal = "this node does not serve such requests"};
   }
 
  protected:

@@ -394,7 +394,7 @@ std::string PeerLinks::compatibility_error(const PeerNode& other, BrokerId wante
   }
   if (other.founding != self_.founding) {
     return describe(other) + " and " + describe(self_) + " have the cluster id " + self_.cluster +
-           ", but belong to two clusters that were founded separately";
+           ", but belong to two clusters that were created separately";
   }
   if (other.recovery != self_.recovery) {
     const PeerNode& later = other.recovery > self_.recovery ? other : self_;
@@ -526,8 +526,9 @@ void PeerLinks::on_closed(PeerConnection& connection) {
     const bool was_rejected = why.empty() || connection.stream().error() == ECONNRESET;
     return close_unlinked(
         connection,
-        was_rejected ? "does not speak the protocol between nodes, or is secure and wants an invitation (ottla invite)"
-                     : why);
+        was_rejected
+            ? "does not speak the protocol between nodes, or is secure and requires an invitation (ottla invite)"
+            : why);
   }
   Peer& peer = peers_.at(connection.peer);
   if (peer.link != nullptr && peer.link->has(connection)) return link_ended(peer);
@@ -612,7 +613,7 @@ void PeerLinks::send_over_link(Peer& peer, const PeerMessage& message) {
   if (peer.link == nullptr) return;  // it has just ended
   Link& link = *peer.link;
   if (link.control->in_flight_size() + link.data->in_flight_size() > limits::kPeerInFlightSizeMax) {
-    sink_.warn("a node takes no messages, so its link is closed", {{"node", peer.id.value()}});
+    sink_.warn("a node is not reading its messages, so its link is closed", {{"node", peer.id.value()}});
     return link_ended(peer);
   }
   const PeerChannel channel = channel_of(message);
@@ -680,7 +681,7 @@ void PeerLinks::accept_message(PeerConnection& connection, uint64_t number, std:
                                         link.out_of_order_size > limits::kPeerInFlightSizeMax);
   const bool is_repeated = number != 0 && (number <= link.last_delivered || link.out_of_order.contains(number));
   if (!message.has_value() || is_repeated || exceeds_window) {
-    sink_.warn("a node breaks the protocol between nodes, so its link is closed", {{"node", peer.id.value()}});
+    sink_.warn("a node violated the protocol between nodes, so its link is closed", {{"node", peer.id.value()}});
     return on_closed(connection);
   }
   (&connection == link.data ? counts_.data_received : counts_.control_received).add(size);
@@ -745,7 +746,7 @@ void PeerLinks::describe_node(const std::string& address, Callback<NodeDescripti
     const auto node = read(received.getNode());
     const auto others = received.getOthers();
     if (!node.has_value() || others.size() > kDescribedPeersMax)
-      return close_unlinked(connection, "sends a malformed response");
+      return close_unlinked(connection, "sent a malformed response");
     NodeDescription description{.node = *node, .others = {}, .leader = BrokerId(received.getLeader())};
     for (const auto other : others) {
       std::string at = other.getAddress().cStr();
@@ -771,7 +772,7 @@ void PeerLinks::allocate_id(const std::string& address, RegisterBroker broker, C
     if (connection.is_closed) return;
     const auto message = read(received.getResponse());
     const auto* response = message.has_value() ? std::get_if<ControllerResponse>(&message->what) : nullptr;
-    if (response == nullptr) return close_unlinked(connection, "sends a malformed response");
+    if (response == nullptr) return close_unlinked(connection, "sent a malformed response");
     unlinked_.at(connection.number()).failed = nullptr;
     on_closed(connection);
     callback(*response);
@@ -810,7 +811,7 @@ void PeerLinks::on_describe(PeerConnection& connection, peer::PeerService::Descr
 }
 
 kj::Promise<void> PeerLinks::on_allocate_id(PeerConnection& connection, AllocateIdContext context) {
-  KJ_REQUIRE(authenticator_ == nullptr, "a secure cluster takes nodes by invitation");
+  KJ_REQUIRE(authenticator_ == nullptr, "a secure cluster admits nodes only by invitation");
   auto message = read(context.getParams().getRequest());
   const auto* request = message.has_value() ? std::get_if<ControllerRequest>(&message->what) : nullptr;
   const auto* broker = request == nullptr ? nullptr : std::get_if<RegisterBroker>(&request->what);
@@ -876,7 +877,7 @@ void PeerLinks::continue_handshakes() {
       stream.start_messages();
       if (on_handshake != nullptr) on_handshake(*connection);
     } else {
-      reject(*connection, "its certificate is not that of the node that is wanted: " + subject);
+      reject(*connection, "its certificate does not belong to the expected node: " + subject);
     }
   }
 }
@@ -892,7 +893,7 @@ std::string PeerLinks::identity_error(const PeerConnection& connection, const Pe
   const std::string node = "node " + std::to_string(claimed.id.value());
   if (!connection.identity)
     return node +
-           " was removed from the secure cluster, or never was in it; it needs an invitation and an empty data "
+           " was removed from the secure cluster, or was never in it; it needs an invitation and an empty data "
            "directory";
   const bool fits = connection.identity->id == claimed.id && connection.identity->cluster == claimed.cluster;
   return fits ? ""
@@ -923,7 +924,7 @@ void PeerLinks::send_certificate_request(const std::string& address, const Certi
                                                           const CertificateResponse& response) {
     if (connection.is_closed) return;
     if (needs_proofs && !has_valid_proof(connection, TlsSession::Side::server, response.proof))
-      return close_unlinked(connection, "has another bootstrap secret, or none");
+      return close_unlinked(connection, "has a different bootstrap secret, or none");
     unlinked_.at(connection.number()).failed = nullptr;
     on_closed(connection);
     callback(response);
@@ -939,7 +940,7 @@ void PeerLinks::send_certificate_request(const std::string& address, const Certi
         [&connection, on_response](auto&& received) { on_response(connection, read(received.getResponse())); },
         [this, &connection](kj::Exception&&) { on_closed(connection); }));
   };
-  if (!is_address(address)) return callback(Failure("\"" + address + "\" is no address"));
+  if (!is_address(address)) return callback(Failure("\"" + address + "\" is not a valid address"));
   const auto on_connected = [this, send_request, needs_proofs](PeerConnection& connection) {
     if (!needs_proofs) return send_request(connection);
     unlinked_.at(connection.number()).on_handshake = send_request;
@@ -983,7 +984,7 @@ kj::Promise<void> PeerLinks::on_certificate_request(PeerConnection& connection, 
         const auto admitted = authenticator_->admit(certificate_request, std::get<ControllerResponse>(received.what));
         // A thief of the old CA could have made the invitation.
         if (authenticator_->own_authority() != authority)
-          return respond({.refusal = "the CAs were replaced meanwhile"});
+          return respond({.refusal = "the CAs were replaced in the meantime"});
         return respond(admitted);
       });
 }

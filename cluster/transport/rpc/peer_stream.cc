@@ -229,7 +229,7 @@ size_t PeerStream::receive_messages() {
     make_room(size);
     const Read got = read(input_.free_space());
     has_ended_ = got.ended;
-    KJ_REQUIRE(got.cost <= received_max_, "an unauthenticated client sends too much");
+    KJ_REQUIRE(got.cost <= received_max_, "an unauthenticated client sent too much data");
     if (received_max_ != SIZE_MAX) received_max_ -= got.cost;
     if (got.size != 0) input_.received(got.size);
   }

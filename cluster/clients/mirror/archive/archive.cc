@@ -50,7 +50,7 @@ Future<std::string> Archive::get(const Part& part) {
     if (std::ssize(bytes) == part.size && crc32c(BytesView::of(bytes)) == part.crc) return bytes;
     const std::string why = std::ssize(bytes) == part.size ? "its checksum is wrong"
                                                            : "it has " + std::to_string(bytes.size()) +
-                                                                 " bytes, and not " + std::to_string(part.size);
+                                                                 " bytes instead of " + std::to_string(part.size);
     throw Error(ErrorCode::malformed, bucket->url(part.key) + " is damaged: " + why);
   };
   return with_retries<std::string>(host_, call, host_.now());

@@ -88,7 +88,8 @@ void ArchiveWriter::rewrite(Manifest& next, size_t first, size_t count, const Ar
       // The new records are still worth having.
       std::ranges::all_of(state.topics, is_later)
           ? void(indexes.erase(indexes.begin() + at))
-          : next.problems.push_back(std::string(error.what()) + ". --anew '.*' makes the next backups whole again");
+          : next.problems.push_back(std::string(error.what()) +
+                                    ". Use --anew '.*' to make the next backups complete again");
       return;
     }
   }
@@ -131,7 +132,8 @@ void ArchiveWriter::commit(Manifest next, const ArchivedState& state) {
   next.name = archive_.new_name(
       std::max({now, next.begun, manifest_.name.empty() ? now : manifest_.time() + Duration::from_ms(1)}), ".json");
   if (!archive_.list_manifests(manifest_.name).empty())
-    throw Error(ErrorCode::concurrent_transactions, "another backup has written to " + archive_.url() + " meanwhile");
+    throw Error(ErrorCode::concurrent_transactions,
+                "another backup has written to " + archive_.url() + " in the meantime");
   if (host_.wall() - committed_at_ > kUploadAgeMax)
     throw Error(ErrorCode::concurrent_transactions, "the backup was held up for more than an hour");
   Part part{std::string(kManifestsFolder) + "/" + next.name};

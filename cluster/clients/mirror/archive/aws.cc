@@ -106,7 +106,7 @@ std::string AwsEnvironment::endpoint(std::string_view service) {
 
 std::unique_ptr<HttpClient> AwsEnvironment::connect(const std::string& url, bool may_use_proxy) {
   auto parsed = HttpUrl::parse(url);
-  if (!parsed.ok()) throw Error(ErrorCode::invalid_argument, "an endpoint of AWS: " + parsed.error());
+  if (!parsed.ok()) throw Error(ErrorCode::invalid_argument, "invalid AWS endpoint: " + parsed.error());
   HttpClient::Options options{.url = std::move(*parsed), .may_use_proxy = may_use_proxy};
   if (const std::string bundle = aws_variable("AWS_CA_BUNDLE"); !bundle.empty() && options.url.is_tls) {
     auto tls = TlsClient::make({.trusted = read_named_file(bundle)});
@@ -146,9 +146,8 @@ AwsCredentials AwsEnvironment::ask_container_agent(const std::string& url) const
   const auto& [server, target] = *parsed;
   if (!server.is_tls && !is_loopback(server.host) && server.host != "169.254.170.2" &&
       server.host != "169.254.170.23" && server.host != "fd00:ec2::23") {
-    throw Error(ErrorCode::invalid_argument,
-                "AWS_CONTAINER_CREDENTIALS_FULL_URI names " + server.text() +
-                    "; expects https, loopback, or the address of the agent of ECS or EKS");
+    throw Error(ErrorCode::invalid_argument, "AWS_CONTAINER_CREDENTIALS_FULL_URI names " + server.text() +
+                                                 "; expects https, loopback, or the address of the ECS or EKS agent");
   }
   const std::string file = aws_variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
   const std::string token = file.empty() ? aws_variable("AWS_CONTAINER_AUTHORIZATION_TOKEN") : read_named_file(file);
@@ -190,10 +189,10 @@ AwsCredentials AwsEnvironment::credentials() {
   try {
     AwsCredentials found = find_credentials();
     if (found.access_key.empty() || found.secret_key.empty()) {
-      throw Error(ErrorCode::sasl_authentication_failed,
-                  "there are no credentials for S3 in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, in "
-                  "AWS_WEB_IDENTITY_TOKEN_FILE, in "
-                  "~/.aws/credentials, at a container's agent, or in the metadata of the instance");
+      throw Error(
+          ErrorCode::sasl_authentication_failed,
+          "there are no S3 credentials in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, in AWS_WEB_IDENTITY_TOKEN_FILE, "
+          "in ~/.aws/credentials, at the container agent, or in the instance metadata");
     }
     credentials_ = std::move(found);
   } catch (const Error&) {

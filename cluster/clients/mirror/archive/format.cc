@@ -115,7 +115,7 @@ class Field {
 
  private:
   [[nodiscard]] Error wrong() const {
-    return {ErrorCode::malformed, "its member " + std::string(name_) + " is missing or wrong"};
+    return {ErrorCode::malformed, "its member " + std::string(name_) + " is missing or invalid"};
   }
   [[nodiscard]] const std::vector<JsonValue>& list() const { return of(JsonValue::Kind::array).elements(); }
   [[nodiscard]] const JsonValue& of(JsonValue::Kind kind) const {
@@ -131,7 +131,7 @@ JsonValue parse_file(std::string_view text) {
   auto json = parse_json(text, {.value_count_max = limits::kArchiveJsonValuesMax});
   if (!json.ok()) throw Error(ErrorCode::malformed, "it is not JSON: " + json.error());
   if (Field(&*json, "format")["format"].number() != kArchiveFormat)
-    throw Error(ErrorCode::malformed, "it has the format of a later version of Ottla");
+    throw Error(ErrorCode::malformed, "it was written by a later version of Ottla");
   return std::move(*json);
 }
 

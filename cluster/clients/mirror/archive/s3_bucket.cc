@@ -47,7 +47,7 @@ class S3Bucket final : public Bucket {
                                                (after.empty() ? "" : "&start-after=" + percent_encode(start + after))},
                                    folder);
       if (xml.find("<ListBucketResult") == std::string::npos)
-        throw admin::Error(ErrorCode::malformed, http_->url().text() + " does not respond as S3 does");
+        throw admin::Error(ErrorCode::malformed, http_->url().text() + " does not appear to be an S3 endpoint");
       for (const std::string& key : xml_texts(xml, "Key")) {
         if (key.starts_with(start) && is_archive_name(key.substr(start.size())) && key > start + after)
           names.push_back(key.substr(start.size()));
@@ -135,8 +135,8 @@ std::shared_ptr<Bucket> open_s3_bucket(const std::string& location, std::functio
   if (path.starts_with('/') || path.find("//") != std::string::npos || path.find("./") != std::string::npos ||
       !std::ranges::all_of(path, is_plain))
     throw admin::Error(ErrorCode::invalid_argument,
-                       "an archive in S3 is s3://BUCKET/PREFIX, of letters, digits, '.', '_', '-' and '/'. Credentials "
-                       "come from the variables AWS_*");
+                       "an S3 archive must be s3://BUCKET/PREFIX, using letters, digits, '.', '_', '-' and '/'. "
+                       "Credentials come from the AWS_* variables");
   const size_t slash = path.find('/');
   return std::make_shared<S3Bucket>(path.substr(0, slash), path.substr(slash + 1), std::move(is_cancelled));
 }

@@ -190,7 +190,7 @@ TEST_F(CopyRules, a_topic_of_the_target_is_refused_and_untouched) {
   write({"a"});
   create(&SimProcess::target);
   clusters.write(clusters.target, t, {"own"});
-  EXPECT_THAT(mirror_for_a_while().error, HasSubstr("has t already, and not as a mirror"));
+  EXPECT_THAT(mirror_for_a_while().error, HasSubstr("already has t, but not as a mirror"));
   backup();
   EXPECT_THAT(restore_all().error, HasSubstr("never overwrites a topic"));
   EXPECT_EQ(copied(), "0=own");
@@ -208,11 +208,11 @@ TEST_F(CopyRules, a_source_that_was_truncated_and_has_grown_again_is_not_continu
   write({"other"});
   write({"c"});
   EXPECT_THAT(mirror_for_a_while().warnings,
-              HasSubstr("t-0: " + std::string(kSourceTruncated) + ", or is another log"));
+              HasSubstr("t-0: " + std::string(kSourceTruncated) + ", or is a different log"));
   EXPECT_THAT(promote_all().error, HasSubstr("cannot promote partition t-0"));
   EXPECT_EQ(copied(), "0=a1=b") << "two histories are mixed";
-  EXPECT_THAT(backup().problems, testing::ElementsAre(HasSubstr("is another log")));
-  EXPECT_THAT(verify().differences, testing::ElementsAre(HasSubstr("offset 1 has another record")));
+  EXPECT_THAT(backup().problems, testing::ElementsAre(HasSubstr("is a different log")));
+  EXPECT_THAT(verify().differences, testing::ElementsAre(HasSubstr("offset 1 has a different record")));
   BackupOptions anew;
   anew.anew = TopicFilter();
   EXPECT_THAT(backup(anew).problems, testing::IsEmpty());
@@ -227,7 +227,7 @@ TEST_F(CopyRules, a_topic_that_was_created_again_is_a_new_one) {
   mirror_for_a_while();
   const Manifest before = backup();
   remove(&SimProcess::source);
-  EXPECT_THAT(mirror_for_a_while().warnings, HasSubstr("the source has no such topic any more"));
+  EXPECT_THAT(mirror_for_a_while().warnings, HasSubstr("the topic no longer exists at the source"));
   create(&SimProcess::source);
   write({"x", "y"});
   write({"z"});
@@ -251,12 +251,12 @@ TEST_F(CopyRules, a_copy_that_retention_has_overtaken_says_so_and_goes_on) {
   backup();
   write({"b", "c", "d"});
   delete_below(3);
-  EXPECT_THAT(mirror_for_a_while().warnings, HasSubstr("deleted the offsets 1 to 2 before they were copied"))
+  EXPECT_THAT(mirror_for_a_while().warnings, HasSubstr("deleted offsets 1 to 2 before they were copied"))
       << "a gap is not reported";
   EXPECT_EQ(copied(), "3=d");
   clusters.run(Duration::from_s(1));
   backup();
-  EXPECT_THAT(warnings, HasSubstr("deleted the offsets 1 to 2"));
+  EXPECT_THAT(warnings, HasSubstr("deleted offsets 1 to 2"));
   remove(&SimProcess::target);
   EXPECT_THAT(restore_all(clusters.wall() + Duration::from_ms(-500)).warnings, HasSubstr("t-0 ends at offset 1"));
   EXPECT_EQ(copied(), "0=a") << "a restored log has a hole";
@@ -335,7 +335,7 @@ TEST_F(CopyRules, a_manifest_that_lacks_an_index_leaves_no_gap) {
   Manifest manifest = backup();
   manifest.indexes.clear();
   clusters.bucket->files["manifests/" + manifest.name] = encode(manifest);
-  EXPECT_THAT(restore_all().error, HasSubstr("its indexes lack the offsets 0 to 0 of partition t-0"))
+  EXPECT_THAT(restore_all().error, HasSubstr("its indexes lack offsets 0 to 0 of partition t-0"))
       << "a gap goes unnoticed";
 }
 
@@ -432,7 +432,8 @@ TEST_F(CopyRules, verify_finds_records_that_were_deleted_only_at_the_target) {
   delete_below(1);
   mirror_for_a_while();
   roll_source_back(before);
-  EXPECT_THAT(verify().differences, testing::ElementsAre(HasSubstr("lacks the offsets below 1"))) << "verify is blind";
+  EXPECT_THAT(verify().differences, testing::ElementsAre(HasSubstr("is missing the offsets below 1")))
+      << "verify is blind";
 }
 
 TEST_F(CopyRules, no_client_deletes_records_of_a_mirror) {
@@ -455,7 +456,7 @@ TEST_F(CopyRules, verify_finds_a_forgotten_producer_of_a_compacted_topic) {
 TEST_F(CopyRules, verify_finds_a_source_that_was_created_again) {
   mirror_for_a_while();
   make_compacted();
-  EXPECT_THAT(verify().differences, testing::ElementsAre(HasSubstr("the mirror of another topic")));
+  EXPECT_THAT(verify().differences, testing::ElementsAre(HasSubstr("the mirror of a different topic")));
 }
 
 TEST_F(CopyRules, a_mistyped_expression_is_named_and_makes_no_empty_backup) {
@@ -478,7 +479,7 @@ TEST_F(CopyRules, a_gap_after_a_backup_of_an_empty_partition_is_reported) {
   write({"a", "b"});
   delete_below(1);
   backup();
-  EXPECT_THAT(warnings, HasSubstr("deleted the offsets 0 to 0"));
+  EXPECT_THAT(warnings, HasSubstr("deleted offsets 0 to 0"));
   EXPECT_EQ(mirror_for_a_while().warnings, "");  // a first copy has missed nothing
 }
 
@@ -549,7 +550,7 @@ TEST_F(CopyRules, a_group_that_has_gone_on_at_the_target_is_not_rewound) {
   mirror_for_a_while();
   commit(&SimProcess::target, 3);
   mirror_for_a_while();
-  EXPECT_THAT(promote_all().warnings, HasSubstr("group g has members at the target or is further there"));
+  EXPECT_THAT(promote_all().warnings, HasSubstr("group g has members at the target or is further ahead there"));
   EXPECT_EQ(committed(), Offset(3)) << "the group would repeat records";
 }
 

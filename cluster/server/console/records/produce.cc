@@ -79,8 +79,7 @@ std::string produce(Call& call, const admin::Arguments& given) {
   while (!queue->take(events, monotonic_now() + kStep)) {
     call.check_open();
     if (monotonic_now() >= deadline)
-      throw admin::Error(ErrorCode::timed_out,
-                         "the record was not acknowledged in time. It may be written all the same");
+      throw admin::Error(ErrorCode::timed_out, "the record was not acknowledged in time. It may still be written");
   }
   if (const auto code = static_cast<ErrorCode>(events.codes.front()); code != ErrorCode::none)
     throw events.texts.empty() ? admin::response_error(code, "topic " + topic)

@@ -45,7 +45,7 @@ struct Cursor {
       is_valid = static_cast<bool>(words >> index >> start >> end) && start >= 0 && end >= 0;
       cursor.ranges[index] = {Offset(start), Offset(end)};
     }
-    if (!is_valid) admin::Arguments::refuse(argument, "the text that an earlier result had");
+    if (!is_valid) admin::Arguments::refuse(argument, "the cursor from an earlier result");
     return cursor;
   }
   [[nodiscard]] std::string text() const {

@@ -162,13 +162,13 @@ TEST(SeveralNodes, find_their_data_again) {
   }
 
   options.node_count = 2;
-  EXPECT_THAT(error_of(options), HasSubstr("has the data of at least 3 nodes"));
+  EXPECT_THAT(error_of(options), HasSubstr("holds the data of at least 3 nodes"));
   options.node_count = 1;
   EXPECT_THAT(error_of(options), HasSubstr("has the data of several nodes"));
   options.node_count = 4;
   EXPECT_EQ(error_of(options), "");
   options.node_count = 3;
-  EXPECT_THAT(error_of(options), HasSubstr("has the data of at least 4 nodes"));
+  EXPECT_THAT(error_of(options), HasSubstr("holds the data of at least 4 nodes"));
 }
 
 TEST(SeveralNodes, cannot_use_the_directory_of_a_single_node) {
@@ -176,7 +176,7 @@ TEST(SeveralNodes, cannot_use_the_directory_of_a_single_node) {
   ClusterOptions options{.settings = {{"log.dirs", directory / "data"}}, .log = {}};
   EXPECT_EQ(error_of(options), "");
   options.node_count = kNodes;
-  EXPECT_THAT(error_of(options), HasSubstr("has the data of one node"));
+  EXPECT_THAT(error_of(options), HasSubstr("holds the data of a single node"));
 }
 
 TEST(SeveralNodes, reject_invalid_node_counts_and_settings) {

@@ -105,7 +105,7 @@ void write_error(RequestContext& context, const wire::Schema& schema, void* entr
     if (name == "errorCode" || name == "partitionErrorCode" || name == "acknowledgeErrorCode") {
       wire::set_value(member, error);
     } else if (name == "errorMessage") {
-      wire::set_value(member, context.arena().copy("A fault has injected " + std::string(error_name(error)) + "."));
+      wire::set_value(member, context.arena().copy(std::string(error_name(error)) + " was injected by a fault."));
     } else if (name == "records") {
       wire::set_value(member, wire::Records());  // librdkafka cannot read null here
     } else if (name == "currentLeader") {

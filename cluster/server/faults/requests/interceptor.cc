@@ -38,7 +38,7 @@ class ExchangeQueue {
     bool has_moved = false;
     for_each_unblocked([&](Exchange& exchange) {
       if (exchange.due() == Instant::never() || (is_running && exchange.due() > now)) return;
-      is_running || !exchange.holds_request() ? exchange.step() : exchange.close("the broker stops");
+      is_running || !exchange.holds_request() ? exchange.step() : exchange.close("the broker is stopping");
       has_moved = true;
     });
     const auto has_closed = [](const auto& exchange) { return exchange->ends_connection() && exchange->is_done(); };

@@ -65,7 +65,7 @@ Result<LockedDirectory, StartError> make_new_directory(const std::string& first)
     if (found.disk != nullptr) return found;
   }
   return Failure(StartError{"log.dirs: " + first + " and the next " + std::to_string(kDirectoriesMax - 1) +
-                                " directories of that name are in use; name another one",
+                                " directories of that name are in use; choose another",
                             ErrorCode::bad_setting});
 }
 

@@ -153,8 +153,9 @@ Result<std::vector<SettingValues>, SettingError> divide_settings(const SettingVa
   for (const std::string_view name : kPerNodeSettings) {
     if (all.source(name) != ConfigSource::static_broker) continue;
     return Failure(SettingError{ErrorCode::bad_setting,
-                                std::string(name) + ": is for a node that has a process to itself; expects no value, " +
-                                    "because nodes that share one are numbered from 1 and know each other"});
+                                std::string(name) +
+                                    ": applies only to a node with its own process; leave it unset, because nodes "
+                                    "that share a process are numbered from 1 and know each other"});
   }
   std::vector<SettingValues> divided;
   for (size_t index = 0; index < node_count; ++index) {

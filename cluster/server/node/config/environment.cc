@@ -84,7 +84,7 @@ std::optional<std::string> setting_of_variable(std::string_view variable, std::s
 UnknownVariable explain_unknown_variable(std::string_view variable, std::string_view setting) {
   const std::string_view nearest = nearest_setting(SettingScope::node, setting);
   const bool is_for_java = variable.ends_with("_OPTS") || has_part(variable, "_JMX_") || has_part(variable, "LOG4J");
-  if (is_for_java) return {std::string(variable) + " has no effect: it is for the JVM, and there is none"};
+  if (is_for_java) return {std::string(variable) + " has no effect: it configures the JVM, which Ottla does not use"};
   const std::string hint = nearest.empty() ? "" : "; the nearest is " + variable_of(nearest);
   return {std::string(variable) + ": there is no setting " + quoted(setting) + hint,
           is_about_security(setting) || (has_part(setting, ".") && is_about_security(nearest))};

@@ -36,7 +36,7 @@ class SettingsLoader {
     for (const std::string& assignment : source_.assignments) assign(assignment);
     report_unknown_variables();
     if (source_.port && is_set(settings::kListeners))
-      loaded_.errors.emplace_back("--port: the setting listeners names the ports; expects only one of the two");
+      loaded_.errors.emplace_back("--port: the listeners setting already specifies the ports; use only one of the two");
     if (adds_listeners && loaded_.errors.empty() && !is_set(settings::kListeners)) complete_listeners();
     return std::move(loaded_);
   }

@@ -24,7 +24,7 @@ Result<FileDescriptor, NetError> listen_with_port_fallback(const Endpoint& endpo
   }
   if (is_taken()) socket = listen_at(endpoint.host, 0, options);
   if (socket.ok()) {
-    sink.info("takes another port, because one is in use",
+    sink.info("using another port, because one is in use",
               {{"listener", endpoint.name}, {"in_use", endpoint.port}, {"port", local_port(*socket)}});
   }
   return socket;
@@ -64,7 +64,7 @@ Result<std::vector<BoundListener>, StartError> bind_listeners(const SettingValue
       StartError error = cannot_listen("listener " + endpoint.name, socket.error());
       const bool is_default = node.source(settings::kListeners.name) == ConfigSource::default_config;
       if (is_default && error.code == ErrorCode::address_in_use) {
-        error.text += ". If a node runs there, this one can join it: ottla node --join localhost:9093";
+        error.text += ". If a node is running there, this one can join it: ottla node --join localhost:9093";
       }
       return Failure(std::move(error));
     }

@@ -45,7 +45,8 @@ Result<std::string, std::string> resolve_references(std::string_view value, std:
     value.remove_prefix(begin);
     const size_t colon = value.find(':');
     const size_t end = value.find('}');
-    if (end == std::string_view::npos) return Failure(std::string(value.substr(0, colon + 1)) + " lacks its }");
+    if (end == std::string_view::npos)
+      return Failure(std::string(value.substr(0, colon + 1)) + " is missing its closing }");
     const std::string target(value.substr(colon + 1, end - colon - 1));
     const bool is_variable = value.starts_with("${env:");
     const auto text = is_variable ? read_variable_reference(target) : read_file_reference(target);

@@ -53,7 +53,8 @@ void LocalLinks::start(PeerNode self, PeerListener& listener) {
 }
 
 void LocalLinks::take(AcceptedSocket connection) {
-  sink_.warn("refused a node of another process: this cluster runs in one", {{"address", connection.address.text}});
+  sink_.warn("refused a node from another process: this cluster runs in a single process",
+             {{"address", connection.address.text}});
 }
 
 void LocalLinks::receive(BrokerId from, PeerMessage&& message) {

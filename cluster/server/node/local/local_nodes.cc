@@ -20,13 +20,14 @@ Result<void, StartError> check_node_directory(Disk& disk, size_t node_count) {
   for (const DirectoryEntry& entry : *entries) {
     if (entry.name == "meta.properties") {
       return Failure(StartError{std::string(disk.name()) +
-                                    ": has the data of one node, and several cannot use it; expects another " +
-                                    "directory in log.dirs, or these data in its folder " + node_directory_name(1),
+                                    ": holds the data of a single node, which several nodes cannot share; set log.dirs "
+                                    "to another directory, or move the data into its subfolder " +
+                                    node_directory_name(1),
                                 ErrorCode::bad_setting});
     }
     if (const size_t number = node_number(entry.name); number > node_count) {
-      return Failure(StartError{std::string(disk.name()) + ": has the data of at least " + std::to_string(number) +
-                                    " nodes; expects to be opened with as many, not with " + std::to_string(node_count),
+      return Failure(StartError{std::string(disk.name()) + ": holds the data of at least " + std::to_string(number) +
+                                    " nodes; open it with that many, not " + std::to_string(node_count),
                                 ErrorCode::bad_setting});
     }
   }
@@ -46,7 +47,7 @@ Result<void, StartError> check_descriptor_limit(size_t node_count, size_t for_ea
   const size_t limit = os::descriptor_limit();
   if (limit >= needed) return {};
   return Failure(StartError{std::to_string(node_count) + " nodes need at least " + std::to_string(needed) +
-                                " file descriptors, and the process may have " + std::to_string(limit) +
+                                " file descriptors, but the process is limited to " + std::to_string(limit) +
                                 "; raise the limit (ulimit -n)",
                             ErrorCode::out_of_resources});
 }
@@ -122,9 +123,9 @@ Result<void, StartError> LocalNodes::add() {
     const std::string own(options_.settings->get(settings::kLogDirs).next().value_or(""));
     if (!options_.ephemeral) {
       return Failure(StartError{own +
-                                    ": has the data of one node, and several need a folder each. Close the cluster, " +
-                                    "move all but ottla.secure into a new folder " + node_directory_name(1) +
-                                    " there, and open it with 2 nodes",
+                                    ": holds the data of a single node, but several nodes need a folder each. Close "
+                                    "the cluster, move everything except ottla.secure into a new folder " +
+                                    node_directory_name(1) + " there, and open it with 2 nodes",
                                 ErrorCode::invalid_state});
     }
     // In a temporary directory, even a single node has its folder.

@@ -10,7 +10,7 @@ std::string why_not_in_sync(const LocalNodes& nodes, const PartitionImage& parti
   // The only node of a cluster may have any id.
   const size_t number = nodes.count() == 1 ? 1 : static_cast<size_t>(replica.value());
   const Node* node = number <= nodes.count() ? nodes.node(number) : nullptr;
-  if (node == nullptr) return "does not run";
+  if (node == nullptr) return "is not running";
   if (node->paused()) return "is paused";
   const auto isr = partition.isr();
   if (std::find(isr.begin(), isr.end(), replica) == isr.end()) return "is not in sync";

@@ -23,19 +23,19 @@ void StartupLogger::turn(Instant now) {
   log_at_ = now + kLogInterval;
   const BrokerId leader = node_.broker().quorum().leader;
   if (leader == kNoBroker && node_.broker().voters().empty()) {
-    sink_.info("waits for a node that knows the leader of the metadata quorum");
+    sink_.info("waiting for a node that knows the leader of the metadata quorum");
   } else if (leader == kNoBroker) {
-    sink_.info("waits for a majority of the metadata quorum's voters", {{"voters", voters()}});
+    sink_.info("waiting for a majority of the metadata quorum's voters", {{"voters", voters()}});
   } else {
-    sink_.info("waits for its registration with the controller", {{"controller", leader.value()}});
+    sink_.info("waiting to register with the controller", {{"controller", leader.value()}});
   }
 }
 
 void StartupLogger::end() {
   is_finished_ = true;
-  std::string_view what = "has rejoined its cluster";
-  if (node_.origin() == NodeOrigin::bootstrapped) what = "has bootstrapped a cluster";
-  if (node_.origin() == NodeOrigin::joined) what = "has joined a cluster";
+  std::string_view what = "rejoined its cluster";
+  if (node_.origin() == NodeOrigin::bootstrapped) what = "bootstrapped a cluster";
+  if (node_.origin() == NodeOrigin::joined) what = "joined a cluster";
   sink_.info(what, {{"cluster", node_.broker().cluster_id()},
                     {"node", settings_.get(settings::kNodeId)},
                     {"voters", voters()},

@@ -29,11 +29,11 @@ Result<void, std::string> BootstrapSecret::refresh() {
     const std::string name = std::string(settings::kBootstrapSecretFile.name) + ": " + path_;
     std::error_code ignored;  // reading reports it
     if (std::filesystem::is_other(path_, ignored)) {
-      secret_ = Failure(name + " cannot be read again and again; expects a regular file");
+      secret_ = Failure(name + " cannot be read repeatedly; expects a regular file");
     } else if (secret_ = read_secret_file(settings::kBootstrapSecretFile.name, path_);
                secret_.ok() && secret_->size() < kSizeMin) {
-      secret_ = Failure(name + " has too short a secret; expects at least " + std::to_string(kSizeMin) +
-                        " random characters, as from `openssl rand -hex 32`");
+      secret_ = Failure(name + " has a secret that is too short; expects at least " + std::to_string(kSizeMin) +
+                        " random characters, such as from `openssl rand -hex 32`");
     }
   }
   if (!secret_.ok()) return Failure(secret_.error());

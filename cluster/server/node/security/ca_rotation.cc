@@ -39,7 +39,7 @@ Result<void, std::string> check_all_respond(const CaRotation::Members& members) 
       return std::ranges::count(member.state.members, one) != 0;
     };
     if (member.state.members.size() != members.size() || !std::ranges::all_of(members, is_known))
-      return held_up_by(member, "it knows other members of the cluster than this node");
+      return held_up_by(member, "it disagrees with this node about the cluster's members");
   }
   return {};
 }
@@ -63,7 +63,7 @@ Result<CaRotation::Members, std::string> CaRotation::survey() const {
   Member own;
   OTTLA_TRY(own.address, secrets_.read(secure_file::kAddress));
   const auto view = call(own, {.what = What::describe_rotation});
-  if (!view.ok()) return Failure("the node of this directory does not describe its state: " + view.error());
+  if (!view.ok()) return Failure("the node in this directory did not report its state: " + view.error());
   Members members;
   for (const bool votes : {true, false}) {
     for (const RotationState::Member& known : view->rotation.members) {
@@ -100,8 +100,7 @@ Result<void, std::string> CaRotation::take_step_on_all(const Members& members, W
 // Each attempt has new CAs, and begins with the same node as issue_certificates(). So of two runs at once, only one gets
 // beyond that node.
 Result<void, std::string> CaRotation::trust_new_ca(const Members& members, const NodeKeys& own) {
-  if (!own.holds_ca_keys())
-    return Failure(std::string("this node lacks the keys of the CAs; expects to run on a voter"));
+  if (!own.holds_ca_keys()) return Failure(std::string("this node lacks the CA keys; run the command on a voter"));
   OTTLA_TRY(NewAuthorities made, NewAuthorities::make(make_password(entropy_).substr(0, 8)));
   OTTLA_TRY(const CertificateInfo info, read_certificate(made.for_nodes));
   for (const Member& member : members)
@@ -115,7 +114,7 @@ Result<void, std::string> CaRotation::issue_certificates(const Members& members,
   const Member* ahead = find_in_stages(members, uses_node_ca, uses_node_ca);
   if (ahead != nullptr && ahead->state.newest_authority != authority_) {
     if (own.stage() != uses_node_ca || !own.holds_ca_keys()) {
-      return Failure("this node lacks the keys of the new CAs; expects to run on node " +
+      return Failure("this node lacks the keys of the new CAs; run the command on node " +
                      std::to_string(ahead->id.value()));
     }
     authority_ = own.own_authority();
@@ -140,19 +139,19 @@ CaRotation::Progress CaRotation::replace_node_ca(const Members& members) {
   OTTLA_TRY(const NodeKeys own, NodeKeys::read(secrets_));
   // A thief can take steps between ours, with CAs of his own.
   if (!continues_ && own.stage() >= uses_node_ca && own.newest_authority() != authority_)
-    return Failure(std::string(
-        "this node has got new CAs from somebody else, such as a second `ottla ca rotate`. After a theft, finish that "
-        "rotation and begin another"));
+    return Failure(
+        std::string("this node received new CAs from elsewhere, such as a second `ottla ca rotate`. If keys were "
+                    "stolen, finish that rotation and start another"));
   // A thief can claim any stage. So this node's files and the members' certificates have to confirm it.
   const Member* ahead = find_in_stages(members, awaits_clients, uses_client_ca);
   if (ahead != nullptr && own.stage() == none)
-    return held_up_by(*ahead, "it is in the last steps of a rotation; expects --finish");
+    return held_up_by(*ahead, "it is in the last steps of a rotation; use --finish");
   if (own.stage() >= awaits_clients && find_in_stages(members, trusts_node_ca, uses_node_ca) == nullptr)
     return Progress(std::nullopt);
   if (find_in_stages(members, none, trusts_node_ca) == nullptr) {
     for (const Member& member : members) {
       if (member.identity.authority != own.newest_authority())
-        return held_up_by(member, "it presents no certificate of the new CA");
+        return held_up_by(member, "it does not present a certificate from the new CA");
     }
     OTTLA_TRY_DONE(take_step_on_all(members, What::drop_node_ca, uses_node_ca));
     return Progress("All nodes have dropped the old CA for nodes.");
@@ -169,13 +168,13 @@ CaRotation::Progress CaRotation::replace_node_ca(const Members& members) {
     return Progress("All nodes trust a new CA for nodes.");
   }
   OTTLA_TRY_DONE(issue_certificates(members, own));
-  return Progress("All nodes have a certificate of the new CA for nodes.");
+  return Progress("All nodes have a certificate from the new CA for nodes.");
 }
 
 CaRotation::Progress CaRotation::replace_client_ca(const Members& members) const {
   OTTLA_TRY_DONE(check_all_respond(members));
   if (const Member* behind = find_in_stages(members, trusts_node_ca, uses_node_ca))
-    return held_up_by(*behind, "it still trusts the old CA for nodes; expects a run without --finish first");
+    return held_up_by(*behind, "it still trusts the old CA for nodes; run without --finish first");
   if (find_in_stages(members, awaits_clients, renews) != nullptr) {
     OTTLA_TRY_DONE(take_step_on_all(members, What::use_client_ca, awaits_clients));
     OTTLA_TRY_DONE(take_step_on_all(members, What::use_client_ca, renews));

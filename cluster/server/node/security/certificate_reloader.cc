@@ -87,9 +87,9 @@ void CertificateReloader::take(ListenerKeys& keys, const ListenerKeys::Files& re
   }
   if (!has_changed) return;
   if (const auto renewed = keys.renew(settings_); renewed.ok()) {
-    sink_.info("uses new certificates or keys", {{"listener", keys.listener}});
+    sink_.info("loaded new certificates or keys", {{"listener", keys.listener}});
   } else {
-    sink_.warn("a new certificate or key cannot be used, so the old one stays",
+    sink_.warn("a new certificate or key cannot be used, so the old one stays in use",
                {{"listener", keys.listener}, {"why", renewed.error()}});
   }
 }

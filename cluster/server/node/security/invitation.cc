@@ -32,7 +32,8 @@ Result<Token, std::string> read_token(std::string text) {
   std::istringstream(text) >> first >> id >> token.controller.admitted >> token.fingerprint >> token.secret;
   token.controller.id = BrokerId(id);
   if (first == "ottla" && !token.secret.empty()) return token;
-  return Failure(std::string("the token is not complete; expects all that `ottla invite` has printed, from ottla- on"));
+  return Failure(
+      std::string("the token is incomplete; copy everything that `ottla invite` printed, starting at ottla-"));
 }
 
 Result<CertificateResponse, std::string> redeem_token(const Token& token, const std::vector<std::string>& addresses,
@@ -43,11 +44,12 @@ Result<CertificateResponse, std::string> redeem_token(const Token& token, const 
   for (const std::string& address : addresses) {
     auto response = client.send(address, request);
     if (response.ok() && response->refusal.empty()) return response;
-    if (response.ok()) return Failure("cannot join: " + response->refusal + " (`ottla invite` makes a new invitation)");
+    if (response.ok())
+      return Failure("cannot join: " + response->refusal + " (`ottla invite` creates a new invitation)");
     errors += response.error() + "; ";
   }
   return Failure("cannot join: " + errors + "the token is for node " + std::to_string(token.controller.id.value()) +
-                 " of its cluster, at the address that `ottla invite` has printed");
+                 " of its cluster, at the address that `ottla invite` printed");
 }
 
 }  // namespace
@@ -61,7 +63,7 @@ Result<Invitation, std::string> invite(const SecretsDirectory& secrets, Entropy&
   auto response = client.send(address, request);
   if (response.ok() && !response->refusal.empty() && !response->controller.empty())
     response = client.send(response->controller, request);
-  if (!response.ok()) return Failure("does the node run? " + response.error());
+  if (!response.ok()) return Failure("is the node running? " + response.error());
   if (!response->refusal.empty()) return Failure(response->refusal);
   const Token token{client.callee(), client.callee().authority, secret};
   return Invitation{token.text(), response->controller};

@@ -48,7 +48,7 @@ Instant JwksFetcher::next_deadline() const {
 
 void JwksFetcher::turn(Instant now) {
   if (has_result_) take_result(now);
-  end_waits(now - kWaitMax, "the issuer has not sent its keys in time");
+  end_waits(now - kWaitMax, "the issuer did not send its keys in time");
   if (!ended_waits_.empty()) in_broker_([this] { resume_some(); });
   if (now >= next_request()) begin_request(monotonic_now());
 }
@@ -63,7 +63,7 @@ void JwksFetcher::begin_request(Instant now) {
   try {
     thread_ = Thread([this, finish] { finish(request()); });
   } catch (const std::system_error& error) {
-    finish(Failure(std::string("no thread is left: ") + error.what()));
+    finish(Failure(std::string("out of threads: ") + error.what()));
   }
 }
 
@@ -72,8 +72,7 @@ JwksFetcher::Keys JwksFetcher::request() {
       {.method = "GET", .target = endpoint_.target, .headers = {{"accept", "application/json"}}}, kRequestTimeout);
   if (!response.ok()) return Failure(response.error().text);
   const std::string issuer = http_.url().text() + ": ";
-  if (response->status != 200)
-    return Failure(issuer + "its response has the status " + std::to_string(response->status));
+  if (response->status != 200) return Failure(issuer + "it responded with status " + std::to_string(response->status));
   Keys keys = read_jwks(response->body);
   if (keys.ok() && !keys->empty()) return keys;
   return Failure(issuer + (keys.ok() ? "its key set is empty" : keys.error()));
@@ -87,7 +86,7 @@ void JwksFetcher::take_result(Instant now) {
     ++failure_count_;
     due_at_ = now + backoff_.next(endpoint_.backoff_min, endpoint_.backoff_max);
     if (std::exchange(error_, keys.error()) != keys.error())
-      sink_.warn("cannot fetch the keys of the token issuer, so the old ones stay",
+      sink_.warn("cannot fetch the token issuer's keys, so the old ones stay in use",
                  {{"listener", listener_}, {"why", error_}});
     return end_waits(begun_at_, "the issuer's keys cannot be fetched: " + error_);
   }
@@ -95,7 +94,7 @@ void JwksFetcher::take_result(Instant now) {
   for (const IssuerKey& key : *keys) ids += (ids.empty() ? "" : " ") + ottla::quoted(key.id);
   const bool has_changed = std::exchange(key_ids_, ids) != ids;
   if (has_changed || !error_.empty())
-    sink_.info("has fetched the keys of the token issuer", {{"listener", listener_}, {"keys", ids}});
+    sink_.info("fetched the token issuer's keys", {{"listener", listener_}, {"keys", ids}});
   validator_.set_keys(std::move(*keys));
   error_.clear();
   backoff_.reset();

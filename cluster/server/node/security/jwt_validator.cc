@@ -56,7 +56,7 @@ Result<std::string, std::string> groups_in(const JsonValue& claims, const std::s
     return Failure("only refers to its claim " + claim);
   for (const JsonValue& group : values_of(find_claim(claims, claim))) {
     if (!group.is_string() || group.text().find_first_of(std::string_view("\n\0", 2)) != std::string::npos)
-      return Failure("has something else than names in its claim " + claim);
+      return Failure("has something other than names in its claim " + claim);
     groups += group.text() + "\n";
   }
   if (groups.size() > limits::kTokenGroupsSizeMax) return Failure("has too many groups in its claim " + claim);
@@ -92,7 +92,7 @@ Result<TokenClaims, TokenRefusal> JwtValidator::validate(std::string_view token,
   const auto refuse = [this](const std::string& why, bool lacks_key = false) {
     return Failure(TokenRefusal{"the token " + why, lacks_key && fetch_ != nullptr});
   };
-  if (std::ranges::count(token, '.') != 2) return refuse("is no JSON Web Token");
+  if (std::ranges::count(token, '.') != 2) return refuse("is not a JSON Web Token");
   const std::string_view signed_part = token.substr(0, token.rfind('.'));
   const JsonValue header = parse_part(token.substr(0, token.find('.')));
   const std::string algorithm = text_in(header, "alg");
@@ -116,7 +116,7 @@ Result<TokenClaims, TokenRefusal> JwtValidator::validate(std::string_view token,
   if (std::ranges::none_of(keys_, verify_signature)) return refuse("has a wrong signature", !names_key);
 
   const JsonValue claims = parse_part(signed_part.substr(token.find('.') + 1));
-  if (text_in(claims, "iss") != options_.issuer) return refuse("is of another issuer than " + options_.issuer);
+  if (text_in(claims, "iss") != options_.issuer) return refuse("is from an issuer other than " + options_.issuer);
   const auto is_ours = [&](const JsonValue& audience) {
     return audience.is_string() && std::ranges::count(options_.audiences, audience.text()) != 0;
   };
@@ -124,8 +124,8 @@ Result<TokenClaims, TokenRefusal> JwtValidator::validate(std::string_view token,
   const double seconds = static_cast<double>(now.ms()) / 1000;
   const double skew = static_cast<double>(options_.skew.ms()) / 1000;
   const double seconds_left = seconds_in(claims, "exp") + skew - seconds;
-  if (seconds_left <= 0) return refuse("has expired, or does not say when it does");
-  if (seconds_in(claims, "nbf") - skew > seconds) return refuse("does not count yet");
+  if (seconds_left <= 0) return refuse("has expired, or has no expiration time");
+  if (seconds_in(claims, "nbf") - skew > seconds) return refuse("is not valid yet");
   auto groups = groups_in(claims, options_.groups_claim);
   if (!groups.ok()) return refuse(groups.error());
   constexpr double kSecondsMax = 1e9;  // the conversion must not overflow

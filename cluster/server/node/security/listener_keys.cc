@@ -43,8 +43,7 @@ class KeyReader {
     options.require_client_certificate = text(settings::kSslClientAuth) == "required";
     if (!options.trusted->empty()) return options;
     return Failure(
-        std::string("ssl.client.auth needs ssl.truststore.location: the CAs that the system trusts would accept "
-                    "anybody"));
+        std::string("ssl.client.auth needs ssl.truststore.location: trusting the system's CAs would let anyone in"));
   }
 
   Result<JwtValidator::Options, std::string> tokens() {
@@ -72,7 +71,7 @@ class KeyReader {
     if (url.starts_with(kFileScheme)) return std::optional<JwksEndpoint>();
     const std::string name(settings::kTokenKeysUrl.name);
     const auto parsed = HttpUrl::parse_with_target(url);
-    if (!parsed.ok()) return Failure(name + ": " + parsed.error() + ", or a file, as file:/etc/keys.json");
+    if (!parsed.ok()) return Failure(name + ": " + parsed.error() + ", or a file, such as file:/etc/keys.json");
     const auto milliseconds = [&](const settings::IntegerSetting& handle) {
       return Duration::from_ms(node_.get(handle, keys_.listener));
     };
@@ -84,11 +83,11 @@ class KeyReader {
         milliseconds(settings::kTokenKeysBackoffMaxMs)};
     const HttpUrl& server = endpoint.http.url;
     if (server.user.has_value())
-      return Failure(name + ": has a user, whose password DescribeConfigs would show; expects a URL without one");
+      return Failure(name + ": includes a user, whose password DescribeConfigs would show; expects a URL without one");
     if (!server.is_tls && !is_loopback(server.host) && !node_.get(settings::kInsecureListeners)) {
       return Failure(name +
-                     ": has no TLS and is not on loopback, so everyone on the way could forge tokens; expects https. "
-                     "ottla.insecure.listeners=true allows it");
+                     ": has no TLS and is not on loopback, so anyone on the network path could forge tokens; expects "
+                     "https. ottla.insecure.listeners=true allows it");
     }
     if (!server.is_tls) return std::optional(std::move(endpoint));
     TlsClient::Options trust;

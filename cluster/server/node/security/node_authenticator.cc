@@ -64,7 +64,8 @@ Result<void, std::string> NodeAuthenticator::open() {
   if (secrets.has(secure_file::kMembers)) {
     OTTLA_TRY(const std::string text, secrets.read(secure_file::kMembers));
     const auto members = Members::parse(text);
-    if (!members) return Failure(secrets.path(secure_file::kMembers) + " is damaged; that of another node will do");
+    if (!members)
+      return Failure(secrets.path(secure_file::kMembers) + " is damaged; replace it with a copy from another node");
     members_ = *members;
   }
   return {};
@@ -82,8 +83,8 @@ Result<void, std::string> NodeAuthenticator::attach(Node& node, BrokerId id) {
   }
   if (self_.id != id || self_.cluster != cluster) {
     return Failure(secrets.path("") + " belongs to node " + std::to_string(self_.id.value()) + " of cluster " +
-                   self_.cluster + ", and the data beside it to node " + std::to_string(id.value()) + " of cluster " +
-                   cluster);
+                   self_.cluster + ", but the data next to it belongs to node " + std::to_string(id.value()) +
+                   " of cluster " + cluster);
   }
   node_ = &node;
   check_at_ = Instant();
@@ -172,14 +173,14 @@ void NodeAuthenticator::request_from_voter() {
     is_request_in_flight_ = false;
     if (!response.ok() || !response->refusal.empty()) {
       if (awaits_ca_keys()) return;  // the voter that it has asked may be new, too
-      return warn_once(is_voter ? "waits for the CA keys" : "cannot renew the certificate",
+      return warn_once(is_voter ? "waiting for the CA keys" : "cannot renew the certificate",
                        response.ok() ? response->refusal : response.error());
     }
     if (is_voter) {
       const SecretsDirectory::Files fetched{{secure_file::kNodeCa, response->nodes_authority},
                                             {secure_file::kClientCa, response->clients_authority}};
       auto with_keys = keys_.with(fetched);
-      if (!with_keys.ok()) return warn_once("waits for the CA keys", with_keys.error());
+      if (!with_keys.ok()) return warn_once("waiting for the CA keys", with_keys.error());
       keys_ = std::move(*with_keys);
       pending_writes_.insert(fetched.begin(), fetched.end());
     } else {
@@ -235,7 +236,7 @@ CertificateResponse NodeAuthenticator::serve(const NodeIdentity& requester, cons
     // Otherwise the thief of any broker's disk could have the nodes trust a CA of his own.
     const bool is_voter = votes(requester.id);
     if (!is_voter || !keys_.allows(requester, request.what)) audit("RotateCa", AuditOutcome::denied, requester.id, {});
-    if (!is_voter) return {.refusal = "it takes steps only for a voter"};
+    if (!is_voter) return {.refusal = "it accepts rotation steps only from a voter"};
     const auto begun = begin_step(requester, request);
     return {.refusal = begun.ok() ? "" : begun.error()};
   }
@@ -248,7 +249,7 @@ CertificateResponse NodeAuthenticator::serve(const NodeIdentity& requester, cons
     return {.refusal = "node " + std::to_string(self_.id.value()) + " does not have the CA keys yet; try again"};
   if (!keys_.allows(requester, request.what)) {
     return {.refusal = "the CAs are being replaced, and node " + std::to_string(self_.id.value()) +
-                       " takes this request only from a node with the same CA as its own; try it on that node"};
+                       " accepts this request only from a node with the same CA as its own; try it on that node"};
   }
   if (request.what == CertificateRequest::What::invite) return invite(requester, request.secret);
   if (request.what == CertificateRequest::What::renew) {
@@ -265,16 +266,16 @@ CertificateResponse NodeAuthenticator::invite(const NodeIdentity& requester, con
   const Instant now = monotonic_now();
   std::erase_if(invitations_, [&](const auto& each) { return each.second.ends <= now; });
   if (invitations_.size() >= limits::kInvitationsMax)
-    return {.refusal = "too many invitations are open; each ends after 30 minutes"};
+    return {.refusal = "too many invitations are open; each expires after 30 minutes"};
   invitations_[hash] = {requester, now + kInvitationTtl};
-  sink_.info("invites a node", {{"requested_by", requester.id.value()}});
+  sink_.info("invited a node", {{"requested_by", requester.id.value()}});
   audit("InviteNode", AuditOutcome::success, requester.id, {{"invitation", hash.substr(0, kInvitationIdSize)}});
   return {.controller = node_->address_of(self_.id), .node_certificate = keys_.certificate()};
 }
 
 std::string NodeAuthenticator::bootstrap_proof(TlsSession::Side side, const std::string& channel_binding) {
   if (const auto read = secret_.refresh(); !read.ok())
-    warn_once("admits no node by the bootstrap secret", read.error());
+    warn_once("does not admit nodes by bootstrap secret", read.error());
   return secret_.proof(side, channel_binding);
 }
 
@@ -289,9 +290,9 @@ std::optional<CertificateResponse> NodeAuthenticator::defer_bootstrap(const Cert
   if (!holds_ca_keys()) return CertificateResponse{.refusal = "does not have the CA keys yet"};
   if (has_retired_secret()) {
     const std::string why =
-        "has replaced its CAs, and admits nobody by the bootstrap secret from before; expects a new one in "
+        "has replaced its CAs, and no longer accepts the old bootstrap secret; put a new one in "
         "ottla.bootstrap.secret.file on all nodes";
-    warn_once("admits no node by the bootstrap secret", why);
+    warn_once("does not admit nodes by bootstrap secret", why);
     return CertificateResponse{.refusal = why};
   }
   return std::nullopt;
@@ -305,7 +306,7 @@ Result<void, std::string> NodeAuthenticator::use_invitation(const std::string& s
       sink_.warn("refused a node whose invitation is not valid",
                  {{"suppressed", refused_invitations_.take_suppressed_count()}});
     return Failure(std::string(
-        "the invitation was used already, is older than 30 minutes, or ended with a restart of the controller"));
+        "the invitation was already used, is more than 30 minutes old, or was invalidated by a controller restart"));
   }
   return {};
 }
@@ -322,7 +323,7 @@ Result<RegisterBroker, std::string> NodeAuthenticator::redeem(const CertificateR
   const auto address = read_endpoint(request.address);
   if (!address) return Failure(std::string("the new node has no address"));
   if (request.id == self_.id)
-    return Failure("node " + std::to_string(self_.id.value()) + " runs, so node.id must be another one");
+    return Failure("node " + std::to_string(self_.id.value()) + " is running, so choose a different node.id");
   // The broker registers again when it has started, with its real listeners and directories.
   return RegisterBroker{.id = request.id,
                         .incarnation = request.incarnation,
@@ -338,7 +339,7 @@ CertificateResponse NodeAuthenticator::admit(const CertificateRequest& request,
   const bool may_be_registered = registration.error == ErrorCode::request_timed_out;
   registered == nullptr ? audit_join(request, may_be_registered ? AuditOutcome::unknown : AuditOutcome::failure)
                         : audit_join(request, AuditOutcome::success, registered->id);
-  if (registered == nullptr) return {.refusal = "the controller rejects the node: " + registration.message};
+  if (registered == nullptr) return {.refusal = "the controller rejected the node: " + registration.message};
   const auto response = issue_certificates(request, {self_.cluster, registered->id, registered->epoch});
   if (!response.ok()) return {.refusal = response.error()};
   sink_.info("admitted a node", {{"node", registered->id.value()}, {"address", request.address}});
@@ -380,8 +381,8 @@ Result<RotationState, std::string> NodeAuthenticator::describe_rotation() {
   const MetadataImage& image = *node_->broker().image();
   if (image.feature(kOttlaVersion) < ottla_version::kCaRotation)
     return Failure(
-        std::string("the cluster's level of ottla.version has no rotation; expects `ottla upgrade finalize`"));
-  if (next_keys_) return Failure(write_error_.empty() ? "it still writes its files" : write_error_);
+        std::string("the cluster's ottla.version level does not support rotation; run `ottla upgrade finalize`"));
+  if (next_keys_) return Failure(write_error_.empty() ? "it is still writing its files" : write_error_);
   RotationState state{.stage = rotation_stage(),
                       .newest_authority = keys_.newest_authority(),
                       .has_retired_secret = has_retired_secret()};
@@ -427,7 +428,7 @@ void NodeAuthenticator::end_step() {
   next_node_key_ = {};
   check_at_ = Instant();
   links_.drop_former_members();
-  sink_.info("took a step in the rotation of the CAs",
+  sink_.info("completed a step of the CA rotation",
              {{"stage", static_cast<int>(keys_.stage())}, {"authority", keys_.newest_authority()}});
   audit("RotateCa", AuditOutcome::success, step_requester_,
         {{"stage", std::to_string(static_cast<int>(keys_.stage()))}, {"authority", keys_.newest_authority()}});

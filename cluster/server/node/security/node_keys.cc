@@ -54,7 +54,7 @@ Result<void, std::string> NodeKeys::parse() {
   if (node_cas_.empty()) return Failure(std::string(secure_file::kNodeTruststore) + " has no certificate");
   const auto info = read_certificate(own);
   const auto identity = info.ok() ? parse_identity(info->subject) : std::nullopt;
-  if (!identity) return Failure(std::string(secure_file::kNode) + " has no certificate of a node");
+  if (!identity) return Failure(std::string(secure_file::kNode) + " has no node certificate");
   identity_ = *identity;
   identity_.certificate = info->fingerprint;
   identity_.authority = (info->issuer == node_cas_.back().subject ? node_cas_.back() : node_cas_.front()).fingerprint;
@@ -116,10 +116,11 @@ Result<NodeKeys::Files, std::string> NodeKeys::changes_for(const NodeIdentity& r
                                                            const std::string& node_key) const {
   using namespace secure_file;
   using What = CertificateRequest::What;
-  if (!allows(requester, step.what)) return Failure(std::string("it takes no step for a certificate of the old CA"));
+  if (!allows(requester, step.what))
+    return Failure(std::string("it does not accept rotation steps from a certificate issued by the old CA"));
   // Otherwise a thief could swap the new CA for his own, just before this node gets the new keys.
   if (step.newest_authority != newest_authority())
-    return Failure(std::string("it trusts another new CA; does `ottla ca rotate` run twice?"));
+    return Failure(std::string("it trusts a different new CA; is another `ottla ca rotate` running?"));
   const RotationStage now = stage();
   if (step.what == What::trust_node_ca && now <= RotationStage::trusts_node_ca) {
     OTTLA_TRY(const CertificateInfo added, read_certificate(step.nodes_authority));
@@ -129,7 +130,7 @@ Result<NodeKeys::Files, std::string> NodeKeys::changes_for(const NodeIdentity& r
   if (step.what == What::use_node_ca && now == RotationStage::trusts_node_ca) {
     OTTLA_TRY(const CertificateInfo own, read_certificate(step.node_certificate));
     if (own.subject != "CN=" + name_of(identity_) || own.issuer != node_cas_.back().subject)
-      return Failure(std::string("the certificate is not for this node, or not of the new CA"));
+      return Failure(std::string("the certificate is not for this node, or not from the new CA"));
     return Files{{kNode, own.pem + node_key},
                  {kNodeCa, step.nodes_authority},
                  {kClientCa, step.clients_authority},
@@ -144,7 +145,7 @@ Result<NodeKeys::Files, std::string> NodeKeys::changes_for(const NodeIdentity& r
   if (step.what == What::use_client_ca && now == RotationStage::uses_client_ca) return Files{{kClientCa, client_ca}};
   if (step.what == What::drop_client_ca && now == RotationStage::uses_client_ca)
     return Files{{kClientCa, client_ca}, {kClientTruststore, client_cas_.front().pem}};
-  return Failure(std::string("it is in another stage of the rotation"));
+  return Failure(std::string("it is at a different stage of the rotation"));
 }
 
 }  // namespace ottla

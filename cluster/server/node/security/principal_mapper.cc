@@ -25,7 +25,7 @@ Result<std::string, std::string> rewrite_of(std::string_view replacement, const 
     const char c = replacement[at];
     if (c == '$') {
       const char digit = at + 1 < replacement.size() ? replacement[at + 1] : ' ';
-      if (digit < '0' || digit > '9') return Failure(std::string("a $ needs the number of a group behind it"));
+      if (digit < '0' || digit > '9') return Failure(std::string("a $ must be followed by a group number"));
       rewrite += '\\';
     } else if (c == '\\') {
       rewrite.append(replacement[at + 1] == '\\' ? 2 : 1, replacement[at + 1]);
@@ -62,7 +62,7 @@ Result<PrincipalMapper, std::string> parse_mapping_rules(std::string_view text) 
     std::string keeps, pattern, replacement;
     MappingRule& rule = rules.emplace_back();
     if (!RE2::Consume(&rest, next_rule, &keeps, &pattern, &replacement, &rule.letter_case))
-      return Failure(shown + " is no rule; expects RULE:pattern/replacement/ with an optional L or U, or DEFAULT");
+      return Failure(shown + " is not a rule; expects RULE:pattern/replacement/ with an optional L or U, or DEFAULT");
     if (!keeps.empty()) continue;
     rule.pattern = std::make_shared<const RE2>(pattern, RE2::Quiet);
     if (!rule.pattern->ok()) return Failure(shown + ": " + rule.pattern->error());

@@ -31,7 +31,7 @@ Result<void, std::string> make_whole(const std::string& directory, const Secrets
   const std::string next = directory + ".tmp";
   std::error_code ignored;  // mkdir() reports the error
   std::filesystem::remove_all(next, ignored);
-  const auto failure = [&] { return Failure("cannot make " + directory + ": " + std::strerror(errno)); };
+  const auto failure = [&] { return Failure("cannot create " + directory + ": " + std::strerror(errno)); };
   if (::mkdir(next.c_str(), S_IRWXU) != 0) return failure();
   for (const auto& [file, text] : files) OTTLA_TRY_DONE(write_secret(next + "/" + std::string(file), text));
   if (std::rename(next.c_str(), directory.c_str()) != 0 || !fsync_directory(directory + "/..")) return failure();

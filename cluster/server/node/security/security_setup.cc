@@ -82,8 +82,7 @@ Result<void, std::string> make_private(const std::string& directory, bool is_own
   if (may_change && !is_own && !is_unused(directory)) return {};
   if (may_change && ::chmod(directory.c_str(), S_IRWXU) == 0) return {};
   return Failure("log.dirs: " + directory +
-                 " is shared with other users; a secure node expects a directory of its own, such as " + directory +
-                 "/ottla");
+                 " is shared with other users; a secure node needs its own directory, such as " + directory + "/ottla");
 }
 
 // The key comes last: without it, the next start makes both files anew.
@@ -110,7 +109,7 @@ bool SecuritySetup::is_enabled(const SettingValues& node) {
 Result<SecuritySetup, std::string> SecuritySetup::configure(SettingValues& node, std::vector<std::string> names) {
   if (!has_role(node, "broker")) {
     return Failure(
-        std::string("process.roles: the nodes of a secure cluster connect to each other at the client port, so none "
+        std::string("process.roles: the nodes of a secure cluster connect to each other on the client port, so none "
                     "can be only a controller; expects broker, or broker,controller"));
   }
   SecuritySetup files(node);
@@ -135,8 +134,8 @@ Result<SecuritySetup, std::string> SecuritySetup::configure(SettingValues& node,
   const std::vector<Endpoint> endpoints = client_endpoints(node);
   if (endpoints.empty() || listener_protocol(node, endpoints.front().name) != "SASL_SSL") {
     return Failure(
-        std::string("listeners: a secure node needs one with TLS and SASL, as SASL_SSL://0.0.0.0:9092, and it must "
-                    "be the first"));
+        std::string("listeners: a secure node needs one with TLS and SASL, such as SASL_SSL://0.0.0.0:9092, and it "
+                    "must be the first"));
   }
   for (const Endpoint& endpoint : endpoints) names.push_back(endpoint.advertised_host);
   names.insert(names.end(), {machine_name(), "localhost", "127.0.0.1", "::1"});
@@ -188,7 +187,7 @@ Result<void, std::string> SecuritySetup::make_bootstrap_files(Entropy& entropy) 
 void SecuritySetup::apply_to(NodeOptions& options) const {
   for (const std::string_view name : {settings::kSuperUsers.name, settings::kAllowEveryoneIfNoAclFound.name}) {
     if (is_chosen(*options.settings, name))
-      options.sink->warn("a secure cluster does not follow this setting; `ottla acl allow` grants permissions",
+      options.sink->warn("a secure cluster ignores this setting; use `ottla acl allow` to grant permissions",
                          {{"setting", name}});
   }
   if (!password_.empty()) options.admin = make_admin_credentials(password_, *options.entropy);
@@ -209,13 +208,13 @@ Result<void, std::string> SecuritySetup::finish(SecuritySetup* files, const Node
   if (files == nullptr && !node.broker().is_secure()) return {};
   if (files == nullptr) {
     return Failure(std::string(
-        "the cluster is secure, and the folder ottla.secure is missing in the data directory. Bring it back from a "
-        "backup, or start the node with --secure: that makes new certificates and a new password for the admin"));
+        "the cluster is secure, but the ottla.secure folder is missing from the data directory. Restore it from a "
+        "backup, or start the node with --secure, which creates new certificates and a new admin password"));
   }
   const SecretsDirectory& secrets = files->directory_;
   if (!node.broker().is_secure())
     return Failure(secrets.path("") +
-                   " belongs to another cluster than the data beside it. Remove it, and start with --secure");
+                   " belongs to a different cluster than the data next to it. Remove it, and start with --secure");
   for (const std::string& directory : files->directories_) OTTLA_TRY_DONE(make_private(directory, true));
   if (files->password_.empty()) return {};
   ClientConfigFile config{
@@ -234,7 +233,7 @@ Result<void, std::string> SecuritySetup::renew_password(const SecretsDirectory& 
   struct stat owner{};
   if (::stat(secrets.path("").c_str(), &owner) == 0 && ::lchown(path.c_str(), owner.st_uid, owner.st_gid) == 0)
     return {};
-  return Failure("cannot give " + path + " to the owner of its folder: " + std::strerror(errno));
+  return Failure("cannot change the owner of " + path + " to match its folder: " + std::strerror(errno));
 }
 
 // --- The certificate that clients see

@@ -12,8 +12,8 @@ namespace ottla {
 namespace {
 
 constexpr const char* kHowToJoin =
-    "a node joins a secure cluster by invitation: `ottla invite` on one of its nodes prints the command. Or all "
-    "nodes share a secret in ottla.bootstrap.secret.file";
+    "a node joins a secure cluster by invitation: run `ottla invite` on one of its nodes to get the command. "
+    "Alternatively, give all nodes the same secret in ottla.bootstrap.secret.file";
 
 auto config_error(std::string text) { return Failure(StartError{std::move(text), ErrorCode::bad_setting}); }
 
@@ -97,8 +97,8 @@ Result<StartupSecurity, StartError> prepare_startup(SettingValues& node, const S
   if (!is_invited && !SecuritySetup::is_enabled(node)) return start;
   if (!has_secret && !initial_voters(node).empty())
     return config_error(
-        "a secure cluster is bootstrapped by one node, and the others join by invitation (ottla invite); expects "
-        "settings that name no other voters, or ottla.bootstrap.secret.file");
+        "a secure cluster is bootstrapped by one node, and the others join by invitation (ottla invite); remove the "
+        "other voters from the settings, or set ottla.bootstrap.secret.file");
   auto files = SecuritySetup::configure(node, source.names);
   if (!files.ok()) return config_error(files.error());
   const SecretsDirectory& secrets = files->secrets();
@@ -107,10 +107,9 @@ Result<StartupSecurity, StartError> prepare_startup(SettingValues& node, const S
     OTTLA_TRY(start.directory, lock_data_directory(data));
   }
   if (!secrets.exists() && has_address_book(data)) {
-    return config_error(
-        data +
-        " has the data of a node of several, and no folder ottla.secure. Only a single node can be made "
-        "secure; others join it with empty directories");
+    return config_error(data +
+                        " holds the data of a node in a multi-node cluster, and has no ottla.secure folder. Only a "
+                        "single node can be made secure; others join it with empty directories");
   }
   const bool has_data = start.directory.disk->status("meta.properties").ok();
   if (!has_data && !joins && initial_voters(node).empty()) OTTLA_TRY_DONE(check_other_directories_are_new(node));
@@ -118,7 +117,7 @@ Result<StartupSecurity, StartError> prepare_startup(SettingValues& node, const S
     start.contacts = joins ? join_addresses(node) : voter_addresses(node);
   if (!start.contacts.empty()) {
     if (!joins && configured_node_id(node) == kNoBroker)
-      return config_error("node.id: the initial voter with the lowest one bootstraps the cluster; expects a value");
+      return config_error("node.id: must be set, because the initial voter with the lowest id bootstraps the cluster");
     if (const auto read = BootstrapSecret(node).refresh(); !read.ok()) return config_error(read.error());
     if (const auto closed = files->close_new_directories(); !closed.ok()) return config_error(closed.error());
     start.files = std::move(*files);
@@ -129,12 +128,12 @@ Result<StartupSecurity, StartError> prepare_startup(SettingValues& node, const S
     joins = !join_addresses(node).empty();
   }
   if (!joins && !has_data && secrets.has(secure_file::kInvited))
-    return config_error("this node was invited, and has not joined yet; expects --join");
+    return config_error("this node was invited, but has not joined yet; use --join");
   if (joins && !secrets.has(secure_file::kNode)) {
     if (!is_invited) return config_error(kHowToJoin);
     if (has_data || secrets.exists())
       return config_error(data +
-                          " has the data of another cluster; an invited node needs an empty directory (log.dirs)");
+                          " holds the data of another cluster; an invited node needs an empty directory (log.dirs)");
     using Text = Result<std::string, std::string>;
     const Text token =
         source.token_file.empty() ? Text(source.token) : read_user_file(source.token_file, limits::kTokenSizeMax);

@@ -26,9 +26,9 @@ TEST(PrincipalMapper, reads_escapes_as_java_does) {
 
 TEST(PrincipalMapper, says_what_is_wrong_with_a_rule) {
   for (const char* rules : {"", "RULE:a/b", "RULE:a/b/X", "DEFAULT DEFAULT", "DEFAULT,,"})
-    EXPECT_THAT(mapped(rules, "a"), testing::HasSubstr("is no rule")) << rules;
+    EXPECT_THAT(mapped(rules, "a"), testing::HasSubstr("is not a rule")) << rules;
   EXPECT_THAT(mapped("RULE:(a)/$2/", "a"), testing::HasSubstr("a group that its pattern lacks"));
-  EXPECT_THAT(mapped("RULE:(a)/${name}/", "a"), testing::HasSubstr("the number of a group"));
+  EXPECT_THAT(mapped("RULE:(a)/${name}/", "a"), testing::HasSubstr("a group number"));
   EXPECT_THAT(mapped("RULE:(?=a)a/b/", "a"), testing::HasSubstr("invalid perl operator"));
 }
 

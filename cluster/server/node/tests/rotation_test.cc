@@ -91,13 +91,14 @@ TEST_F(Rotation, begin_only_with_the_named_certificates_and_with_all_members) {
   const auto error_with = [&](const std::string& fingerprint) {
     return CaRotation(secrets, entropy, {fingerprint}).replace_node_ca(members).error();
   };
-  EXPECT_THAT(error_with("ab"), testing::HasSubstr("lacks the keys")) << "it has passed the checks";
+  EXPECT_THAT(error_with("ab"), testing::HasSubstr("lacks the CA keys")) << "it has passed the checks";
   EXPECT_THAT(error_with("cd"), testing::HasSubstr("--only does not name")) << "the attack succeeded";
   members[0].state.stage = RotationStage::awaits_clients;
-  EXPECT_THAT(error_with("cd"), testing::HasSubstr("expects --finish")) << "the attack succeeded";
+  EXPECT_THAT(error_with("cd"), testing::HasSubstr("use --finish")) << "the attack succeeded";
   members[0].state.stage = RotationStage::none;
   members[0].state.members.push_back({BrokerId(2), 7, "beta:9092", false});
-  EXPECT_THAT(error_with("ab"), testing::HasSubstr("knows other members")) << "the attack succeeded";
+  EXPECT_THAT(error_with("ab"), testing::HasSubstr("disagrees with this node about the cluster's members"))
+      << "the attack succeeded";
 }
 
 }  // namespace

@@ -172,7 +172,7 @@ TEST(Tls, reports_what_is_wrong_with_a_certificate_or_a_key) {
   EXPECT_EQ(problem({.certificates = "x", .key = pem}),
             "expects a certificate in PEM, which begins with -----BEGIN CERTIFICATE-----");
   EXPECT_EQ(problem({.certificates = pem, .key = certificate}),
-            "expects a private key in PEM; if it has a password, ssl.key.password must say it");
+            "expects a private key in PEM; if it has a password, set ssl.key.password");
   EXPECT_EQ(TlsClient::make({.trusted = "x"}).error(),
             "expects certificates in PEM, which begin with -----BEGIN CERTIFICATE-----");
 }

@@ -585,7 +585,7 @@ TEST_F(LinksTest, nodes_of_two_foundings_refuse_and_report_each_other_under_one_
   two->add_peer(*one);
   two->send(1, 1);
   expect_line(*two, "lost the link to 1");
-  EXPECT_THAT(two->sink.lines, testing::ElementsAre(testing::HasSubstr("founded separately")));
+  EXPECT_THAT(two->sink.lines, testing::ElementsAre(testing::HasSubstr("created separately")));
   EXPECT_TRUE(one->recorder.lines.empty());
   EXPECT_FALSE(one->recorder.foreign_clusters.empty());
   EXPECT_FALSE(two->recorder.foreign_clusters.empty());
