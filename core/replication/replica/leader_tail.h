@@ -1,7 +1,7 @@
 // The newest batches of a leader's log, as they are in its file, until they are sent to the followers in the ISR. So
 // they are not read back for each follower. The messages to all followers share one copy of them.
 //
-// The tails of a node hold Memory::size_max together. What does not fit is left out, and is read from the
+// The tails of a node together hold at most Memory::size_max bytes. Batches that do not fit are read from the
 // log. An empty tail holds almost no memory.
 #pragma once
 
@@ -33,8 +33,8 @@ class LeaderTail {
     Bytes bytes;
     Offset end;
   };
-  // Batches from the one that begins at `start`: at least one, and at most `size_max` bytes otherwise. Nothing if that
-  // batch is not here.
+  // Returns the batches from offset `start` on: at most `size_max` bytes, but at least one batch. Returns nothing if the
+  // tail has no batch that begins at `start`.
   [[nodiscard]] std::optional<Batches> read(Offset start, size_t size_max) const;
   void drop_below(Offset offset);
   void clear() { drop_below(Offset(INT64_MAX)); }

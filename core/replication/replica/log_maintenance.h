@@ -4,7 +4,7 @@
 // may have something to delete or to compact, as far as is known without loading it.
 //
 // A search finds the logs that need compaction. Each directory then compacts one after the other, the dirtiest first.
-// The next search follows when they are done, or after log.cleaner.backoff.ms. So the cleaner rests only without work.
+// The next search follows when they are done, or after log.cleaner.backoff.ms. So the cleaner pauses only when idle.
 //
 // Unused logs become dormant, so that a broker's memory grows only with the partitions in use. Unloading a log takes two
 // scans: the first one begins to write what a shutdown would write.
@@ -36,7 +36,7 @@ class LogMaintenance {
                  Entropy& entropy, size_t map_size_max)
       : table_(table), logs_(logs), applier_(applier), node_(node), entropy_(entropy), map_size_max_(map_size_max) {}
 
-  // Schedules the first rounds. The caller must know by then which partitions are its own.
+  // Schedules the first rounds. Call tick() only after the stray logs have been set aside.
   void begin(Instant now);
 
   // No compaction begins unless `is_clock_trusted`, because the clock decides when tombstones are removed.
@@ -59,9 +59,9 @@ class LogMaintenance {
 
  private:
   static constexpr Duration kStep = Duration::from_ms(100);  // between two steps of a round
-  static constexpr size_t kLogsPerStepMax = 256;             // logs in a step
-  static constexpr size_t kSearchedPerStepMax = 8192;        // replicas and their segments
-  static constexpr size_t kLoadingMax = 4;                   // logs that a round has loaded at the same time
+  static constexpr size_t kLogsPerStepMax = 256;             // the logs that retention visits in one step
+  static constexpr size_t kSearchedPerStepMax = 8192;  // the replicas and segments that a search visits in one step
+  static constexpr size_t kLoadingMax = 4;             // the logs that a round may load at once
 
   struct DirtyLog {
     bool is_overdue = false;
@@ -76,7 +76,7 @@ class LogMaintenance {
     Compactor compactor;
     std::vector<DirtyLog> queue{};  // from the last search, sorted
     std::vector<DirtyLog> found{};  // by the search that is running
-    bool has_worked = false;        // since it last asked for a search
+    bool has_worked = false;        // it has compacted a log since it last asked for a search
 
     [[nodiscard]] bool can_start() const { return !queue.empty() && compactor.is_idle(); }
     // Whether it has run out of work. Its passes may have left some, and producers may have added some meanwhile.
@@ -90,7 +90,7 @@ class LogMaintenance {
   [[nodiscard]] Duration retention_interval() const;
   [[nodiscard]] Duration compaction_interval() const;
   void scan_logs(Instant now, Timestamp wall);
-  // Returns false if it failed.
+  // Returns false if the segments could not be deleted.
   bool enforce_retention(Replica& replica, Instant now, Timestamp wall);
   // Continues the search for logs that need compaction.
   void search(Instant now, Timestamp wall);
@@ -105,12 +105,12 @@ class LogMaintenance {
   Entropy& entropy_;
   size_t map_size_max_;
   std::deque<Cleaner> cleaners_;                 // one for each directory; none before begin()
-  std::optional<PartitionLogs::Position> scan_;  // how far the round of retention has come, if one runs
+  std::optional<PartitionLogs::Position> scan_;  // the position of the running round of retention
   std::vector<TopicPartition> loading_;          // the logs that the round waits for
   Instant not_before_;
   Instant next_retention_ = Instant::never();
   Instant next_search_ = Instant::never();
-  size_t searched_count_ = 0;  // of the replicas, while a search runs
+  size_t searched_count_ = 0;  // the replicas that the running search has visited
   PartitionLogs::Position idle_scan_;
   Instant next_idle_scan_ = Instant::never();
   bool stopping_ = false;

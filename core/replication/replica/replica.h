@@ -124,9 +124,9 @@ class Replica {
   // that reaches the start of its epoch.
   [[nodiscard]] bool is_high_watermark_current() const { return high_watermark_ >= epoch_start_; }
   [[nodiscard]] Offset last_stable_offset() const { return log_.last_stable_offset(high_watermark_); }
-  // A partitioned leader may have been replaced, and then has stale state. Starts a leadership check with the replicas
-  // that may have been elected. Returns the check's number; 0: there is no such replica. The replica gives a notice
-  // when a check is confirmed.
+  // Asks the replicas that may have been elected to confirm that they still follow, because a leader that is cut off
+  // may have been replaced. Returns the check's number, or 0 if there is no such replica. A notice follows when the check
+  // is confirmed.
   uint64_t request_leadership_check();
   [[nodiscard]] bool has_confirmed(uint64_t leadership_check) const {
     return as_leader_ == nullptr || as_leader_->confirmed_leadership_check() >= leadership_check;
@@ -138,7 +138,7 @@ class Replica {
   // The offset at which a reader with this isolation level stops.
   [[nodiscard]] Offset readable_end(Isolation isolation) const;
 
-  // For reads, searches by time, epochs, producers, segments. Appends and truncations go through the replica.
+  // Use the log only to read and inspect it. Appends and truncations go through the replica.
   [[nodiscard]] Log& log() { return log_; }
   [[nodiscard]] const Log& log() const { return log_; }
 
@@ -209,9 +209,9 @@ class Replica {
   int32_t partition_epoch_ = -1;
   bool is_leader_uncertain_ = false;
   bool in_isr_ = false;                             // this broker is in the ISR
-  bool is_isr_large_enough_ = false;                // for min.insync.replicas
+  bool is_isr_large_enough_ = false;                // the ISR satisfies min.insync.replicas
   std::unique_ptr<PartitionLeader> as_leader_;      // while it leads and there are other replicas
-  std::unique_ptr<PartitionFollower> as_follower_;  // while another one leads
+  std::unique_ptr<PartitionFollower> as_follower_;  // while another broker leads
   Offset high_watermark_;
   Offset epoch_start_;                // where the log ended when this broker began to lead
   bool epoch_begun_ = false;          // the log is ready for leader_epoch_, and a leader has recorded the epoch in it

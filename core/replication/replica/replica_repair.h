@@ -12,9 +12,9 @@
 // may have a disk or a backup. A leader whose recovery has truncated its log waits for a replica that has more
 // (Replica::awaits_successor()). With unclean.leader.election.enable all three continue with the records that are left.
 //
-// It also deals with a follower whose leader lacks records that may have been acknowledged (judge_truncation()). Either
-// the follower asks the controller for another leader. Or it copies the records into a folder, and writes a loss report,
-// before it truncates them.
+// This class also handles a follower whose leader lacks records that may have been acknowledged (judge_truncation()).
+// The follower either asks the controller for another leader, or copies the records into a folder and writes a loss
+// report before it truncates them.
 #pragma once
 
 #include <map>
@@ -66,17 +66,17 @@ class ReplicaRepair {
   std::vector<DamageReport> reports(size_t directory);
   [[nodiscard]] uint64_t damaged_count() const { return damaged_count_; }
   [[nodiscard]] uint64_t repaired_count() const { return repaired_count_; }
-  [[nodiscard]] uint64_t refused_count() const { return refused_count_; }  // of truncations
+  [[nodiscard]] uint64_t refused_count() const { return refused_count_; }  // refused truncations
 
  private:
   struct Failed {
     LeaderEpoch epoch;  // the leader epoch in which the failure was found
     Instant next_try{};
-    bool is_reporting = false;  // the controller's response has not come
+    bool is_reporting = false;  // a report to the controller is in flight
   };
   // A log that may lack committed records.
   struct Truncated {
-    Instant waits_since = Instant::never();  // as the leader
+    Instant waits_since = Instant::never();  // when it began to wait for a successor, as the leader
     bool is_late = false;
   };
   // A follower whose truncation is blocked.
@@ -128,7 +128,7 @@ class ReplicaRepair {
 
   [[nodiscard]] bool accepts_loss(const MetadataImage& image, const TopicImage& topic) const;
   void handle_lost_tail(Replica& replica, Truncated& truncated, const MetadataImage& image);
-  // Returns whether it has changed files.
+  // Returns whether it has set the log aside.
   bool handle_failure(Replica& replica, Failed& failed, const MetadataImage& image);
   void discard(Replica& replica);
   void destroy(const Replica& replica);

@@ -72,7 +72,7 @@ class ReplicationTraffic {
     TurnBudget budget;
     std::deque<BrokerId> followers{};  // those with waiting partitions, in round-robin order
     TokenBucket throttle{};            // enforces the catch-up rate limits
-    Duration cost_of_mib{};            // at the rates with which its debt was computed
+    Duration cost_of_mib{};            // the time for one MiB, at the rates with which the throttle's debt was computed
   };
   struct Received {
     BrokerId from;
@@ -83,14 +83,14 @@ class ReplicationTraffic {
     LogNumber log;
     size_t slot = 0;
   };
-  // Bytes that this follower has received, but reports later to keep to follower.replication.throttled.rate.
+  // Bytes that this follower has received, but reports later to enforce follower.replication.throttled.rate.
   struct Withheld {
     BrokerId leader;
     size_t size = 0;
   };
 
   [[nodiscard]] Instant next_report() const;
-  // Returns false if the budget ends before the message does.
+  // Returns false if the budget runs out before the whole message is handled.
   bool handle(BrokerId from, const ReplicationMessage& message, size_t& next);
   void handle(BrokerId from, const ReplicationRequest& request, const ReplicationRequest::Partition& partition);
   void handle(BrokerId from, const ReplicationResponse& response, const ReplicationResponse::Partition& partition);
@@ -103,7 +103,7 @@ class ReplicationTraffic {
   Peer& outbox_of(BrokerId id);
   void schedule(BrokerId follower, ReplicationWindow which, Window& window);
   void collect_messages(Replica& replica);
-  // Returns when it has to be called again.
+  // Returns the time of the next call that is needed.
   Instant serve_followers(ReplicationWindow which, std::vector<ReplicationEnvelope>& out);
   void send_batches(BrokerId to, ReplicationWindow which, Window& window, std::vector<ReplicationEnvelope>& out);
   [[nodiscard]] bool may_send(const Sender& sender) const {

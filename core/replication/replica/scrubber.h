@@ -1,8 +1,8 @@
 // Checks the stored records of a data directory against their checksums, so that damage is found before a reader or a
 // failover needs them. Damage quarantines a log, and ReplicaRepair takes over.
 //
-// A pass over all logs begins ottla.scrub.interval.ms after the last one has ended. The file `ottla.scrub` has that
-// time, so restarts neither put a pass off for ever nor repeat it. Logs that were requested come first. One job runs at a
+// A pass over all logs begins ottla.scrub.interval.ms after the last one has ended. The file `ottla.scrub` stores that
+// time, so restarts neither postpone a pass for ever nor repeat it. Logs that were requested come first. One job runs at a
 // time, for a piece of a segment, at ottla.scrub.bytes.per.second.
 #pragma once
 
@@ -21,7 +21,7 @@ class Scrubber {
   void request(const TopicPartition& partition) { requested_.insert(partition); }
   void tick(Instant now, Timestamp wall);
   [[nodiscard]] Instant next_deadline() const;
-  // To be called for every job, before its owner takes the result.
+  // Call this for every job, before its owner takes the result.
   void job_ended(JobId id, const Job& result, Instant now);
 
   [[nodiscard]] size_t requested_count() const {

@@ -32,7 +32,8 @@ class SendWindow {
   void on_sent(size_t size, Instant now) {
     if (size == 0) return;
     if (sent_ == received_) {
-      if (now - moved_at_ > round_trip_) round_trip_ = {};  // it describes queues that are gone
+      if (now - moved_at_ > round_trip_)
+        round_trip_ = {};  // the last round trip measured queues that have drained since
       moved_at_ = now;
     }
     sent_ += size;
@@ -62,7 +63,7 @@ class SendWindow {
 
   // The time since which bytes have been in flight without any arriving, or never() if none are in flight.
   [[nodiscard]] Instant silent_since() const { return sent_ == received_ ? Instant::never() : moved_at_; }
-  [[nodiscard]] Duration round_trip() const { return round_trip_; }  // the latest
+  [[nodiscard]] Duration round_trip() const { return round_trip_; }  // the latest that was measured
   // Whether a recent round trip took too long.
   [[nodiscard]] bool is_congested(Instant now) const { return now < congested_until_; }
 
@@ -81,12 +82,12 @@ class SendWindow {
   Instant moved_at_;
   // One round trip is measured at a time. It ends when this count is received.
   uint64_t timed_end_ = 0;
-  uint64_t timed_size_ = 0;  // in flight when it began
+  uint64_t timed_size_ = 0;  // the bytes in flight when the measurement began
   Instant timed_at_;
   Duration round_trip_;
   std::optional<Duration> latency_;  // the shortest round trip of a few bytes
   Instant congested_until_;
-  bool was_full_ = false;  // since the last round trip
+  bool was_full_ = false;  // the window has been full since the last round trip
 };
 
 }  // namespace ottla
