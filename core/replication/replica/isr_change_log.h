@@ -1,5 +1,6 @@
-// Logs the changes of the ISRs that this broker leads. A failover changes thousands at once, so after the first lines of
-// an interval it only counts them. Each cause has its own limit, so that routine changes do not hide a slow follower.
+// Logs the changes of the ISRs that this broker leads. A failover changes thousands at once, so after the first lines
+// of an interval it only counts them. Each cause has its own limit, so that routine changes do not hide a slow
+// follower.
 #pragma once
 
 #include <array>

@@ -33,8 +33,8 @@ class LeaderTail {
     Bytes bytes;
     Offset end;
   };
-  // Returns the batches from offset `start` on: at most `size_max` bytes, but at least one batch. Returns nothing if the
-  // tail has no batch that begins at `start`.
+  // Returns the batches from offset `start` on: at most `size_max` bytes, but at least one batch. Returns nothing if
+  // the tail has no batch that begins at `start`.
   [[nodiscard]] std::optional<Batches> read(Offset start, size_t size_max) const;
   void drop_below(Offset offset);
   void clear() { drop_below(Offset(INT64_MAX)); }

@@ -6,8 +6,8 @@
 // A search finds the logs that need compaction. Each directory then compacts one after the other, the dirtiest first.
 // The next search follows when they are done, or after log.cleaner.backoff.ms. So the cleaner pauses only when idle.
 //
-// Unused logs become dormant, so that a broker's memory grows only with the partitions in use. Unloading a log takes two
-// scans: the first one begins to write what a shutdown would write.
+// Unused logs become dormant, so that a broker's memory grows only with the partitions in use. Unloading a log takes
+// two scans: the first one begins to write what a shutdown would write.
 #pragma once
 
 #include <deque>
@@ -48,8 +48,8 @@ class LogMaintenance {
     if (!cleaners_.empty())
       next_retention_ = std::min(next_retention_, std::max(not_before_, now + Duration::from_s(5)));
   }
-  // Does the next step that is due for a replica whose records a test has aged. Returns what the replica still waits for,
-  // such as "the compaction", or nothing when all is done.
+  // Does the next step that is due for a replica whose records a test has aged. Returns what the replica still waits
+  // for, such as "the compaction", or nothing when all is done.
   std::string_view catch_up(Replica& replica, Instant now, Timestamp wall);
   [[nodiscard]] Instant next_deadline() const;
   [[nodiscard]] CompactionStats compaction_stats() const;

@@ -136,8 +136,8 @@ ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t 
             .removal_cause = state->removal_cause};
   // It may have lost its tail since its last report.
   known(*state).ends = {};
-  // A replica that may lead has the committed records. If it ends at the log start, it only has to delete them, and keeps
-  // their producers. A crash in a full truncation would lose those.
+  // A replica that may lead has the committed records. If it ends at the log start, it only has to delete them, and
+  // keeps their producers. A crash in a full truncation would lose those.
   const Offset start = may_lead(*state) && request.log_end == log.log_start() ? request.log_end : request.log_start;
   const bool is_empty = start == request.log_end;
   // An empty log has no epoch to compare. If its start comes from a deletion that this log forgot in a power loss,

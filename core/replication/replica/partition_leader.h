@@ -64,8 +64,8 @@ class PartitionLeader {
   PartitionLeader(BrokerId self, const TopicId& topic, PartitionIndex index, LeaderTail::Memory& tails)
       : self_(self), topic_(topic), index_(index), tail_(tails) {}
 
-  // Applies the next partition epoch, which settles a pending ISR change of an older one. Returns how the ISR has changed
-  // under this leader.
+  // Applies the next partition epoch, which settles a pending ISR change of an older one. Returns how the ISR has
+  // changed under this leader.
   std::vector<IsrUpdate> apply_image(const PartitionImage& image, int64_t min_isr);
   // The log is ready for this leader epoch. `start` is where it ended when the epoch began.
   void begin_epoch(Offset start, const LocalState& local);

@@ -8,8 +8,8 @@
 
 namespace ottla {
 
-// A log that no checkpoint knew has no topic id until it is loaded, so its name is trusted. But it is the last choice: it
-// may be the empty folder of a failed creation, which a crash has brought back.
+// A log that no checkpoint knew has no topic id until it is loaded, so its name is trusted. But it is the last choice:
+// it may be the empty folder of a failed creation, which a crash has brought back.
 Log* PartitionLogs::find(const TopicId& topic, const TopicPartition& partition) const {
   for (const TopicId& wanted : {topic, TopicId()}) {
     for (const OpenDirectory& each : directories_) {
@@ -44,8 +44,8 @@ LogDirectory* PartitionLogs::choose_directory(const PartitionImage& image) const
   return chosen;
 }
 
-// A node may miss the image in which a replica was removed, before it was added again. Its old log must not join the ISR
-// from another directory than the image names, or the controller would not know what a failure of that disk takes.
+// A node may miss the image in which a replica was removed, before it was added again. Its old log must not join the
+// ISR from another directory than the image names, or the controller would not know what a failure of that disk takes.
 bool PartitionLogs::is_misplaced(const PartitionImage& image, const Log& log) const {
   const auto has_self = [this](std::span<const BrokerId> ids) { return std::ranges::count(ids, self_) > 0; };
   const LogDirectory* named = image.has_assigned_directory(self_) ? choose_directory(image) : nullptr;
@@ -138,8 +138,8 @@ void PartitionLogs::reconcile_log(Log& log) {
   log.loader.expect_topic(topic->id);
 }
 
-// The journal has the topic id of each log, unless the log is to be imported. The partition's own file counts if the two
-// differ, because somebody may have put back an older journal. If neither knows the log, its name is trusted.
+// The journal has the topic id of each log, unless the log is to be imported. The partition's own file counts if the
+// two differ, because somebody may have put back an older journal. If neither knows the log, its name is trusted.
 bool PartitionLogs::belongs_to_other_topic(const Log& log, const TopicId& topic) {
   constexpr int64_t kReadFileWork = 15;
   if (log.topic_id() == topic) return false;

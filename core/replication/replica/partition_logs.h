@@ -1,9 +1,9 @@
-// The logs of this broker's partitions, across its data directories: which directory has a log, which one gets a new log,
-// and which logs are strays.
+// The logs of this broker's partitions, across its data directories: which directory has a log, which one gets a new
+// log, and which logs are strays.
 //
-// After a start, every log on the disks is reconciled with the first metadata image. A log that the image does not assign
-// to this broker is a stray, and its folder is renamed to "...-stray". The topic may have been deleted while the broker
-// was down. But a wrong or lost metadata log looks the same, so a stray is never deleted.
+// After a start, every log on the disks is reconciled with the first metadata image. A log that the image does not
+// assign to this broker is a stray, and its folder is renamed to "...-stray". The topic may have been deleted while the
+// broker was down. But a wrong or lost metadata log looks the same, so a stray is never deleted.
 #pragma once
 
 #include <optional>

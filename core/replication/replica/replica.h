@@ -125,8 +125,8 @@ class Replica {
   [[nodiscard]] bool is_high_watermark_current() const { return high_watermark_ >= epoch_start_; }
   [[nodiscard]] Offset last_stable_offset() const { return log_.last_stable_offset(high_watermark_); }
   // Asks the replicas that may have been elected to confirm that they still follow, because a leader that is cut off
-  // may have been replaced. Returns the check's number, or 0 if there is no such replica. A notice follows when the check
-  // is confirmed.
+  // may have been replaced. Returns the check's number, or 0 if there is no such replica. A notice follows when the
+  // check is confirmed.
   uint64_t request_leadership_check();
   [[nodiscard]] bool has_confirmed(uint64_t leadership_check) const {
     return as_leader_ == nullptr || as_leader_->confirmed_leadership_check() >= leadership_check;
@@ -163,8 +163,8 @@ class Replica {
   [[nodiscard]] bool has_other_replicas() const { return as_leader_ != nullptr || as_follower_ != nullptr; }
   [[nodiscard]] bool has_state_machine() const { return replicated_ != nullptr; }
   [[nodiscard]] PartitionLeader::LocalState local_state() const;
-  // Whether it was elected with a log that may lack committed records, which another replica may have. It serves nothing
-  // then, because its followers would truncate those records. ReplicaRepair ends this state.
+  // Whether it was elected with a log that may lack committed records, which another replica may have. It serves
+  // nothing then, because its followers would truncate those records. ReplicaRepair ends this state.
   [[nodiscard]] bool awaits_successor() const;
   [[nodiscard]] DiskState disk_state() const;
   // Whether this follower takes no batches because its disk is full. It keeps taking them while the ISR needs it.

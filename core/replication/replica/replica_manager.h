@@ -72,10 +72,12 @@ class ReplicaManager {
 
   // --- For requests
 
-  // Returns the replica as ImageApplier::get_or_create() does, and marks it as used. `topic` may be from an older image.
+  // Returns the replica as ImageApplier::get_or_create() does, and marks it as used. `topic` may be from an older
+  // image.
   //
-  // A replica that is not looked up in this way for ottla.log.idle.ms is destroyed, and its log becomes dormant. The next
-  // call creates another one with the same number. A replica that has a state machine (Replica::replicated()) stays.
+  // A replica that is not looked up in this way for ottla.log.idle.ms is destroyed, and its log becomes dormant. The
+  // next call creates another one with the same number. A replica that has a state machine (Replica::replicated())
+  // stays.
   Replica* find(const TopicImage& topic, PartitionIndex partition);
   Replica* find(LogNumber number) { return table_.find(number); }  // null unless it is in use
   // Whether a broker that this one is cut off from leads the partition, or could have taken it over. The local replica
@@ -118,7 +120,8 @@ class ReplicaManager {
   // The ISR changes to send to the controller. Each must get exactly one result, `none` if its outcome is unknown.
   std::vector<AlterIsrRequest> take_alter_isr_requests() { return std::exchange(context_.alter_isr_requests, {}); }
   void on_alter_isr_result(const AlterIsrRequest& request, AlterIsrResult result);
-  // Describes the local logs of partitions that need unclean recovery. If there are many, each call returns the next ones.
+  // Describes the local logs of partitions that need unclean recovery. If there are many, each call returns the next
+  // ones.
   std::vector<ReplicaLogInfo> log_infos();
 
   // --- Monitoring and disks

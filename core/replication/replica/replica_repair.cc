@@ -105,7 +105,8 @@ void ReplicaRepair::on_removed(const TopicId& topic, const TopicPartition& parti
   found_.erase(partition);
 }
 
-// After an unclean election the folder may have records that the leader lacks. Under another name it is an ordinary stray.
+// After an unclean election the folder may have records that the leader lacks. Under another name it is an ordinary
+// stray.
 void ReplicaRepair::keep_damaged_folders(const Replica& replica) {
   for (const OpenDirectory& directory : logs_.directories()) {
     const auto kept =

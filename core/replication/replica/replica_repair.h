@@ -1,12 +1,12 @@
 // Puts replicas whose logs have failed back into service.
 //
 //   a follower     reports its failure to the controller, which takes it out of the ISR in a new leader epoch. If it is
-//                  damaged, it then sets its folder aside, and copies the partition again. The folder is deleted when the
-//                  replica is in the ISR again
-//   a leader       resigns if another replica can be elected (partition_leader.h), and is a follower then
-//   the last one   in the ISR and the ELR is never dropped. It finds its gaps, asks all other replicas for their batches,
-//                  and mends its log (core/storage/log/salvage.h). The others answer from their logs and from the folders that
-//                  they have set aside. So a record is lost only if it is damaged on all replicas
+//                  damaged, it then sets its folder aside, and copies the partition again. The folder is deleted when
+//                  the replica is back in the ISR
+//   a leader       resigns if another replica can be elected (partition_leader.h), and becomes a follower
+//   the last one   in the ISR and the ELR is never dropped. It finds its gaps, asks all other replicas for their
+//                  batches, and mends its log (core/storage/log/salvage.h). The others answer from their logs and from
+//                  the folders that they have set aside. So a record is lost only if it is damaged on all replicas
 //
 // The last replica waits until all others have answered, and a partition's only replica stays quarantined: an operator
 // may have a disk or a backup. A leader whose recovery has truncated its log waits for a replica that has more

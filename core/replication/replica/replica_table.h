@@ -1,8 +1,8 @@
 // Holds the replicas that are in use on this broker. It knows nothing of the metadata: ImageApplier decides which
 // replicas exist.
 //
-// When the link to another broker closes, the table tells every replica, a share of them in each turn. A replica that is
-// looked up earlier is told at once, so that it never uses a stream of the closed link.
+// When the link to another broker closes, the table tells every replica, a share of them in each turn. A replica that
+// is looked up earlier is told at once, so that it never uses a stream of the closed link.
 #pragma once
 
 #include <map>

@@ -2,8 +2,8 @@
 // failover needs them. Damage quarantines a log, and ReplicaRepair takes over.
 //
 // A pass over all logs begins ottla.scrub.interval.ms after the last one has ended. The file `ottla.scrub` stores that
-// time, so restarts neither postpone a pass for ever nor repeat it. Logs that were requested come first. One job runs at a
-// time, for a piece of a segment, at ottla.scrub.bytes.per.second.
+// time, so restarts neither postpone a pass for ever nor repeat it. Logs that were requested come first. One job runs
+// at a time, for a piece of a segment, at ottla.scrub.bytes.per.second.
 #pragma once
 
 #include <optional>

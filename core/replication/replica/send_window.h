@@ -1,8 +1,9 @@
 // Flow control from a leader to one follower. It limits the bytes in flight, and notices when they stop arriving.
 //
-// Bytes beyond what the link carries in a round trip only wait in its queues. They would delay heartbeats and the reports
-// of progress there, until live nodes look dead. So the window begins small, doubles while it is the limit, and shrinks
-// when a round trip takes longer than kRoundTripMax. A distant follower gets twice the round trip of an idle link.
+// Bytes beyond what the link carries in a round trip only wait in its queues. They would delay heartbeats and the
+// reports of progress there, until live nodes look dead. So the window begins small, doubles while it is the limit, and
+// shrinks when a round trip takes longer than kRoundTripMax. A distant follower gets twice the round trip of an idle
+// link.
 #pragma once
 
 #include <algorithm>
