@@ -35,7 +35,7 @@ std::string profile_path(const std::string& name) {
 
 void write_profile_file(const std::string& path, const std::string& text) {
   std::filesystem::create_directories(profile_directory());
-  if (const auto written = write_secret(path, text); !written.ok()) throw CommandError(written.error());
+  expect_ok(write_secret(path, text));
 }
 
 std::string escape_property_value(const std::string& value) {

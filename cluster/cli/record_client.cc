@@ -19,10 +19,6 @@ namespace {
 constexpr Duration kConnectTimeout = Duration::from_s(10);
 std::atomic<int> interrupted = 0;  // other threads read it, too
 
-void check(const Result<void, SettingError>& result) {
-  if (!result.ok()) throw CommandError(result.error().text);
-}
-
 }  // namespace
 
 void add_client_options(CLI::App& command, RecordClientOptions& options) {
@@ -41,23 +37,22 @@ ClientSettings read_client_settings(const RecordClientOptions& options) {
   }
   const ClientConfig config = find_client_config(bootstrap, options.config);
   ClientSettings settings = config.settings();
-  check(settings.set("bootstrap.servers", config.bootstrap));
+  expect_ok(settings.set("bootstrap.servers", config.bootstrap));
   for (const std::string& setting : options.settings) {
     const auto [name, value] = expect_ok(split_assignment(setting));
-    check(settings.set(name, value));
+    expect_ok(settings.set(name, value));
   }
-  if (!options.registry.empty()) check(settings.set("schema.registry.url", options.registry));
-  check(settings.check());
+  if (!options.registry.empty()) expect_ok(settings.set("schema.registry.url", options.registry));
+  expect_ok(settings.check());
   for (const std::string& warning : settings.warnings()) (void)std::fprintf(stderr, "ottla: %s\n", warning.c_str());
   return settings;
 }
 
 std::shared_ptr<SharedClient> connect_to_cluster(const ClientSettings& settings, const std::string& option) {
-  auto client = SharedClient::start(settings.client());
-  if (!client.ok()) throw CommandError(client.error().text);
-  const auto connected = (*client)->connect(monotonic_now() + kConnectTimeout);
+  auto client = expect_ok(SharedClient::start(settings.client()));
+  const auto connected = client->connect(monotonic_now() + kConnectTimeout);
   if (!connected.ok()) throw CommandError(connected.error().text + "; use " + option + " to try other nodes");
-  return std::move(client).value();
+  return client;
 }
 
 bool is_interrupted() {

@@ -12,7 +12,7 @@ namespace ottla::cli {
 TopicSubject::TopicSubject(const ClientSettings& settings, std::shared_ptr<SharedClient> cluster,
                            const std::string& topic, bool of_keys)
     : name_(topic + (of_keys ? "-key" : "-value")),
-      registry_(value_or_throw(RegistryClient::open(settings, std::move(cluster)))) {}
+      registry_(expect_ok(RegistryClient::open(settings, std::move(cluster)))) {}
 
 template <class T>
 std::optional<T> TopicSubject::found(Result<T, ClientError> result) const {
@@ -54,7 +54,7 @@ bool TopicSubject::exists() const { return may_exist() && get(subject_path(name_
 ClientSchemaPtr TopicSubject::latest() const {
   // The versions come first, because a missing reference is "not found", too.
   if (!may_exist() || !get(subject_path(name_) + "/versions")) return nullptr;
-  return value_or_throw(registry_->by_version(name_, RegistryClient::kLatest, registry_deadline()));
+  return expect_ok(registry_->by_version(name_, RegistryClient::kLatest, registry_deadline()));
 }
 
 bool TopicSubject::has_id(int32_t id) const {

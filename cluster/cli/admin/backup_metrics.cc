@@ -17,9 +17,8 @@ BackupMetrics::BackupMetrics(const std::string& address, Duration interval)
   if (!endpoint || endpoint->port == 0)
     throw CommandError("--metrics " + address +
                        ": expects host:port, such as 127.0.0.1:9405, or :9405 for all addresses");
-  auto listening = listen_at(std::string(endpoint->host), endpoint->port, {});
-  if (!listening.ok()) throw CommandError("--metrics: " + listening.error().text);
-  thread_ = Thread([this, listener = std::make_shared<FileDescriptor>(std::move(*listening))] {
+  auto listening = expect_ok(listen_at(std::string(endpoint->host), endpoint->port, {}), "--metrics: ");
+  thread_ = Thread([this, listener = std::make_shared<FileDescriptor>(std::move(listening))] {
     const std::unique_ptr<LogSink> sink = make_program_sink(SettingValues(SettingScope::node, SettingProfile::node));
     JobThreads threads(1);
     Loop loop;

@@ -31,15 +31,16 @@ Client::Options options_of(const ConnectionOptions& connection_options, std::str
   bootstrap = config.bootstrap;
   if (!config.file.empty()) {
     ClientSettings settings = config.settings();
-    if (const auto set = settings.set("bootstrap.servers", bootstrap); !set.ok()) throw CommandError(set.error().text);
-    if (const auto checked = settings.check(); !checked.ok())
-      throw CommandError(config.file + ": " + checked.error().text);
+    expect_ok(settings.set("bootstrap.servers", bootstrap));
+    expect_ok(settings.check(), config.file + ": ");
     options = settings.client();
   }
   options.network.bootstrap = read_addresses(bootstrap);
   options.network.connection.request_timeout = kRequestMax;
   return with_sasl_support(std::move(options));
 }
+
+std::string line_prefix(const std::string& file, size_t line) { return file + ": line " + std::to_string(line) + ": "; }
 
 std::string environment_variable(const char* name) {
   const char* value = std::getenv(name);
@@ -59,9 +60,7 @@ std::string default_profile() {
 
 std::string secret_of(const ClientRegistryOptions::Credentials& credentials) {
   if (!credentials.token_endpoint) return credentials.secret;
-  auto token = TokenClient(*credentials.token_endpoint).await(monotonic_now() + kRequestMax);
-  if (!token.ok()) throw CommandError(token.error());
-  return std::move(*token);
+  return expect_ok(TokenClient(*credentials.token_endpoint).await(monotonic_now() + kRequestMax));
 }
 
 std::vector<ClientEndpoint> read_addresses(const std::string& text, const char* option) {
@@ -100,21 +99,16 @@ void add_connection_options(CLI::App& command, std::string& bootstrap, std::stri
 
 ClientSettings ClientConfig::settings() const {
   ClientSettings all;
-  for (const Property& property : properties) {
-    const auto set = all.set(property.name, property.value);
-    if (!set.ok()) throw CommandError(file + ": line " + std::to_string(property.line) + ": " + set.error().text);
-  }
+  for (const Property& property : properties)
+    expect_ok(all.set(property.name, property.value), line_prefix(file, property.line));
   return all;
 }
 
 std::vector<Property> read_client_properties(const std::string& file, const std::string& option) {
   if (file.empty()) return {};
-  const auto text = read_user_file(file, limits::kPropertiesSizeMax);
-  if (!text.ok()) throw CommandError(option + ": " + text.error());
-  auto properties = parse_properties(*text);
-  if (!properties.ok()) {
-    throw CommandError(file + ": line " + std::to_string(properties.error().line) + ": " + properties.error().text);
-  }
+  const auto text = expect_ok(read_user_file(file, limits::kPropertiesSizeMax), option + ": ");
+  auto properties = parse_properties(text);
+  if (!properties.ok()) throw CommandError(line_prefix(file, properties.error().line) + properties.error().text);
   std::erase_if(*properties,
                 [](const Property& property) { return declares_built_in_provider(property.name, property.value); });
   return std::move(*properties);
@@ -123,9 +117,7 @@ std::vector<Property> read_client_properties(const std::string& file, const std:
 ClientConfig read_client_config(const std::string& file, const std::string& option) {
   ClientConfig config{{}, file, read_client_properties(file, option)};
   for (Property& property : config.properties) {
-    auto resolved = resolve_references(property.value);
-    if (!resolved.ok()) throw CommandError(file + ": line " + std::to_string(property.line) + ": " + resolved.error());
-    property.value = std::move(*resolved);
+    property.value = expect_ok(resolve_references(property.value), line_prefix(file, property.line));
     if (property.name == "bootstrap.servers") config.bootstrap = property.value;
   }
   return config;

@@ -28,7 +28,7 @@ auto with_hint(Work work) {
 
 // Empty if it has no subjects.
 std::string export_as_text(RegistryClient& registry) {
-  if (!value_or_throw(registry.may_have_schemas(registry_deadline()))) return "";
+  if (!expect_ok(registry.may_have_schemas(registry_deadline()))) return "";
   const JsonValue exported = export_schemas(registry);
   return exported.find("subjects")->members().empty() ? "" : exported.dump();
 }
@@ -47,10 +47,10 @@ std::vector<std::string> import_from_text(const std::string& text, RegistryClien
 
 std::optional<int32_t> raise_id_floor(RegistryClient& registry, int32_t floor) {
   const std::string path = "/ottla/id-floor";
-  if (floor == 0 ? !value_or_throw(registry.may_have_schemas(registry_deadline()))
-                 : value_or_throw(registry.url(registry_deadline())).empty())
+  if (floor == 0 ? !expect_ok(registry.may_have_schemas(registry_deadline()))
+                 : expect_ok(registry.url(registry_deadline())).empty())
     return 0;
-  if (value_or_throw(registry.request("GET", path, "", registry_deadline())).status / 100 == 4) return std::nullopt;
+  if (expect_ok(registry.request("GET", path, "", registry_deadline())).status / 100 == 4) return std::nullopt;
   const std::string body = floor == 0 ? "" : R"({"floor":)" + std::to_string(floor) + "}";
   return integer_member(call_registry(registry, floor == 0 ? "GET" : "PUT", path, body), "floor");
 }
@@ -61,8 +61,7 @@ void set_registry_url(ClientSettings& settings, const std::string& option, const
     throw CommandError(option +
                        ": other users of this machine could see a password given here. Put basic.auth.user.info in the "
                        "cluster's configuration file");
-  if (const auto set = settings.set("schema.registry.url", url); !set.ok())
-    throw CommandError(option + ": " + set.error().text);
+  expect_ok(settings.set("schema.registry.url", url), option + ": ");
 }
 
 }  // namespace
@@ -193,18 +192,16 @@ mirror::Cluster CopyHost::connect(const ClientConfig& config, const char* option
                                   const char* registry_option, bool with_schemas) {
   (void)read_addresses(config.bootstrap, option);
   ClientSettings settings = config.settings();
-  if (const auto set = settings.set("bootstrap.servers", config.bootstrap); !set.ok())
-    throw CommandError(set.error().text);
+  expect_ok(settings.set("bootstrap.servers", config.bootstrap));
   set_registry_url(settings, registry_option, registry_url);
-  if (const auto checked = settings.check(); !checked.ok())
-    throw CommandError(config.file + ": " + checked.error().text);
+  expect_ok(settings.check(), config.file + ": ");
   const std::shared_ptr<SharedClient> shared = connect_to_cluster(settings, option);
   Client::Options options = settings.client();
   options.metadata.create_topics = false;
   options.network.connection.frame_size_max = limits::kBatchSizeMax + limits::kCopierFetchesSizeMax;
   mirror::Cluster cluster{&add_client(std::move(options)), config.bootstrap};
   if (!with_schemas) return cluster;
-  const auto registry = value_or_throw(RegistryClient::open(settings, shared, {.is_cancelled = cancellation()}));
+  const auto registry = expect_ok(RegistryClient::open(settings, shared, {.is_cancelled = cancellation()}));
   cluster.export_schemas = [registry] { return with_hint([&] { return export_as_text(*registry); }); };
   cluster.import_schemas = [registry](const std::string& text, bool only_adds) {
     return with_hint([&] { return import_from_text(text, *registry, only_adds); });

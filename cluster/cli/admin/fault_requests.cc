@@ -45,25 +45,21 @@ class ConsoleSession {
   }
 
   JsonValue call(const std::string& operation, const JsonValue& arguments) {
-    const auto response = post(operation, arguments);
-    if (!response.ok()) throw CommandError(response.error().text);
-    auto result = parse_json(response->body, {.value_count_max = response->body.size()});
-    if (result.ok() && response->status == 200) return std::move(*result);
+    const auto response = expect_ok(post(operation, arguments));
+    auto result = parse_json(response.body, {.value_count_max = response.body.size()});
+    if (result.ok() && response.status == 200) return std::move(*result);
     const JsonValue* error = result.ok() ? result->find("error") : nullptr;
     if (error == nullptr) throw CommandError(http_.url().text() + " does not appear to be a console");
-    throw CommandError(error->text() + (response->status == 401 ? "; provide credentials with --command-config" : ""));
+    throw CommandError(error->text() + (response.status == 401 ? "; provide credentials with --command-config" : ""));
   }
 
  private:
   static HttpClient::Options http_options(const std::string& url, const ClientRegistryOptions& access) {
-    const auto parsed = HttpUrl::parse(url.substr(0, url.find('#')));
-    if (!parsed.ok()) throw CommandError("--console: " + parsed.error());
-    if (!parsed->is_tls) return {.url = *parsed};
+    const auto parsed = expect_ok(HttpUrl::parse(url.substr(0, url.find('#'))), "--console: ");
+    if (!parsed.is_tls) return {.url = parsed};
     if (!access.cluster_encryption)
       throw CommandError("the cluster requires TLS; provide client settings with --command-config");
-    const auto tls = make_client_tls(*access.cluster_encryption);
-    if (!tls.ok()) throw CommandError(tls.error());
-    return {.url = *parsed, .tls = *tls};
+    return {.url = parsed, .tls = expect_ok(make_client_tls(*access.cluster_encryption))};
   }
 
   Result<HttpResponse, HttpError> post(const std::string& operation, const JsonValue& arguments) {
@@ -84,9 +80,8 @@ JsonValue request_fault(const ConnectionOptions& options, const std::string& con
   // --console names a cluster, too, which must not get the credentials of the current profile.
   const std::string bootstrap = options.bootstrap.empty() && !console.empty() ? kDefaultBootstrap : options.bootstrap;
   const ClientConfig config = find_client_config(bootstrap, options.config);
-  const auto access = read_client_settings({bootstrap, options.config}).registry();
-  if (!access.ok()) throw CommandError(access.error().text);
-  ConsoleSession session(console.empty() ? find_dev_console(config.bootstrap) : console, *access);
+  const auto access = expect_ok(read_client_settings({bootstrap, options.config}).registry());
+  ConsoleSession session(console.empty() ? find_dev_console(config.bootstrap) : console, access);
   return session.call("fault/" + operation, arguments);
 }
 

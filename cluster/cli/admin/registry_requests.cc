@@ -20,30 +20,29 @@ Instant registry_deadline() { return monotonic_now() + Duration::from_s(12); }
 std::shared_ptr<RegistryClient> connect_to_registry(const ConnectionOptions& options, const std::string& url) {
   const ClientSettings settings =
       read_client_settings({.bootstrap = options.bootstrap, .config = options.config, .registry = url});
-  const auto wanted = settings.registry();
-  if (!wanted.ok()) throw CommandError(wanted.error().text);
-  const auto cluster = wanted->needs_cluster() ? connect_to_cluster(settings) : nullptr;
-  auto registry = value_or_throw(RegistryClient::open(settings, cluster));
-  if (!value_or_throw(registry->url(registry_deadline())).empty()) return registry;
+  const auto wanted = expect_ok(settings.registry());
+  const auto cluster = wanted.needs_cluster() ? connect_to_cluster(settings) : nullptr;
+  auto registry = expect_ok(RegistryClient::open(settings, cluster));
+  if (!expect_ok(registry->url(registry_deadline())).empty()) return registry;
   throw CommandError(std::string("the cluster advertises no schema registry; specify one with ") + kRegistryOption);
 }
 
 JsonValue call_registry(RegistryClient& registry, std::string_view method, const std::string& target,
                         std::string_view body) {
-  return value_or_throw(registry.call(method, target, body, registry_deadline()));
+  return expect_ok(registry.call(method, target, body, registry_deadline()));
 }
 
 std::optional<JsonValue> find_in_registry(RegistryClient& registry, const std::string& target,
                                           std::string_view method) {
   auto response = registry.call(method, target, "", registry_deadline());
   if (!response.ok() && response.error().code == ErrorCode::resource_not_found) return std::nullopt;
-  return value_or_throw(std::move(response));
+  return expect_ok(std::move(response));
 }
 
 std::set<std::string> fetch_contexts(RegistryClient& registry) {
   std::set<std::string> prefixes;
   // Some registries have no contexts.
-  if (value_or_throw(registry.request("GET", "/contexts", "", registry_deadline())).status == 404) return prefixes;
+  if (expect_ok(registry.request("GET", "/contexts", "", registry_deadline())).status == 404) return prefixes;
   const JsonValue names = call_registry(registry, "GET", "/contexts");
   for (const JsonValue& name : names.elements()) {
     if (name.text() != ".") prefixes.insert((name.text().starts_with('.') ? ":" : ":.") + name.text() + ":");

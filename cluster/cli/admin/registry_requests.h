@@ -21,12 +21,6 @@ void add_registry_option(CLI::App& command, std::string& url);
 // When a call that begins now gives up.
 Instant registry_deadline();
 
-template <class T>
-T value_or_throw(Result<T, ClientError> result) {
-  if (!result.ok()) throw CommandError(result.error().text);
-  return std::move(result).value();
-}
-
 // The registry at `url`, or in the client's file; otherwise the cluster's own.
 std::shared_ptr<RegistryClient> connect_to_registry(const ConnectionOptions& options, const std::string& url);
 

@@ -42,10 +42,9 @@ SourceVersions read_versions(const JsonValue& exported) {
     for (const JsonValue& entry : entries.elements()) {
       const VersionName name(subject, integer_member(entry, "version").value_or(0));
       const JsonValue& json = exported_member(entry, "schema");
-      auto definition = SchemaDefinition::from_json(json);
-      if (!definition.ok()) throw CommandError(version_text(name) + ": " + definition.error());
+      auto definition = expect_ok(SchemaDefinition::from_json(json), version_text(name) + ": ");
       if (!integer_member(json, "id")) throw CommandError(version_text(name) + " has no id");
-      versions[name] = {json, std::move(*definition), exported_member(entry, "deleted").is_true()};
+      versions[name] = {json, std::move(definition), exported_member(entry, "deleted").is_true()};
     }
   }
   return versions;

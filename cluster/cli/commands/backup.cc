@@ -140,10 +140,10 @@ int verify_backup(const ArchiveOptions& options) {
   mirror::Archive archive = open_archive(host, options, false);
   // The budget is a limit, and must not be the reason that a large backup fails.
   const auto opened =
-      EmbeddedCluster::open({.settings = {{"ottla.memory.budget.bytes", "17179869184"}}, .log = nullptr});
-  if (!opened.ok()) throw CommandError("cannot start a temporary cluster for the check: " + opened.error().text);
+      expect_ok(EmbeddedCluster::open({.settings = {{"ottla.memory.budget.bytes", "17179869184"}}, .log = nullptr}),
+                "cannot start a temporary cluster for the check: ");
   const mirror::Cluster target =
-      host.connect({(*opened)->bootstrap_servers(), "", {}}, "the temporary cluster", "", "", !options.without_schemas);
+      host.connect({opened->bootstrap_servers(), "", {}}, "the temporary cluster", "", "", !options.without_schemas);
   const mirror::Restoration found = host.run("", [&] { return mirror::check_archive(host, archive, wanted, &target); });
   if (options.json) {
     print_json_object(restoration_fields(found, host));

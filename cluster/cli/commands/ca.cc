@@ -150,7 +150,7 @@ void update_client_files(const CaOptions& options) {
       throw CommandError(
           file + ": expects NAME.properties or NAME.trust.pem, as written by `ottla user add` for a secure cluster");
     }
-    if (const auto written = write_secret(file, *after); !written.ok()) throw CommandError(written.error());
+    expect_ok(write_secret(file, *after));
     print_wrapped(file +
                   (read_certificates(trusted).size() == 1 ? " trusts only the current CA." : " trusts both CAs."));
   }

@@ -5,6 +5,7 @@
 #include <CLI/App.hpp>
 #include <stdexcept>
 #include <string>
+#include <type_traits>
 #include <utility>
 
 #include "core/foundation/base/result.h"
@@ -23,10 +24,16 @@ class UsageError : public std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-template <class T>
-T expect_ok(Result<T, std::string> result) {
-  if (!result.ok()) throw CommandError(result.error());
-  return std::move(*result);
+// Returns the result's value, or throws a CommandError with `prefix` followed by the error's text.
+template <class T, class Error>
+// NOLINTNEXTLINE(performance-unnecessary-value-param): it moves the value
+T expect_ok(Result<T, Error> result, const std::string& prefix = "") {
+  if (result.ok()) return std::move(result).value();
+  if constexpr (std::is_same_v<Error, std::string>) {
+    throw CommandError(prefix + result.error());
+  } else {
+    throw CommandError(prefix + result.error().text);
+  }
 }
 
 // Arguments that may be given as options, too.

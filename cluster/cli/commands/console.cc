@@ -35,10 +35,9 @@ void serve_console(const ConsoleCommandOptions& given) {
   options.command_options = "--bootstrap-server " + config.bootstrap;
   if (!config.file.empty()) options.command_options += " --command-config " + config.file;
   // Other users of this machine can reach the port. They must not get what only this user's credentials allow.
-  const auto registry = options.cluster->registry();
-  if (!registry.ok()) throw CommandError(registry.error().text);
-  const bool has_credentials = registry->cluster_credentials || registry->cluster_encryption || registry->credentials ||
-                               registry->urls.find('@') != std::string::npos;
+  const auto registry = expect_ok(options.cluster->registry());
+  const bool has_credentials = registry.cluster_credentials || registry.cluster_encryption || registry.credentials ||
+                               registry.urls.find('@') != std::string::npos;
   if (has_credentials) options.link = console::Options::Link::one_time;
   options.on_new_link = [](const std::string& url) {
     print_console_link("That link has been used. For another browser: " + url);
@@ -50,9 +49,8 @@ void serve_console(const ConsoleCommandOptions& given) {
   JobThreads threads(2);
   Loop loop;
   const StopSignals signals(loop);
-  const auto console = console::Console::open(loop, threads, *sink, std::move(options));
-  if (!console.ok()) throw CommandError("--port: " + console.error().text);
-  print_console_link("console for " + config.bootstrap + " at " + (*console)->url());
+  const auto console = expect_ok(console::Console::open(loop, threads, *sink, std::move(options)), "--port: ");
+  print_console_link("console for " + config.bootstrap + " at " + console->url());
   loop.run_until([&] { return signals.has_come(); });
 }
 

@@ -203,9 +203,7 @@ struct Bounds {
 using Partitions = std::map<TopicPartition, Bounds>;
 
 Offset find_offset(SharedClient& client, const TopicPartition& partition, Timestamp at) {
-  const auto found = ottla::find_offset(client, partition, at, monotonic_now() + kRequestTimeout);
-  if (!found.ok()) throw CommandError(found.error().text);
-  return *found;
+  return expect_ok(ottla::find_offset(client, partition, at, monotonic_now() + kRequestTimeout));
 }
 
 // Resolves the spec to an offset within these bounds.
@@ -286,9 +284,7 @@ Partitions find_partitions(SharedClient& client, const ConsumeOptions& options) 
 template <class Reader, class Poll>
 PollOutcome poll_briefly(Reader& reader, Poll poll) {
   if (is_interrupted()) return PollOutcome::end;
-  const auto outcome = await_records(reader, kPollInterval, poll);
-  if (!outcome.ok()) throw CommandError(outcome.error().text);
-  return *outcome;
+  return expect_ok(await_records(reader, kPollInterval, poll));
 }
 
 // Returns false at the end.
@@ -404,8 +400,7 @@ void consume_as_group(const std::shared_ptr<SharedClient>& client, const ClientS
     (void)await_close(reader, kRequestTimeout);  // otherwise it keeps its partitions until its session times out
     throw;
   }
-  const auto closed = await_close(reader, kRequestTimeout);
-  if (!closed.ok()) throw CommandError(closed.error().text);
+  expect_ok(await_close(reader, kRequestTimeout));
 }
 
 void consume_ranges(const std::shared_ptr<SharedClient>& client, const ClientSettings& settings,

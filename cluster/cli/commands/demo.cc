@@ -41,10 +41,10 @@ struct DemoOptions {
 double seconds_between(Instant begin, Instant end) { return static_cast<double>((end - begin).ns()) * 1e-9; }
 
 std::unique_ptr<EmbeddedCluster> open_cluster() {
-  auto opened = EmbeddedCluster::open({.settings = {}, .log = {}, .node_count = kNodes});
-  if (!opened.ok()) throw CommandError("cannot start three nodes: " + opened.error().text);
-  std::printf("three nodes are running in this process: %s\n", (*opened)->bootstrap_servers().c_str());
-  return std::move(*opened);
+  auto opened =
+      expect_ok(EmbeddedCluster::open({.settings = {}, .log = {}, .node_count = kNodes}), "cannot start three nodes: ");
+  std::printf("three nodes are running in this process: %s\n", opened->bootstrap_servers().c_str());
+  return opened;
 }
 
 Client::Options client_options(const std::string& servers) {

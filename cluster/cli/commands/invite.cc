@@ -24,14 +24,12 @@ void print_invitation(const InviteOptions& options) {
                        "that is not secure needs no invitation: ottla node --join HOST:PORT");
   }
   PosixEntropy entropy;
-  const auto made = invite(secrets, entropy);
-  if (!made.ok()) throw CommandError(made.error());
-  std::string command = "ottla node --join " + made->address;
+  const auto made = expect_ok(invite(secrets, entropy));
+  std::string command = "ottla node --join " + made.address;
   if (options.file.empty()) {
-    command = "OTTLA_TOKEN=" + made->token + " " + command;
+    command = "OTTLA_TOKEN=" + made.token + " " + command;
   } else {
-    if (const auto written = write_secret(options.file, made->token + "\n"); !written.ok())
-      throw CommandError(written.error());
+    expect_ok(write_secret(options.file, made.token + "\n"));
     command += " --token-file " + options.file;
   }
   std::fputs(

@@ -138,8 +138,7 @@ class CellEncoder {
     if (schema_ == nullptr || schema_->definition.type != SchemaType::protobuf) {
       throw CommandError("--message needs a Protobuf schema in the subject " + subject_);
     }
-    if (const auto type = schema_->codec->data_type(message_); !type.ok())
-      throw CommandError("--message: " + type.error());
+    expect_ok(schema_->codec->data_type(message_), "--message: ");
   }
 
   // --message overrides the message that the line names.

@@ -60,10 +60,9 @@ void create_profile(const ProfileOptions& options) {
   ClientSettings settings;
   for (Property& property : properties) {
     make_paths_absolute(property);
-    const auto set = settings.set(property.name, expect_ok(resolve_references(property.value)));
-    if (!set.ok()) throw CommandError(set.error().text);
+    expect_ok(settings.set(property.name, expect_ok(resolve_references(property.value))));
   }
-  if (const auto checked = settings.check(); !checked.ok()) throw CommandError(checked.error().text);
+  expect_ok(settings.check());
   add_profile(options.name, properties);
   use_profile(options);
 }

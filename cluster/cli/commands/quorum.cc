@@ -94,12 +94,6 @@ struct RecoverOptions {
   bool force = false;
 };
 
-template <class T>
-T recovery_result(Result<T, std::string> result) {  // NOLINT(performance-unnecessary-value-param): it moves the value
-  if (!result.ok()) throw CommandError(result.error());
-  return std::move(result).value();
-}
-
 // Returns false for a dry run. Throws unless the user agrees.
 bool confirm_recovery(const RecoverOptions& options) {
   std::puts("");
@@ -183,13 +177,13 @@ void refuse_if_voters_run(const RecoveryPlan& plan) {
 
 void follow_recovery(const RecoverOptions& options, Disk& disk) {
   const Offset id(*options.follow);
-  recovery_result(follow_quorum_recovery(disk, id, true));
+  expect_ok(follow_quorum_recovery(disk, id, true));
   print_wrapped(
       "At its next start, this node replaces its metadata with that of the recovered cluster. Its replicas "
       "are truncated where they differ from their leaders. Partitions that the cluster does not know are "
       "set aside.");
   if (!confirm_recovery(options)) return;
-  recovery_result(follow_quorum_recovery(disk, id));
+  expect_ok(follow_quorum_recovery(disk, id));
   print_wrapped("The node follows recovery " + std::to_string(id.value()) + ". Start it now.");
 }
 
@@ -204,7 +198,7 @@ void run_recovery(const RecoverOptions& options) {
   }
   Disk& disk = *disks.front();
   if (options.follow.has_value()) return follow_recovery(options, disk);
-  const RecoveryPlan plan = recovery_result(plan_quorum_recovery(disk, others));
+  const RecoveryPlan plan = expect_ok(plan_quorum_recovery(disk, others));
   const std::string node = "node " + std::to_string(plan.node.value());
   if (!plan.is_needed)
     return print_wrapped("There is nothing to recover: " + node +
@@ -219,7 +213,7 @@ void run_recovery(const RecoverOptions& options) {
                        " from a voter to " + secrets.path("") + ", or recover a voter");
   }
   if (!confirm_recovery(options)) return;
-  recovery_result(recover_quorum(disk, plan, wall_now(), others));
+  expect_ok(recover_quorum(disk, plan, wall_now(), others));
   if (!plan.has_other_nodes && plan.other_voters.empty())
     return print_wrapped(
         "The metadata was salvaged, and the damaged log is kept in a folder whose name ends in -stray. Start the "

@@ -251,30 +251,25 @@ std::string read_log_tail(const std::string& path) {
 
 // Over TLS it trusts the CA of the client's settings, and logs in as their user.
 void add_security(const ConnectionOptions& options, HttpClient::Options& http, HttpRequest& request) {
-  const auto own = find_client_config(options.bootstrap, options.config).settings().registry();
-  if (!own.ok()) throw CommandError(own.error().text);
-  if (!own->cluster_encryption) return;
-  auto tls = make_client_tls(*own->cluster_encryption);
-  if (!tls.ok()) throw CommandError(tls.error());
-  http.tls = std::move(*tls);
-  const ClientRegistryOptions login{.cluster_credentials = own->cluster_credentials,
-                                    .cluster_encryption = own->cluster_encryption};
+  const auto own = expect_ok(find_client_config(options.bootstrap, options.config).settings().registry());
+  if (!own.cluster_encryption) return;
+  http.tls = expect_ok(make_client_tls(*own.cluster_encryption));
+  const ClientRegistryOptions login{.cluster_credentials = own.cluster_credentials,
+                                    .cluster_encryption = own.cluster_encryption};
   if (const auto credentials = registry_credentials(login, http.url, true))
     request.headers.push_back({"Authorization", authorization_of({credentials->user, secret_of(*credentials)})});
 }
 
 std::string fetch_metrics_page(const ConnectionOptions& options, const std::string& address) {
-  auto url = HttpUrl::parse(address);
-  if (!url.ok()) throw CommandError(url.error());
-  const std::string target = url->prefix.empty() ? "/metrics" : std::exchange(url->prefix, "");
-  HttpClient::Options http{.url = *url, .response_size_max = kReportSizeMax};
+  auto url = expect_ok(HttpUrl::parse(address));
+  const std::string target = url.prefix.empty() ? "/metrics" : std::exchange(url.prefix, "");
+  HttpClient::Options http{.url = url, .response_size_max = kReportSizeMax};
   HttpRequest request{.method = "GET", .target = target};
-  if (url->is_tls) add_security(options, http, request);
-  const auto response = HttpClient(std::move(http)).send(request, kReportMetricsTimeout);
-  if (!response.ok()) throw CommandError(response.error().text);
-  if (response->status != 200)
-    throw CommandError(url->text() + target + " responded with " + std::to_string(response->status));
-  return "# " + url->text() + target + "\n" + response->body;
+  if (url.is_tls) add_security(options, http, request);
+  const auto response = expect_ok(HttpClient(std::move(http)).send(request, kReportMetricsTimeout));
+  if (response.status != 200)
+    throw CommandError(url.text() + target + " responded with " + std::to_string(response.status));
+  return "# " + url.text() + target + "\n" + response.body;
 }
 
 Bytes make_report(const ReportOptions& options) {

@@ -64,9 +64,7 @@ JsonValue json_of(const std::vector<int32_t>& numbers) {
 }
 
 SchemaDefinition definition_in(const JsonValue& response) {
-  auto definition = SchemaDefinition::from_json(response);
-  if (!definition.ok()) throw CommandError("the registry's response is invalid: " + definition.error());
-  return std::move(*definition);
+  return expect_ok(SchemaDefinition::from_json(response), "the registry's response is invalid: ");
 }
 
 // The live versions, of which there is at least one.
@@ -106,9 +104,8 @@ SchemaDefinition::Reference read_reference(RegistryClient& registry, const Schem
 }
 
 SchemaDefinition read_schema_file(RegistryClient& registry, const SchemaOptions& options, const std::string& file) {
-  auto text = read_user_file(file, limits::kHttpBodySizeMax);
-  if (!text.ok()) throw CommandError(text.error());
-  SchemaDefinition definition{.type = type_of_file(registry, options, file, *text), .text = *text};
+  const std::string text = expect_ok(read_user_file(file, limits::kHttpBodySizeMax));
+  SchemaDefinition definition{.type = type_of_file(registry, options, file, text), .text = text};
   for (const std::string& reference : options.references) {
     definition.references.push_back(read_reference(registry, options, reference));
   }
@@ -232,13 +229,10 @@ DiffSide read_side(RegistryClient& registry, const SchemaOptions& options, const
   const auto version = read_integer(given);
   const bool is_version = version && *version > 0 && *version <= INT32_MAX;
   const std::string name = is_version ? "version " + given : given;
-  auto parsed = registry.parse(
-      options.subject,
+  SchemaDefinition definition =
       is_version ? definition_in(fetch_version(registry, options.subject, static_cast<int32_t>(*version)))
-                 : read_schema_file(registry, options, given),
-      registry_deadline());
-  if (!parsed.ok()) throw CommandError(name + ": " + parsed.error().text);
-  return {name, std::move(*parsed)};
+                 : read_schema_file(registry, options, given);
+  return {name, expect_ok(registry.parse(options.subject, std::move(definition), registry_deadline()), name + ": ")};
 }
 
 // The canonical text, so that a file's layout makes no difference.
@@ -306,11 +300,9 @@ void delete_schema(RegistryClient& registry, const SchemaOptions& options) {
 
 void import_registry(RegistryClient& registry, const SchemaOptions& options) {
   ClientSettings settings = read_client_config(options.source_config).settings();
-  if (const auto set = settings.set("schema.registry.url", options.source); !set.ok()) {
-    throw CommandError(set.error().text);
-  }
+  expect_ok(settings.set("schema.registry.url", options.source));
   const ImportReport report =
-      import_schemas(export_schemas(*value_or_throw(RegistryClient::open(settings, nullptr))), registry);
+      import_schemas(export_schemas(*expect_ok(RegistryClient::open(settings, nullptr))), registry);
   for (const std::string& warning : report.warnings)
     (void)std::fprintf(stderr, "ottla: %s\n", printable(warning).c_str());
   if (report.refused_count > 0) {

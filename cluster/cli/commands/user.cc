@@ -107,11 +107,8 @@ std::vector<StandardAcl> acls_of(const UserOptions& options) {
 
 // For a program in a container, whose files nobody can fetch. The settings name no other file.
 void add_user_to_standard_output(const UserOptions& options, ClientConfigFile config) {
-  if (config.trusted_pem.empty() && !config.trusted.empty()) {
-    const auto pem = read_user_file(config.trusted, limits::kPropertiesSizeMax);
-    if (!pem.ok()) throw CommandError(pem.error());
-    config.trusted_pem = *pem;
-  }
+  if (config.trusted_pem.empty() && !config.trusted.empty())
+    config.trusted_pem = expect_ok(read_user_file(config.trusted, limits::kPropertiesSizeMax));
   if (const auto acls = acls_of(options); !acls.empty()) ClusterClient(options).call(admin::create_acls, acls);
   // A refusal leaves no output. And if the output fails, the password of this program still works.
   const auto [first, last] = mechanisms_in_order(options);
@@ -145,9 +142,7 @@ void add_user(const UserOptions& options) {
   ClusterClient client(options);
   if (const auto acls = acls_of(options); !acls.empty()) client.call(admin::create_acls, acls);
   // The files come first: a password that nobody knows would lock the user out.
-  for (const auto& [name, text] : files) {
-    if (const auto written = write_secret(name, text); !written.ok()) throw CommandError(written.error());
-  }
+  for (const auto& [name, text] : files) expect_ok(write_secret(name, text));
   const auto [first, last] = mechanisms_in_order(options);
   try {
     set_password(options, first, config.password);
@@ -200,8 +195,7 @@ void reset_admin(const UserOptions& options) {
         "this node is not the only voter of its cluster, so it cannot reset the password by itself. A user who may "
         "alter the cluster can run: ottla user add admin --command-config FILE");
   }
-  if (const auto renewed = SecuritySetup::renew_password(secrets, entropy); !renewed.ok())
-    throw CommandError(renewed.error());
+  expect_ok(SecuritySetup::renew_password(secrets, entropy));
   print_message(options, "At its next start, the node gives the admin a new password, and writes it to " + directory +
                              "/" + std::string(kSecretsDirectoryName) + "/admin.properties.");
 }
