@@ -115,7 +115,7 @@ int main(int argc, char** argv) {
   try {
     return run(argc, argv);
   } catch (const std::exception& error) {
-    std::fprintf(stderr, "ottla: %s\n", ottla::printable(error.what()).c_str());
+    ottla::cli::print_warning(error.what());
   } catch (...) {
     std::fputs("ottla: stopped by an unknown exception\n", stderr);
   }

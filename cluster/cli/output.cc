@@ -69,6 +69,8 @@ void keep_piped_output_exact() {
     stdout = escaped_output.original;
 }
 
+void print_warning(const std::string& text) { (void)std::fprintf(stderr, "ottla: %s\n", printable(text).c_str()); }
+
 bool is_output_piped() {
   struct stat status{};
   return ::fstat(STDOUT_FILENO, &status) == 0 && S_ISFIFO(status.st_mode);

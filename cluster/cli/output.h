@@ -1,6 +1,7 @@
 // The program's standard output and error. Other clients choose many of the texts that it prints.
 #pragma once
 
+#include <string>
 #include "core/foundation/base/printable.h"
 #include "core/foundation/base/time.h"
 
@@ -11,6 +12,9 @@ namespace ottla::cli {
 void escape_output();
 // For a command whose output is data: stdout gets the exact bytes, unless it is a terminal.
 void keep_piped_output_exact();
+// Prints "ottla: " and the text, made printable(), as one line on standard error.
+void print_warning(const std::string& text);
+
 bool is_output_piped();
 // The bytes in the pipe of stdout that its reader has not taken. 0 if it is no pipe, or the system does not tell.
 size_t unread_output_size();

@@ -16,7 +16,6 @@
 #include "cluster/server/node/node_program.h"
 #include "cluster/server/node/run_node.h"
 #include "cluster/server/node/security/security_setup.h"
-#include "core/foundation/json/json.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/settings_load.h"
 #include "core/foundation/os/os_error.h"
@@ -79,7 +78,7 @@ ClusterOptions embedded_options(const TestClusterOptions& given) {
 }
 
 // Opens the ports, and creates the topics. Returns the members of the line.
-JsonValue prepare_for_tests(EmbeddedCluster& cluster, const std::vector<NewTopic>& topics) {
+admin::Fields prepare_for_tests(EmbeddedCluster& cluster, const std::vector<NewTopic>& topics) {
   const SecretsDirectory secrets(cluster.data_directory());
   const std::string config = secrets.has(secure_file::kAdminConfig) ? secrets.path(secure_file::kAdminConfig) : "";
   if (!topics.empty()) {
@@ -87,28 +86,20 @@ JsonValue prepare_for_tests(EmbeddedCluster& cluster, const std::vector<NewTopic
     for (const NewTopic& topic : topics) client.call(admin::create_topic, topic, true);
   }
   value_or_throw(cluster.fault("client_errors", "{}"));
-  JsonValue line = JsonValue::object();
-  const auto add = [&](const char* name, const std::string& text) {
-    if (!text.empty()) line.add(name, JsonValue::of_string(text));
-  };
   const auto unless_off = [](Result<const char*, ClusterError> url) -> std::string {
     return !url.ok() && url.error().code == ErrorCode::invalid_state ? "" : value_or_throw(std::move(url));
   };
   const std::string console = unless_off(cluster.console_url(nullptr));
-  add("bootstrapServers", cluster.bootstrap_servers());
-  add("schemaRegistryUrl", unless_off(cluster.schema_registry_url()));
-  add("consoleUrl", console);
-  add("dataDirectory", cluster.data_directory());
-  add("clientConfig", config);
-  return line;
+  return {{"bootstrapServers", admin::omit_if_empty(cluster.bootstrap_servers())},
+          {"schemaRegistryUrl", admin::omit_if_empty(unless_off(cluster.schema_registry_url()))},
+          {"consoleUrl", admin::omit_if_empty(console)},
+          {"dataDirectory", admin::omit_if_empty(cluster.data_directory())},
+          {"clientConfig", admin::omit_if_empty(config)}};
 }
 
-void write_test_line(int output, const JsonValue& members) {
-  JsonValue line = JsonValue::object();
-  line.add("protocol", JsonValue::of_integer(kTestProtocol));
-  line.add("version", JsonValue::of_string(OTTLA_VERSION));
-  for (const JsonValue::Member& member : members.members()) line.add(member.name, member.value);
-  const std::string text = line.dump() + "\n";
+void write_test_line(int output, const admin::Fields& members) {
+  const admin::Fields header{{"protocol", kTestProtocol}, {"version", OTTLA_VERSION}};
+  const std::string text = to_json(header + members) + "\n";
   for (std::string_view rest = text; !rest.empty();) {
     const ssize_t written = retry_interrupted([&] { return ::write(output, rest.data(), rest.size()); });
     if (written < 0) return;  // the parent has gone, and the end of the input follows
@@ -161,11 +152,7 @@ CLI::Option* add_topic_option(CLI::App& command, std::vector<std::string>& topic
       ->allow_extra_args(false);
 }
 
-void write_test_error(int output, const std::string& why) {
-  JsonValue line = JsonValue::object();
-  line.add("error", JsonValue::of_string(why));
-  write_test_line(output, line);
-}
+void write_test_error(int output, const std::string& why) { write_test_line(output, {{"error", why}}); }
 
 int serve_test_cluster(const TestClusterOptions& options, int input, int output) {
   // Whoever kills the process group of the tests must leave this process the time to remove its directory.

@@ -24,7 +24,7 @@ void TextTable::add(std::vector<std::string> cells) {
   rows_.push_back(std::move(cells));
 }
 
-std::string TextTable::text() const {
+void TextTable::print(FILE* out) const {
   const size_t count = rows_.front().size();
   std::vector<size_t> widths(count);
   std::vector<bool> right(count, true);
@@ -34,16 +34,14 @@ std::string TextTable::text() const {
       if (row > 0 && !is_number(rows_[row][at])) right[at] = false;
     }
   }
-  std::string text;
   for (const auto& row : rows_) {
     std::string line;
     for (size_t at = 0; at < count; ++at) {
       const std::string gap(widths[at] - row[at].size(), ' ');
       line += (at == 0 ? "" : "  ") + (right[at] ? gap + row[at] : row[at] + gap);
     }
-    text += line.erase(line.find_last_not_of(' ') + 1) + '\n';
+    std::fprintf(out, "%s\n", line.erase(line.find_last_not_of(' ') + 1).c_str());
   }
-  return text;
 }
 
 ShownRows::ShownRows(size_t count, bool all, const std::function<int64_t(size_t)>& urgency) : count_(count) {
@@ -62,7 +60,7 @@ ShownRows::ShownRows(size_t count, bool all, const std::function<int64_t(size_t)
 bool is_read_by_program() { return ::isatty(STDOUT_FILENO) == 0; }
 
 void ShownRows::print(const TextTable& table, std::string_view rows) const {
-  std::fputs(table.text().c_str(), stdout);
+  table.print();
   if (!is_cut()) return;
   const std::string note = wrapped("... ", std::to_string(indexes_.size()) + " of " + std::to_string(count_) + " " +
                                                std::string(rows) + ". Use --all to see the rest.");

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <cstdio>
 #include <functional>
 #include <span>
 #include <string>
@@ -27,7 +28,7 @@ class TextTable {
  public:
   explicit TextTable(std::vector<std::string> header) { add(std::move(header)); }
   void add(std::vector<std::string> cells);  // it makes them printable()
-  [[nodiscard]] std::string text() const;
+  void print(FILE* out = stdout) const;
 
  private:
   std::vector<std::vector<std::string>> rows_;

@@ -41,8 +41,10 @@ void print_plan(const MoveOptions& options, const admin::MovePlan& plan) {
     nodes.add({std::to_string(id), node.state, change(node.replicas_before, node.replicas_after),
                change(node.leaders_before, node.leaders_after)});
   }
-  std::printf("\n%s\nThe plan changes %s, and copies %s.\n", nodes.text().c_str(),
-              count_text(plan.moves.size(), "partition").c_str(), moved_size_text(plan.size()).c_str());
+  std::puts("");
+  nodes.print();
+  std::printf("\nThe plan changes %s, and copies %s.\n", count_text(plan.moves.size(), "partition").c_str(),
+              moved_size_text(plan.size()).c_str());
 }
 
 // Each check has a new client, because the node that has answered may be the one that is drained, and stop.

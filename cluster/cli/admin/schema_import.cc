@@ -8,6 +8,7 @@
 
 #include "cluster/cli/admin/registry_requests.h"
 #include "cluster/cli/record_client.h"
+#include "cluster/clients/admin/fields.h"
 
 namespace ottla::cli {
 namespace {
@@ -193,9 +194,7 @@ class ImportMode {
 
  private:
   void set(const std::string& subject, std::string_view mode) {
-    JsonValue body = JsonValue::object();
-    body.add("mode", JsonValue::of_string(mode));
-    call_registry(target_, "PUT", mode_path(subject) + "?force=true", body.dump());
+    call_registry(target_, "PUT", mode_path(subject) + "?force=true", admin::Fields{{"mode", mode}}.text());
   }
 
   RegistryClient& target_;

@@ -37,7 +37,7 @@ void print_acls(const AclOptions& options) {
                lower_case(acl_operation_name(acl.operation)), lower_case(resource_type_name(acl.resource.type)),
                admin::pattern_text(acl.resource), acl.host});
   }
-  std::printf("%s", table.text().c_str());
+  table.print();
 }
 
 void explain(const AclOptions& options) {
@@ -52,19 +52,15 @@ void add_acl_command(CLI::App& program) {
   const auto options = std::make_shared<AclOptions>();
   add_cluster_options(*command, *options);
   command->require_subcommand(1);
-  CLI::App* list_command = command->add_subcommand("list", "Lists all ACLs.");
-  list_command->fallthrough();
-  list_command->callback([options] { print_acls(*options); });
-  const auto add_one = [&](const char* name, const char* what, std::function<void(const AclOptions&)> act) {
-    CLI::App* sub = command->add_subcommand(name, what);
-    sub->fallthrough();
+  add_action(*command, "list", "Lists all ACLs.", options, print_acls);
+  const auto add_one = [&](const char* name, const char* what, void (*run)(const AclOptions&)) {
+    CLI::App* sub = add_action(*command, name, what, options, run);
     sub->add_option("USER", options->user, "The user; * means all users.")->required();
     sub->add_option("OPERATION", options->operation, "read, write, create, delete, alter, describe, all, ...")
         ->required();
     sub->add_option("TYPE", options->type, "topic, group, cluster or transactional_id")->required();
     sub->add_option("NAME", options->name, "The resource; orders.* matches a prefix, and * matches everything.");
     sub->add_option("--host", options->host, "Only for clients at this address.")->capture_default_str();
-    sub->callback([options, act = std::move(act)] { act(*options); });
   };
   add_one("allow", "Adds an ACL that allows an operation.", [](const auto& o) { add_acl(o, AclPermission::allow); });
   add_one("deny", "Adds an ACL that denies an operation, even if other ACLs allow it.",

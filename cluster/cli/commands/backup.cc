@@ -224,10 +224,7 @@ void add_backup_command(CLI::App& program, int& exit_code) {
       ->allow_extra_args(false);
   add_copy_options(*command, *options, false);
   add_all_option(*command, *options);
-  command->require_subcommand(0, 1);
-  command->callback([options, command] {
-    if (command->get_subcommands().empty()) run_copy_command(*options, [&] { back_up_cluster(*options); });
-  });
+  set_default_action(*command, [options] { run_copy_command(*options, [&] { back_up_cluster(*options); }); });
   CLI::App* list =
       command->add_subcommand("list", "Lists the backups in an archive.")->fallthrough()->callback([options] {
         run_copy_command(*options, [&] { list_backups(*options); });

@@ -70,7 +70,8 @@ void print_rotation(const SecretsDirectory& secrets, const CaRotation::Members& 
   }
   TextTable table({"NODE", "ADDRESS", "CA-FOR-NODES", "CA-FOR-CLIENTS"});
   for (const auto& [id, row] : rows) table.add(row);
-  std::printf("\n%s", table.text().c_str());
+  std::puts("");
+  table.print();
   for (const CaRotation::Member& member : members) {
     if (!member.problem.empty()) print_paragraph("Node " + std::to_string(member.id.value()) + ": " + member.problem);
   }
@@ -163,12 +164,9 @@ void add_ca_command(CLI::App& program) {
   const auto options = std::make_shared<CaOptions>();
   command->add_option("--data", options->data, "The first data directory of a node running on this machine.")
       ->capture_default_str();
-  command->require_subcommand(0, 1);
-  command->callback([command, options] {
-    if (command->get_subcommands().empty()) show_authorities(*options);
-  });
-  CLI::App* rotate = command->add_subcommand("rotate", "Starts or continues replacing both CAs. Run it on a voter.");
-  rotate->fallthrough();
+  set_default_action(*command, [options] { show_authorities(*options); });
+  CLI::App* rotate = add_action(*command, "rotate", "Starts or continues replacing both CAs. Run it on a voter.",
+                                options, rotate_authorities);
   rotate->add_flag("--finish", options->finish, "Drop the old client CA. Use it once all clients trust the new one.");
   rotate
       ->add_option("--only", options->only,
@@ -177,12 +175,10 @@ void add_ca_command(CLI::App& program) {
       ->type_name("FINGERPRINT");
   rotate->add_option("--timeout", options->timeout_s, "Seconds to wait for a node that holds up a step.")
       ->capture_default_str();
-  rotate->callback([options] { rotate_authorities(*options); });
-  CLI::App* trust = command->add_subcommand("trust", "Writes the CAs that clients should now trust to their files.");
-  trust->fallthrough();
+  CLI::App* trust = add_action(*command, "trust", "Writes the CAs that clients should now trust to their files.",
+                               options, update_client_files);
   trust->add_option("FILE", options->files,
                     "NAME.properties or NAME.trust.pem from `ottla user add`. With no files, prints the CAs.");
-  trust->callback([options] { update_client_files(*options); });
 }
 
 }  // namespace ottla::cli

@@ -41,12 +41,6 @@ struct ClusterCommandOptions : MoveOptions {
   std::vector<int32_t> nodes;
 };
 
-std::string joined(const std::vector<std::string>& parts) {
-  std::string text;
-  for (const std::string& part : parts) text += (text.empty() ? "" : ", ") + part;
-  return text;
-}
-
 // "980 to 1020", of the brokers that are up.
 std::string range_text(const ClusterDescription& info, size_t BrokerInfo::* count) {
   size_t least = SIZE_MAX;
@@ -65,7 +59,8 @@ std::string summarize_nodes(const ClusterDescription& info, const std::vector<No
   for (const NodeInfo& node : nodes) ++by_state[node.state];
   std::vector<std::string> counts;
   for (const auto& [state, count] : by_state) counts.push_back(std::to_string(count) + " " + state);
-  return wrapped("", "Nodes: " + joined(counts) + ". Leaders per node: " + range_text(info, &BrokerInfo::leader_count) +
+  return wrapped("", "Nodes: " + CLI::detail::join(counts, ", ") +
+                         ". Leaders per node: " + range_text(info, &BrokerInfo::leader_count) +
                          ". Replicas per node: " + range_text(info, &BrokerInfo::replica_count) + ".");
 }
 
@@ -81,7 +76,7 @@ void print_nodes(const ClusterDescription& info, const std::vector<NodeInfo>& no
     const NodeInfo& node = nodes[row];
     const bool is_broker = node.broker.has_value();
     std::vector<std::string> cells{std::to_string(node.id),
-                                   joined(node.roles),
+                                   CLI::detail::join(node.roles, ", "),
                                    node.address,
                                    node.state,
                                    is_broker ? std::to_string(node.broker->leader_count) : "-",
@@ -237,10 +232,7 @@ void add_cluster_command(CLI::App& program, int& exit_code) {
       ->expected(0, 1)
       ->default_str("60")
       ->check(CLI::Range(0, INT32_MAX));
-  command->require_subcommand(0, 1);
-  command->callback([options, command, &exit_code] {
-    if (command->get_subcommands().empty()) exit_code = show_cluster(*options);
-  });
+  set_default_action(*command, [options, &exit_code] { exit_code = show_cluster(*options); });
   CLI::App* stop = command->add_subcommand(
       "can-stop",
       "Checks whether nodes can stop now without taking a partition offline or below min.insync.replicas, and without "
@@ -254,16 +246,15 @@ void add_cluster_command(CLI::App& program, int& exit_code) {
       "--wait{60}", [options](int64_t seconds) { options->wait_s = std::clamp<int64_t>(seconds, 0, INT32_MAX); },
       "Wait until they can stop: up to a minute, or as many seconds as in --wait=300.");
   stop->callback([options, &exit_code] { exit_code = show_can_stop(*options); });
-  CLI::App* drain = command->add_subcommand(
-      "drain", "Moves all replicas off the given nodes, even if they are down, and keeps new replicas off them.");
-  drain->fallthrough();
+  CLI::App* drain =
+      add_action(*command, "drain",
+                 "Moves all replicas off the given nodes, even if they are down, and keeps new replicas off them.",
+                 options, drain_nodes);
   drain->add_option("NODE", options->nodes, "The ids of the nodes.")->required()->check(CLI::Range(0, INT32_MAX));
   add_move_options(*drain, *options, "Cancel the running moves, and allow replicas on the nodes again.");
-  drain->callback([options] { drain_nodes(*options); });
-  CLI::App* removal = command->add_subcommand("remove", "Unregisters a node that is permanently gone.");
-  removal->fallthrough();
+  CLI::App* removal =
+      add_action(*command, "remove", "Unregisters a node that is permanently gone.", options, remove_node);
   removal->add_option("NODE", options->node, "The node's id.")->required()->check(CLI::Range(0, INT32_MAX));
-  removal->callback([options] { remove_node(*options); });
 }
 
 }  // namespace ottla::cli

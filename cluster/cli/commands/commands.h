@@ -3,6 +3,8 @@
 #pragma once
 
 #include <CLI/App.hpp>
+#include <functional>
+#include <memory>
 #include <stdexcept>
 #include <string>
 #include <type_traits>
@@ -34,6 +36,20 @@ T expect_ok(Result<T, Error> result, const std::string& prefix = "") {
   } else {
     throw CommandError(prefix + result.error().text);
   }
+}
+
+// Adds a subcommand that calls run(*options). It also accepts the options of `parent`.
+template <class Options, class Run>
+CLI::App* add_action(CLI::App& parent, const std::string& name, const std::string& help,
+                     const std::shared_ptr<Options>& options, Run run) {
+  return parent.add_subcommand(name, help)->fallthrough()->callback([options, run] { run(*options); });
+}
+
+// Makes the subcommands of `command` optional, and calls `run` if none is given.
+inline void set_default_action(CLI::App& command, std::function<void()> run) {
+  command.require_subcommand(0, 1)->callback([&command, run = std::move(run)] {
+    if (command.get_subcommands().empty()) run();
+  });
 }
 
 // Arguments that may be given as options, too.

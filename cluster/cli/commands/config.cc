@@ -37,7 +37,7 @@ void show(const ConfigOptions& options) {
   for (const admin::SettingInfo& setting : settings) {
     table.add({setting.name, setting.source, setting.is_sensitive ? "(hidden)" : setting.value.value_or("")});
   }
-  std::printf("%s", table.text().c_str());
+  table.print();
 }
 
 void alter(const ConfigOptions& options, const std::vector<admin::SettingChange>& changes) {
@@ -76,17 +76,14 @@ void add_config_command(CLI::App& program) {
   add_cluster_options(*command, *options);
   command->require_subcommand(1);
   const auto add = [&](const char* name, const char* what, const char* settings, void (*run)(const ConfigOptions&)) {
-    CLI::App* sub = command->add_subcommand(name, what);
-    sub->fallthrough();
+    CLI::App* sub = add_action(*command, name, what, options, run);
     sub->add_option("KIND", options->owner.kind,
                     "The type of the resource. The logger of a node is root, and its level is TRACE, DEBUG, INFO, "
                     "WARN, ERROR or FATAL.")
         ->required()
         ->check(CLI::IsMember({"topic", "node", "group", "logger"}));
     sub->add_option("NAME", options->owner.name, "The topic, group or node id; all means every node.")->required();
-    CLI::Option* list = sub->add_option("SETTING", options->settings, settings);
-    sub->callback([options, run] { run(*options); });
-    return std::pair(sub, list);
+    return std::pair(sub, sub->add_option("SETTING", options->settings, settings));
   };
   const auto [show_command, shown] = add("show", "Shows settings that differ from their defaults.",
                                          "Show only these settings, even if they are at their defaults.", show);

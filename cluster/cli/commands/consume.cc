@@ -135,7 +135,7 @@ class RecordPrinter {
     if (line.errors.empty()) return;
     ++bad_count_;
     (void)std::fflush(stdout);
-    for (const std::string& error : line.errors) (void)std::fprintf(stderr, "ottla: %s\n", printable(error).c_str());
+    for (const std::string& error : line.errors) print_warning(error);
   }
 
   void print(const RecordColumns& records, size_t first, size_t count) {
@@ -378,9 +378,7 @@ void print_and_acknowledge(GroupReader& reader, RecordPrinter& printer) {
 void consume_as_group(const std::shared_ptr<SharedClient>& client, const ClientSettings& settings,
                       const ConsumeOptions& options, RecordPrinter& printer) {
   (void)count_partitions(*client, options.topic);  // throws if there is no such topic
-  const auto warn = [](LogLevel, const std::string& line) {
-    (void)std::fprintf(stderr, "ottla: %s\n", printable(line).c_str());
-  };
+  const auto warn = [](LogLevel, const std::string& line) { print_warning(line); };
   GroupReader reader(client, settings,
                      {.group = options.group,
                       .topics = {options.topic},

@@ -119,7 +119,7 @@ void print_fault_table(const std::vector<JsonValue>& rows) {
     }
     table.add(std::move(cells));
   }
-  std::printf("%s", table.text().c_str());
+  table.print();
 }
 
 void print_changed_fault(const JsonValue& fault, bool has_ended) {

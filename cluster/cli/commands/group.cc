@@ -187,7 +187,7 @@ void reset(const GroupOptions& options) {
       cells.insert(cells.end(), {records_text(change.previous_lag), records_text(change.end - change.offset)});
     table.add(std::move(cells));
   }
-  std::printf("%s", table.text().c_str());
+  table.print();
 }
 
 // ---- delete
@@ -207,18 +207,13 @@ void add_group_command(CLI::App& program) {
   auto options = std::make_shared<GroupOptions>();
   add_cluster_options(*command, *options);
   command->require_subcommand(1);
-  const auto add = [&](const char* name, const char* what, void (*run)(const GroupOptions&)) {
-    CLI::App* sub = command->add_subcommand(name, what);
-    sub->fallthrough();
-    sub->callback([options, run] { run(*options); });
-    return sub;
-  };
-  add_all_option(*add("list", "Lists all groups.", list_groups), *options);
-  CLI::App* describe_command =
-      add("describe", "Shows the members of a group, its offsets and its lag.", describe_group);
+  add_all_option(*add_action(*command, "list", "Lists all groups.", options, list_groups), *options);
+  CLI::App* describe_command = add_action(
+      *command, "describe", "Shows the members of a group, its offsets and its lag.", options, describe_group);
   describe_command->add_option(kGroupArgument, options->group, "The group.")->required();
   add_all_option(*describe_command, *options);
-  CLI::App* reset_command = add("reset", "Resets the offsets of a group that has no members.", reset);
+  CLI::App* reset_command =
+      add_action(*command, "reset", "Resets the offsets of a group that has no members.", options, reset);
   reset_command->add_option(kGroupArgument, options->group, "The group. It need not exist yet.")->required();
   reset_command
       ->add_option(kTopicArgument, options->topic, "The topic. Defaults to every topic that the group has read.")
@@ -235,7 +230,7 @@ void add_group_command(CLI::App& program) {
       ->disable_flag_override()
       ->excludes(dry_run);
   reset_command->add_flag("--share", options->share, "If the group does not exist yet, create it as a share group.");
-  add("delete", "Deletes groups that have no members, with their offsets.", delete_groups)
+  add_action(*command, "delete", "Deletes groups that have no members, with their offsets.", options, delete_groups)
       ->add_option(kGroupArgument, options->groups, "The groups.")
       ->required();
 }

@@ -191,10 +191,7 @@ void add_mirror_command(CLI::App& program, int& exit_code) {
       ->type_name("URL");
   add_copy_options(*command, *options, true);
   add_all_option(*command, *options);
-  command->require_subcommand(0, 1);
-  command->callback([options, command] {
-    if (command->get_subcommands().empty()) run_copy_command(*options, [&] { mirror_topics(*options); });
-  });
+  set_default_action(*command, [options] { run_copy_command(*options, [&] { mirror_topics(*options); }); });
   const auto add = [&](const char* name, const char* what, const std::function<void()>& run) {
     return command->add_subcommand(name, what)->fallthrough()->callback([options, run] {
       run_copy_command(*options, run);

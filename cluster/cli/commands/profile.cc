@@ -78,7 +78,7 @@ void list_profiles(const ProfileOptions&) {
     }
     table.add({name, name == current_profile() ? "yes" : "no", servers});
   }
-  std::printf("%s", table.text().c_str());
+  table.print();
 }
 
 void clear_profile(const ProfileOptions&) {

@@ -259,9 +259,7 @@ void add_quorum_command(CLI::App& program) {
   auto options = std::make_shared<QuorumOptions>();
   add_cluster_options(*command, *options);
   add_all_option(*command, *options);
-  command->require_subcommand(0, 1);
-  command->callback([options, command] {
-    if (!command->get_subcommands().empty()) return;
+  set_default_action(*command, [options] {
     const QuorumInfo info = ClusterClient(*options).call(admin::fetch_quorum);
     options->json ? print_json(info) : print_text(info, options->all);
   });

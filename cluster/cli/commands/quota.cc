@@ -34,7 +34,7 @@ void list_quotas(const QuotaCommandOptions& options) {
     for (const auto& [key, value] : quotas.values)
       table.add({admin::owner_text(quotas.owner), key, admin::quota_text(*value)});
   }
-  std::printf("%s", table.text().c_str());
+  table.print();
 }
 
 void alter_quotas(const QuotaCommandOptions& options, const admin::QuotaInfo& changes) {
@@ -82,11 +82,11 @@ void add_quota_command(CLI::App& program) {
   add_cluster_options(*command, *options);
   command->require_subcommand(1);
   const auto add = [&](const char* name, const char* what, void (*run)(const QuotaCommandOptions&)) {
-    CLI::App* sub = command->add_subcommand(name, what)->fallthrough();
+    CLI::App* sub = add_action(*command, name, what, options, run);
     add_owner_options(*sub, options->owner, "user", "user");
     add_owner_options(*sub, options->owner, "client-id", "client id");
     add_owner_options(*sub, options->owner, "ip", "address");
-    return sub->callback([options, run] { run(*options); });
+    return sub;
   };
   add("list", "Lists all quotas, or those that name a user, a client id or an address.", list_quotas);
   add("set", "Sets quotas. The rate applies per node.", set_quotas)

@@ -44,25 +44,6 @@ struct SchemaOptions : ConnectionOptions {
   bool permanent = false;
 };
 
-// An object of --json.
-void print_object(std::vector<JsonValue::Member> members) {
-  JsonValue object = JsonValue::object();
-  object.members() = std::move(members);
-  std::puts(object.dump().c_str());
-}
-
-JsonValue json_of(const std::vector<std::string>& texts) {
-  JsonValue array = JsonValue::array();
-  for (const std::string& text : texts) array.elements().push_back(JsonValue::of_string(text));
-  return array;
-}
-
-JsonValue json_of(const std::vector<int32_t>& numbers) {
-  JsonValue array = JsonValue::array();
-  for (const int32_t number : numbers) array.elements().push_back(JsonValue::of_integer(number));
-  return array;
-}
-
 SchemaDefinition definition_in(const JsonValue& response) {
   return expect_ok(SchemaDefinition::from_json(response), "the registry's response is invalid: ");
 }
@@ -136,13 +117,12 @@ void list_subjects(RegistryClient& registry, const SchemaOptions& options) {
     const std::string type(text_member(version, "schemaType").value_or("AVRO"));
     const int32_t id = integer_member(version, "id").value_or(-1);
     if (options.json) {
-      std::vector<JsonValue::Member> members{{"subject", JsonValue::of_string(subject)},
-                                             {"schemaType", JsonValue::of_string(type)},
-                                             {"versions", json_of(live)},
-                                             {"latest", JsonValue::of_integer(latest)},
-                                             {"id", JsonValue::of_integer(id)}};
-      if (options.deleted) members.push_back({"deleted", json_of(deleted)});
-      print_object(std::move(members));
+      print_json(admin::Fields{{"subject", subject},
+                               {"schemaType", type},
+                               {"versions", live},
+                               {"latest", latest},
+                               {"id", id},
+                               {"deleted", admin::omit_if(!options.deleted, deleted)}});
       continue;
     }
     std::vector<std::string> cells{subject, type, std::to_string(live.size()), std::to_string(latest),
@@ -185,10 +165,7 @@ void add_schema(RegistryClient& registry, const SchemaOptions& options) {
   const int32_t id = integer_member(added, "id").value_or(-1);
   const bool is_new = !std::ranges::binary_search(before, version);
   if (options.json) {
-    return print_object({{"subject", JsonValue::of_string(options.subject)},
-                         {"version", JsonValue::of_integer(version)},
-                         {"id", JsonValue::of_integer(id)},
-                         {"new", JsonValue::of_boolean(is_new)}});
+    return print_json(admin::Fields{{"subject", options.subject}, {"version", version}, {"id", id}, {"new", is_new}});
   }
   std::printf(is_new ? "Added version %d of subject %s, with id %d.\n"
                      : "This is already version %d of subject %s, with id %d.\n",
@@ -207,9 +184,7 @@ void check_schema(RegistryClient& registry, const SchemaOptions& options) {
     for (const JsonValue& message : given->elements()) messages.push_back(message.text());
   }
   if (options.json) {
-    print_object({{"subject", JsonValue::of_string(options.subject)},
-                  {"compatible", JsonValue::of_boolean(is_compatible)},
-                  {"messages", json_of(messages)}});
+    print_json(admin::Fields{{"subject", options.subject}, {"compatible", is_compatible}, {"messages", messages}});
   } else if (is_compatible) {
     std::printf("%s is compatible with subject %s.\n", options.file.c_str(), options.subject.c_str());
   } else {
@@ -268,11 +243,8 @@ void diff_schemas(RegistryClient& registry, const SchemaOptions& options) {
   const std::vector<std::string> backward = why_not_readable(newer, older);
   const std::vector<std::string> forward = why_not_readable(older, newer);
   if (options.json) {
-    return print_object({{"from", JsonValue::of_string(from)},
-                         {"to", JsonValue::of_string(to)},
-                         {"lines", json_of(lines)},
-                         {"notBackward", json_of(backward)},
-                         {"notForward", json_of(forward)}});
+    return print_json(admin::Fields{
+        {"from", from}, {"to", to}, {"lines", lines}, {"notBackward", backward}, {"notForward", forward}});
   }
   std::printf("--- %s\n+++ %s\n", older.name.c_str(), newer.name.c_str());
   for (const std::string& line : lines) std::puts(line.c_str());
@@ -303,26 +275,24 @@ void import_registry(RegistryClient& registry, const SchemaOptions& options) {
   expect_ok(settings.set("schema.registry.url", options.source));
   const ImportReport report =
       import_schemas(export_schemas(*expect_ok(RegistryClient::open(settings, nullptr))), registry);
-  for (const std::string& warning : report.warnings)
-    (void)std::fprintf(stderr, "ottla: %s\n", printable(warning).c_str());
+  for (const std::string& warning : report.warnings) print_warning(warning);
   if (report.refused_count > 0) {
     throw CommandError("the import is incomplete: everything was copied except the " +
                        std::to_string(report.refused_count) + " listed above");
   }
   if (options.json) {
-    const auto number = [](size_t count) { return JsonValue::of_integer(static_cast<int64_t>(count)); };
-    return print_object({{"subjects", number(report.subject_count)},
-                         {"imported", number(report.imported_count)},
-                         {"present", number(report.present_count)},
-                         {"deleted", number(report.deleted_count)},
-                         {"configs", number(report.config_count)}});
+    return print_json(admin::Fields{{"subjects", report.subject_count},
+                                    {"imported", report.imported_count},
+                                    {"present", report.present_count},
+                                    {"deleted", report.deleted_count},
+                                    {"configs", report.config_count}});
   }
   const std::string text = "The source has " + count_text(report.subject_count, "subject") + ". Imported " +
                            count_text(report.imported_count, "version") + " and " +
                            count_text(report.config_count, "config") + ", and soft-deleted " +
                            count_text(report.deleted_count, "version") +
                            ". Already here: " + count_text(report.present_count, "version") + ".";
-  std::printf("%s", wrapped("", text).c_str());
+  print_wrapped(text);
 }
 
 }  // namespace

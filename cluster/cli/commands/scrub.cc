@@ -34,7 +34,7 @@ void print_scrub(const admin::ScrubReport& report, bool has_scrubbed) {
   TextTable table({"PARTITION", "NODE", "STATE", "REASON"});
   for (const admin::ReplicaDamage& damage : report.damage)
     table.add({damage.partition, std::to_string(damage.node), damage.state, damage.reason});
-  std::printf("%s", table.text().c_str());
+  table.print();
 }
 
 }  // namespace

@@ -204,7 +204,7 @@ void delete_topic_records(const TopicOptions& options) {
                std::to_string(partition.offsets[1]->value())});
   }
   const bool asks = !options.only_plans && !options.yes;
-  if (asks || !options.json) (void)std::fputs(table.text().c_str(), asks ? stderr : stdout);
+  if (asks || !options.json) table.print(asks ? stderr : stdout);
   if (asks) ask_for_confirmation();
   if (!options.only_plans) ClusterClient(options).call(admin::delete_records, options.topic, starts);
   if (options.json) {
@@ -216,14 +216,12 @@ void delete_topic_records(const TopicOptions& options) {
 }
 
 void add_delete_commands(CLI::App& command, const std::shared_ptr<TopicOptions>& options) {
-  CLI::App* topics = command.add_subcommand("delete", "Deletes topics with all their records.");
-  topics->fallthrough();
+  CLI::App* topics = add_action(command, "delete", "Deletes topics with all their records.", options, delete_topics);
   topics->add_option(kTopicArgument, options->topics, "The topics.")->required();
   topics->add_flag("--if-exists", options->if_needed, "Do not fail if a topic does not exist.");
   topics->add_flag("--yes", options->yes, "Do not ask for confirmation before deleting an internal topic.");
-  topics->callback([options] { delete_topics(*options); });
-  CLI::App* records = command.add_subcommand("delete-records", "Deletes the records before an offset or a time.");
-  records->fallthrough();
+  CLI::App* records = add_action(command, "delete-records", "Deletes the records before an offset or a time.", options,
+                                 delete_topic_records);
   records->add_option(kTopicArgument, options->topic, "The topic.")->required();
   records->add_option("--before", options->before, admin::kOffsetSpecHelp)->required();
   records->add_option("-p,--partition", options->chosen_partitions, "Only these partitions, such as 0,1.")
@@ -232,7 +230,6 @@ void add_delete_commands(CLI::App& command, const std::shared_ptr<TopicOptions>&
       ->check(CLI::Range(0, INT32_MAX));
   records->add_flag("--dry-run", options->only_plans, "Only show what would change.");
   records->add_flag("--yes", options->yes, "Do not ask for confirmation.");
-  records->callback([options] { delete_topic_records(*options); });
 }
 
 // ---- alter and reassign
@@ -266,14 +263,13 @@ void elect_leaders(const TopicOptions& options) {
 }
 
 void add_alter_commands(CLI::App& command, const std::shared_ptr<TopicOptions>& options) {
-  const auto add = [&](const char* name, const char* help) {
-    CLI::App* added = command.add_subcommand(name, help);
-    added->fallthrough();
+  const auto add = [&](const char* name, const char* help, void (*run)(const TopicOptions&)) {
+    CLI::App* added = add_action(command, name, help, options, run);
     added->add_option(kTopicArgument, options->topic, "The topic.")->required();
     add_all_option(*added, *options);
     return added;
   };
-  CLI::App* alter = add("alter", "Adds partitions to a topic, or changes its replication factor.");
+  CLI::App* alter = add("alter", "Adds partitions to a topic, or changes its replication factor.", alter_topic);
   alter
       ->add_option("-p,--partitions", options->partitions,
                    "The new total number of partitions. Existing records stay where they are, and a key's new records "
@@ -282,8 +278,7 @@ void add_alter_commands(CLI::App& command, const std::shared_ptr<TopicOptions>& 
   alter->add_option("-r,--replication-factor", options->replication_factor, "The number of replicas per partition.")
       ->check(CLI::Range(1, int{INT16_MAX}));
   alter->add_flag("--plan", options->only_plans, "Only show what would change.");
-  alter->callback([options] { alter_topic(*options); });
-  CLI::App* reassign = add("reassign", "Moves a partition's replicas to the given nodes.");
+  CLI::App* reassign = add("reassign", "Moves a partition's replicas to the given nodes.", reassign_partition);
   CLI::Option* partition = reassign->add_option("-p,--partition", options->partition, "The partition number.")
                                ->check(CLI::Range(0, INT32_MAX));
   CLI::Option* replicas =
@@ -294,12 +289,10 @@ void add_alter_commands(CLI::App& command, const std::shared_ptr<TopicOptions>& 
           ->needs(partition);
   add_move_options(*reassign, *options, "Cancel the moves of all partitions of the topic.");
   reassign->get_option("--cancel")->excludes(partition, replicas);
-  reassign->callback([options] { reassign_partition(*options); });
-  CLI::App* elect = command.add_subcommand("elect", "Makes the first replica of each partition its leader.");
-  elect->fallthrough();
+  CLI::App* elect =
+      add_action(command, "elect", "Makes the first replica of each partition its leader.", options, elect_leaders);
   elect->add_option(kTopicArgument, options->topic, "The topic.")->required();
   elect->add_option("-p,--partition", options->partition, "Only this partition.")->check(CLI::Range(0, INT32_MAX));
-  elect->callback([options] { elect_leaders(*options); });
 }
 
 }  // namespace
@@ -309,18 +302,14 @@ void add_topic_command(CLI::App& program) {
   auto options = std::make_shared<TopicOptions>();
   add_cluster_options(*command, *options);
   command->require_subcommand(1);
-  CLI::App* list_command = command->add_subcommand("list", "Lists all topics.");
-  list_command->fallthrough();
+  CLI::App* list_command = add_action(*command, "list", "Lists all topics.", options, list_topics);
   add_all_option(*list_command, *options);
-  list_command->callback([options] { list_topics(*options); });
   CLI::App* describe_command =
-      command->add_subcommand("describe", "Shows the leader, replicas, ISR and replica lag of each partition.");
-  describe_command->fallthrough();
+      add_action(*command, "describe", "Shows the leader, replicas, ISR and replica lag of each partition.", options,
+                 describe_topics);
   add_all_option(*describe_command, *options);
   describe_command->add_option(kTopicArgument, options->topics, "The topics to describe. Defaults to all.");
-  describe_command->callback([options] { describe_topics(*options); });
-  CLI::App* create_command = command->add_subcommand("create", "Creates topics.");
-  create_command->fallthrough();
+  CLI::App* create_command = add_action(*command, "create", "Creates topics.", options, create_topics);
   create_command->add_option("NAME,-t,--topic", options->topics, "The topics.")->required();
   create_command->add_option("-p,--partitions", options->partitions, "The number of partitions per topic.")
       ->check(CLI::Range(1, INT32_MAX));
@@ -331,7 +320,6 @@ void add_topic_command(CLI::App& program) {
       ->allow_extra_args(false);
   create_command->add_flag("--if-not-exists", options->if_needed,
                            "Do not fail if a topic already exists; leave it unchanged.");
-  create_command->callback([options] { create_topics(*options); });
   add_alter_commands(*command, options);
   add_delete_commands(*command, options);
 }

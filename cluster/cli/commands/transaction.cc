@@ -48,7 +48,7 @@ void print_transactions(const TransactionOptions& options, const std::vector<Tra
       table.add({info.id, info.state, age_text(info.began_ms), std::to_string(info.producer),
                  std::to_string(info.partitions.size())});
     }
-    std::printf("%s", table.text().c_str());
+    table.print();
   }
   std::vector<admin::Diagnosis> diagnoses;
   for (const OpenProducer& producer : hanging) {
@@ -91,7 +91,7 @@ void describe_transaction(const TransactionOptions& options) {
     const auto first = firsts.find(partition);
     table.add({partition.text(), first == firsts.end() ? "-" : std::to_string(first->second.value())});
   }
-  std::printf("%s", table.text().c_str());
+  table.print();
 }
 
 // ---- abort
@@ -117,17 +117,13 @@ void add_transaction_command(CLI::App& program) {
   auto options = std::make_shared<TransactionOptions>();
   add_cluster_options(*command, *options);
   command->require_subcommand(1);
-  const auto add = [&](const char* name, const char* what, void (*run)(const TransactionOptions&)) {
-    CLI::App* sub = command->add_subcommand(name, what);
-    sub->fallthrough();
-    sub->callback([options, run] { run(*options); });
-    return sub;
-  };
-  add("list", "Lists all transactional ids, and open transactions that no coordinator knows.", list_transactions);
-  add("describe", "Shows the partitions of a transaction.", describe_transaction)
+  add_action(*command, "list", "Lists all transactional ids, and open transactions that no coordinator knows.", options,
+             list_transactions);
+  add_action(*command, "describe", "Shows the partitions of a transaction.", options, describe_transaction)
       ->add_option("ID", options->id, "The transactional id.")
       ->required();
-  CLI::App* abort_command = add("abort", "Aborts an open transaction, and fences its producer.", abort_transaction);
+  CLI::App* abort_command =
+      add_action(*command, "abort", "Aborts an open transaction, and fences its producer.", options, abort_transaction);
   abort_command->add_option("ID", options->id, "The transactional id.");
   abort_command->add_option(
       "--partition", options->partition,

@@ -66,20 +66,16 @@ void add_upgrade_command(CLI::App& program) {
   auto options = std::make_shared<UpgradeOptions>();
   add_cluster_options(*command, *options);
   add_all_option(*command, *options);
-  command->require_subcommand(0, 1);
-  command->callback([options, command] {
-    if (command->get_subcommands().empty()) show_upgrade(*options);
-  });
-  CLI::App* finalize = command->add_subcommand(
-      "finalize",
-      "Enables the new features of the nodes' version. No rollback is possible afterwards. All nodes must be running.");
-  finalize->fallthrough();
+  set_default_action(*command, [options] { show_upgrade(*options); });
+  CLI::App* finalize = add_action(
+      *command, "finalize",
+      "Enables the new features of the nodes' version. No rollback is possible afterwards. All nodes must be running.",
+      options, finalize_level);
   finalize
       ->add_option("--level", options->level,
                    "The level of ottla.version. Defaults to the highest that all nodes support.")
       ->check(CLI::Range(0, INT32_MAX));
   finalize->add_flag("--dry-run", options->dry_run, "Only check that it is possible.");
-  finalize->callback([options] { finalize_level(*options); });
 }
 
 }  // namespace ottla::cli

@@ -173,7 +173,7 @@ void list_users(const UserOptions& options) {
   if (options.json) return print_json(users);
   TextTable table({"USER", "MECHANISMS"});
   for (const admin::UserInfo& user : users) table.add({user.name, user.mechanisms});
-  std::printf("%s", table.text().c_str());
+  table.print();
 }
 
 // The node must not run, or its next start would change the password behind the admin's back.
@@ -207,12 +207,10 @@ void add_user_command(CLI::App& program) {
   const auto options = std::make_shared<UserOptions>();
   add_cluster_options(*command, *options);
   command->require_subcommand(1);
-  CLI::App* list_command = command->add_subcommand("list", "Lists all users.");
-  list_command->fallthrough();
-  list_command->callback([options] { list_users(*options); });
-  CLI::App* add_command = command->add_subcommand(
-      "add", "Adds a user, or gives it a new password, and writes its client configuration files.");
-  add_command->fallthrough();
+  add_action(*command, "list", "Lists all users.", options, list_users);
+  CLI::App* add_command =
+      add_action(*command, "add", "Adds a user, or gives it a new password, and writes its client configuration files.",
+                 options, add_user);
   add_command->add_option("NAME", options->name, "The user.")->required();
   add_command->add_option("--read", options->reads, "A topic that the user may read; orders.* matches a prefix.");
   add_command->add_option("--write", options->writes, "A topic that the user may write to, but not create.");
@@ -224,16 +222,13 @@ void add_user_command(CLI::App& program) {
       "The listener that the user connects to, such as SASL_SSL://kafka.example:9094. Defaults to your own.");
   add_command->add_option("--trust", options->trust,
                           "A PEM file with the nodes' CA certificate, if it is not in the system trust store.");
-  add_command->callback([options] { add_user(*options); });
   CLI::App* reset_command =
       command->add_subcommand("reset", "Replaces the lost admin password of a secure node. The node must be stopped.");
   reset_command->add_option("NAME", options->name, "admin")->required()->check(CLI::IsMember({"admin"}));
   reset_command->add_option("--data", options->data, "The node's first data directory.")->capture_default_str();
   reset_command->callback([options] { reset_admin(*options); });
-  CLI::App* remove_command = command->add_subcommand("remove", "Deletes a user's credentials.");
-  remove_command->fallthrough();
+  CLI::App* remove_command = add_action(*command, "remove", "Deletes a user's credentials.", options, remove_user);
   remove_command->add_option("NAME", options->name, "The user.")->required();
-  remove_command->callback([options] { remove_user(*options); });
 }
 
 }  // namespace ottla::cli

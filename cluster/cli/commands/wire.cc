@@ -97,6 +97,12 @@ const ApiInfo& find_api(const std::string& wanted) {
   return *row;
 }
 
+const Message& record_named(const std::string& name) {
+  const Message* message = wire::find_record(name);
+  if (message == nullptr) throw CommandError("there is no record " + name + "; `ottla wire list` lists them all");
+  return *message;
+}
+
 Version checked_version(const char* name, wire::Versions versions, int version) {
   if (version < versions.first || version > versions.last) {
     throw CommandError(std::string(name) + " has versions " + versions_text(versions) + ", not " +
@@ -186,14 +192,13 @@ void decode_response_frame(const ApiInfo& row, Version version, BytesView frame,
 
 void decode_record(const std::string& name, std::optional<int> version, BytesView bytes, Arena& arena,
                    JsonWriter& json) {
-  const Message* message = wire::find_record(name);
-  if (message == nullptr) throw CommandError("there is no record " + name + "; `ottla wire list` lists them all");
-  wire::RecordEnvelope open{message, 0, bytes};
-  if (message->family == wire::RecordFamily::plain) {
+  const Message& message = record_named(name);
+  wire::RecordEnvelope open{&message, 0, bytes};
+  if (message.family == wire::RecordFamily::plain) {
     if (!version) throw CommandError(name + " does not begin with its version, so --version is needed");
-    open.version = checked_version(message->name(), message->versions, *version);
+    open.version = checked_version(message.name(), message.versions, *version);
   } else {
-    const auto opened = wire::parse_record_envelope(*message, bytes);
+    const auto opened = wire::parse_record_envelope(message, bytes);
     if (!opened.ok()) throw CommandError(name + ", " + opened.error().text());
     open = *opened;
     if (version && *version != open.version)
@@ -230,10 +235,7 @@ void decode_frames(const WireOptions& options, BytesView rest,
 void run_decode(const WireOptions& options) {
   check_options(options);
   const Bytes bytes = input_bytes(options);
-  if (options.header && options.request) {
-    decode_frames(options, bytes, decode_request_frame);
-    return;
-  }
+  if (options.header && options.request) return decode_frames(options, bytes, decode_request_frame);
   Arena arena;
   std::string text;
   JsonWriter json(text, options.compact ? JsonWriter::Style::compact : JsonWriter::Style::indented);
@@ -304,14 +306,12 @@ void encode_request_frame(const WireOptions& options, const nlohmann::json& json
 }
 
 void encode_record(const WireOptions& options, const nlohmann::json& json, Arena& arena, BytesBuffer& out) {
-  const Message* message = wire::find_record(options.record);
-  if (message == nullptr)
-    throw CommandError("there is no record " + options.record + "; `ottla wire list` lists them all");
+  const Message& message = record_named(options.record);
   const int wanted = options.version ? *options.version : integer_member<int16_t>(json, "version");
-  const Version version = checked_version(message->name(), message->versions, wanted);
-  const void* structure = struct_from_json(member(json, "data"), *message, version, arena);
-  wire::write_record_prefix(*message, version, out);
-  check_encoded(*message, version, wire::encode(*message, structure, version, out));
+  const Version version = checked_version(message.name(), message.versions, wanted);
+  const void* structure = struct_from_json(member(json, "data"), message, version, arena);
+  wire::write_record_prefix(message, version, out);
+  check_encoded(message, version, wire::encode(message, structure, version, out));
 }
 
 void run_encode(const WireOptions& options) {

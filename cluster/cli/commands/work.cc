@@ -49,8 +49,6 @@ struct WorkOptions {
   bool raw = false;
 };
 
-void print_warning(const std::string& text) { (void)std::fprintf(stderr, "ottla: %s\n", printable(text).c_str()); }
-
 // Unlike a pipe, a file takes a value of any size, whether or not the command reads it.
 FileDescriptor file_with(std::string_view bytes) {
   FileDescriptor file = os::open_unnamed_file();
