@@ -13,15 +13,11 @@
 #include "core/foundation/base/utf8.h"
 
 using ottla::BytesColumn;
-using ottla::ErrorCode;
 using ottla::RecordColumns;
 using ottla::RecordReader;
-using ottla::capi::check;
-using ottla::capi::fail;
 using ottla::capi::kArrowBytes;
 using ottla::capi::kArrowText;
 using ottla::capi::make_schema;
-using ottla::capi::null_argument_error;
 using ottla::capi::SharedRecords;
 
 namespace {
@@ -159,16 +155,14 @@ ottla_error* export_records(const char* function, ottla_reader* reader, RecordSt
 
 ottla_error* ottla_reader_export(ottla_reader* reader, bool text_keys, bool text_values,
                                  struct ArrowArrayStream* stream) noexcept {
-  if (stream == nullptr) return null_argument_error(__func__, "the output pointer for the stream");
-  *stream = ArrowArrayStream{};
+  if (ottla_error* error = clear_output(stream, __func__, "the stream")) return error;
   return export_records(__func__, reader, {.keys = {true, text_keys}, .values = {false, text_values}}, stream);
 }
 
 ottla_error* ottla_reader_export_typed(ottla_reader* reader, bool text_keys, bool text_values,
                                        const ottla_decoder* keys, const ottla_decoder* values, bool bad_as_null,
                                        int64_t wait_ms, struct ArrowArrayStream* stream) noexcept {
-  if (stream == nullptr) return null_argument_error(__func__, "the output pointer for the stream");
-  *stream = ArrowArrayStream{};
+  if (ottla_error* error = clear_output(stream, __func__, "the stream")) return error;
   RecordStream state{.keys = {true, text_keys}, .values = {false, text_values}};
   for (const auto& [column, decoder] : {std::pair(&state.keys, keys), std::pair(&state.values, values)}) {
     if (decoder == nullptr) continue;

@@ -10,14 +10,10 @@
 
 using ottla::BytesColumn;
 using ottla::ClientError;
-using ottla::ErrorCode;
 using ottla::GroupReader;
 using ottla::capi::as_utf8;
-using ottla::capi::check;
 using ottla::capi::DecodedColumn;
-using ottla::capi::fail;
 using ottla::capi::make_schema;
-using ottla::capi::null_argument_error;
 using ottla::capi::SharedRecords;
 
 namespace ottla::capi {
@@ -208,8 +204,7 @@ ottla_error* ottla_batches_partition(const ottla_batches* batches, size_t index,
 
 ottla_error* ottla_batches_export(const ottla_batches* batches, const char* topic,
                                   struct ArrowArrayStream* stream) noexcept {
-  if (stream == nullptr) return null_argument_error(__func__, "the output pointer for the stream");
-  *stream = ArrowArrayStream{};
+  if (ottla_error* error = clear_output(stream, __func__, "the stream")) return error;
   if (ottla_error* error = check(batches, __func__)) return error;
   if (topic == nullptr) return null_argument_error(__func__, "the topic");
   *stream = {PolledStream::get_schema, PolledStream::get_next, PolledStream::get_last_error, PolledStream::release,
@@ -219,8 +214,7 @@ ottla_error* ottla_batches_export(const ottla_batches* batches, const char* topi
 
 ottla_error* ottla_batches_decode(const ottla_batches* batches, const char* topic, const ottla_decoder* keys,
                                   const ottla_decoder* values, int64_t wait_ms, ottla_batches** decoded) noexcept {
-  if (decoded == nullptr) return null_argument_error(__func__, "the output pointer for the result");
-  *decoded = nullptr;
+  if (ottla_error* error = clear_output(decoded, __func__, "the result")) return error;
   if (ottla_error* error = check(batches, __func__)) return error;
   if (topic == nullptr) return null_argument_error(__func__, "the topic");
   NamedColumns columns;

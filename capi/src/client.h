@@ -43,8 +43,6 @@ struct ottla_client : ottla::capi::Handle {
 
 namespace ottla::capi {
 
-[[nodiscard]] inline ottla_error* fail(const ClientError& error) { return fail(error.code, error.text); }
-
 // Calls start(waiter), which must lead to one event in the queue.
 template <class Start>
 [[nodiscard]] ottla_error* start_operation(ottla_queue* queue, uint64_t tag, const char* function, Start&& start) {

@@ -14,10 +14,6 @@
 #include "core/foundation/json/json.h"
 
 using ottla::EmbeddedCluster;
-using ottla::ErrorCode;
-using ottla::capi::check;
-using ottla::capi::fail;
-using ottla::capi::null_argument_error;
 
 struct ottla_cluster : ottla::capi::Handle {
   static constexpr const char* kTypeName = "ottla_cluster";
@@ -34,8 +30,7 @@ namespace {
 // Returns a text about an open cluster, which lives as long as the handle.
 ottla_error* get_text(const ottla_cluster* handle, const char* function, const char** text,
                       const std::string& (EmbeddedCluster::*get)() const) {
-  if (text == nullptr) return null_argument_error(function, "the output pointer for the result");
-  *text = nullptr;
+  if (ottla_error* error = clear_output(text, function, "the result")) return error;
   if (ottla_error* error = check(handle, function)) return error;
   if (handle->closed) return fail(ErrorCode::closed, std::string(function) + ": the cluster was closed");
   *text = (*handle->cluster.*get)().c_str();
@@ -54,8 +49,7 @@ ottla_error* with_nodes(ottla_cluster* handle, const char* function, Action&& ac
   if (handle->cluster->is_logging_here()) return reject_in_log_callback(function, "change or query its nodes");
   const std::lock_guard lock(handle->lifecycle_mutex);
   if (handle->closed) return fail(ErrorCode::closed, std::string(function) + ": the cluster was closed");
-  const auto done = action(*handle->cluster);
-  return done.ok() ? nullptr : fail(done.error().code, done.error().text);
+  return error_or_null(action(*handle->cluster));
 }
 
 // It takes no lock, because an operation may wait for long, and must not hold up another one or the close.
@@ -65,7 +59,7 @@ ottla_error* run_fault(ottla_cluster* handle, const char* function, const char* 
   if (handle->cluster->is_logging_here()) return reject_in_log_callback(function, "change or query its nodes");
   if (handle->closed) return fail(ErrorCode::closed, std::string(function) + ": the cluster was closed");
   auto done = handle->cluster->fault(operation, arguments, ottla::capi::wait_duration(wait_ms));
-  if (!done.ok()) return fail(done.error().code, done.error().text);
+  if (!done.ok()) return fail(done.error());
   if (result != nullptr) *result = std::move(*done);
   return nullptr;
 }
@@ -73,8 +67,7 @@ ottla_error* run_fault(ottla_cluster* handle, const char* function, const char* 
 // Runs an operation whose result names a node.
 ottla_error* run_for_node(ottla_cluster* handle, const char* function, const char* operation, int64_t wait_ms,
                           int32_t* number) {
-  if (number == nullptr) return null_argument_error(function, "the output pointer for the number");
-  *number = 0;
+  if (ottla_error* error = clear_output(number, function, "the number")) return error;
   std::string result;
   if (ottla_error* error = run_fault(handle, function, operation, "{}", wait_ms, &result)) return error;
   *number = static_cast<int32_t>(ottla::parse_json(result).value().find("node")->integer().value_or(0));
@@ -90,13 +83,12 @@ std::string link_arguments(int32_t node, int32_t other) {
 }  // namespace
 
 ottla_error* ottla_cluster_open(const ottla_options* options, ottla_cluster** cluster) noexcept {
-  if (cluster == nullptr) return null_argument_error(__func__, "the output pointer for the cluster");
-  *cluster = nullptr;
+  if (ottla_error* error = clear_output(cluster, __func__, "the cluster")) return error;
   if (options != nullptr) {
     if (ottla_error* error = check(options, __func__)) return error;
   }
   auto opened = EmbeddedCluster::open(options == nullptr ? ottla::ClusterOptions() : options->values);
-  if (!opened.ok()) return fail(opened.error().code, opened.error().text);
+  if (!opened.ok()) return fail(opened.error());
   *cluster = new ottla_cluster(std::move(opened).value());
   return nullptr;
 }
@@ -110,8 +102,7 @@ ottla_error* ottla_cluster_data_directory(const ottla_cluster* cluster, const ch
 }
 
 ottla_error* ottla_cluster_schema_registry_url(ottla_cluster* cluster, const char** url) noexcept {
-  if (url == nullptr) return null_argument_error(__func__, "the output pointer for the URL");
-  *url = nullptr;
+  if (ottla_error* error = clear_output(url, __func__, "the URL")) return error;
   return with_nodes(cluster, __func__, [&](EmbeddedCluster& nodes) {
     auto opened = nodes.schema_registry_url();
     if (opened.ok()) *url = *opened;
@@ -120,8 +111,7 @@ ottla_error* ottla_cluster_schema_registry_url(ottla_cluster* cluster, const cha
 }
 
 ottla_error* ottla_cluster_console_url(ottla_cluster* cluster, const char** url) noexcept {
-  if (url == nullptr) return null_argument_error(__func__, "the output pointer for the URL");
-  *url = nullptr;
+  if (ottla_error* error = clear_output(url, __func__, "the URL")) return error;
   return with_nodes(cluster, __func__, [&](EmbeddedCluster& nodes) {
     auto opened = nodes.console_url(ottla::capi::simulate);
     if (opened.ok()) *url = *opened;
@@ -172,8 +162,7 @@ ottla_error* ottla_cluster_resume_node(ottla_cluster* cluster, int32_t number) n
 }
 
 ottla_error* ottla_cluster_node_state(ottla_cluster* cluster, int32_t number, int32_t* state) noexcept {
-  if (state == nullptr) return null_argument_error(__func__, "the output pointer for the state");
-  *state = 0;
+  if (ottla_error* error = clear_output(state, __func__, "the state")) return error;
   std::string nodes;
   if (ottla_error* error = run_fault(cluster, __func__, "nodes", node_arguments(number), -1, &nodes)) return error;
   const std::string name = ottla::parse_json(nodes).value().elements().at(0).find("state")->text();
@@ -218,8 +207,7 @@ ottla_error* ottla_cluster_close(ottla_cluster* cluster) noexcept {
   }
   const std::lock_guard lock(cluster->lifecycle_mutex);
   if (cluster->closed.exchange(true)) return nullptr;
-  const auto closed = cluster->cluster->close();
-  return closed.ok() ? nullptr : fail(closed.error().code, closed.error().text);
+  return error_or_null(cluster->cluster->close());
 }
 
 void ottla_cluster_destroy(ottla_cluster* cluster) noexcept {

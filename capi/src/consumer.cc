@@ -6,15 +6,11 @@
 #include "capi/src/client.h"
 #include "capi/src/consumer.h"
 
-using ottla::ErrorCode;
 using ottla::GroupReader;
 using ottla::Offset;
 using ottla::PartitionIndex;
 using ottla::SharedClient;
-using ottla::capi::check;
 using ottla::capi::check_consumer;
-using ottla::capi::fail;
-using ottla::capi::null_argument_error;
 using ottla::capi::start_consumer_operation;
 using ottla::capi::wait_duration;
 
@@ -32,8 +28,7 @@ ottla_error* ottla::capi::check_subscription(const ottla_client* client, const c
 
 ottla_error* ottla_consumer_open(ottla_client* client, const char* group, size_t topic_count, const char* const* topics,
                                  bool follow, ottla_consumer** consumer) noexcept {
-  if (consumer == nullptr) return null_argument_error(__func__, "the output pointer for the consumer");
-  *consumer = nullptr;
+  if (ottla_error* error = clear_output(consumer, __func__, "the consumer")) return error;
   if (ottla_error* error = ottla::capi::check_subscription(client, group, topic_count, topics, __func__)) return error;
   GroupReader::Options options{.group = group, .topics = {topics, topics + topic_count}, .is_unbounded = follow};
   // Fetches that wait for records must not block the program's other requests.
@@ -60,8 +55,7 @@ ottla_error* ottla_consumer_poll(ottla_consumer* consumer, size_t record_count_m
 }
 
 ottla_error* ottla_consumer_is_assignment_valid(ottla_consumer* consumer, bool* is_valid) noexcept {
-  if (is_valid == nullptr) return null_argument_error(__func__, "the output pointer for the result");
-  *is_valid = false;
+  if (ottla_error* error = clear_output(is_valid, __func__, "the result")) return error;
   if (ottla_error* error = check_consumer(consumer, __func__)) return error;
   *is_valid = consumer->reader.is_assignment_valid();
   return nullptr;
@@ -90,8 +84,7 @@ ottla_error* ottla_consumer_advance(ottla_consumer* consumer) noexcept {
 }
 
 ottla_error* ottla_consumer_has_processed(ottla_consumer* consumer, bool* has_any) noexcept {
-  if (has_any == nullptr) return null_argument_error(__func__, "the output pointer for the result");
-  *has_any = false;
+  if (ottla_error* error = clear_output(has_any, __func__, "the result")) return error;
   if (ottla_error* error = check_consumer(consumer, __func__)) return error;
   *has_any = consumer->reader.has_processed();
   return nullptr;
@@ -117,17 +110,15 @@ ottla_error* ottla_consumer_mark_committed(ottla_consumer* consumer) noexcept {
 
 ottla_error* ottla_consumer_commit_acked(ottla_consumer* consumer, int64_t wait_ms) noexcept {
   if (ottla_error* error = check_consumer(consumer, __func__)) return error;
-  const auto committed = ottla::await_event(ottla::capi::deadline_after(wait_ms), [&](ottla::Waiter waiter) {
+  return error_or_null(ottla::await_event(ottla::capi::deadline_after(wait_ms), [&](ottla::Waiter waiter) {
     consumer->reader.commit(wait_duration(wait_ms), std::move(waiter));
-  });
-  return committed.ok() ? nullptr : fail(committed.error());
+  }));
 }
 
 ottla_error* ottla_consumer_close(ottla_consumer* consumer) noexcept {
   if (ottla_error* error = check(consumer, __func__)) return error;
   if (consumer->closed.exchange(true)) return nullptr;
-  const auto closed = await_close(consumer->reader, ottla_consumer::kCloseTimeout);
-  return closed.ok() ? nullptr : fail(closed.error());
+  return error_or_null(await_close(consumer->reader, ottla_consumer::kCloseTimeout));
 }
 
 ottla_error* ottla_consumer_notify_readable(ottla_consumer* consumer, ottla_queue* queue, uint64_t tag) noexcept {

@@ -7,7 +7,6 @@
 #include "capi/src/client.h"
 #include "capi/src/consumer.h"
 
-using ottla::ErrorCode;
 using ottla::GroupConsumer;
 using ottla::GroupReader;
 using ottla::Offset;
@@ -15,10 +14,7 @@ using ottla::PartitionIndex;
 using ottla::SharedClient;
 using ottla::Timestamp;
 using ottla::TopicPartition;
-using ottla::capi::check;
 using ottla::capi::check_consumer;
-using ottla::capi::fail;
-using ottla::capi::null_argument_error;
 using ottla::capi::start_consumer_operation;
 
 namespace {
@@ -33,8 +29,7 @@ static_assert(ottla::kOffsetLatest.ms() == OTTLA_TIMESTAMP_LATEST &&
 template <class Action>
 ottla_error* with_consumer(ottla_consumer* consumer, const char* function, Action&& action) {
   if (ottla_error* error = check_consumer(consumer, function)) return error;
-  const auto done = action(consumer->reader);
-  return done.ok() ? nullptr : fail(done.error());
+  return error_or_null(action(consumer->reader));
 }
 
 // The same for one partition: act(reader, partition).
@@ -51,8 +46,7 @@ ottla_error* with_consumer(ottla_consumer* consumer, const char* topic, int32_t 
 
 ottla_error* ottla_consumer_create(ottla_client* client, const char* group, bool auto_commit,
                                    ottla_consumer** consumer) noexcept {
-  if (consumer == nullptr) return null_argument_error(__func__, "the output pointer for the consumer");
-  *consumer = nullptr;
+  if (ottla_error* error = clear_output(consumer, __func__, "the consumer")) return error;
   if (ottla_error* error = check(client, __func__)) return error;
   auto dedicated_client = SharedClient::start(client->settings.client());
   if (!dedicated_client.ok()) return fail(dedicated_client.error());
@@ -96,8 +90,7 @@ ottla_error* ottla_consumer_assign(ottla_consumer* consumer, size_t count, const
 }
 
 ottla_error* ottla_consumer_poll_rebalance(ottla_consumer* consumer, ottla_events** changes) noexcept {
-  if (changes == nullptr) return null_argument_error(__func__, "the output pointer for the changes");
-  *changes = nullptr;
+  if (ottla_error* error = clear_output(changes, __func__, "the changes")) return error;
   if (ottla_error* error = check_consumer(consumer, __func__)) return error;
   auto polled = std::make_unique<ottla_events>();
   ottla::Events& events = polled->events;

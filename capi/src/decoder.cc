@@ -8,10 +8,6 @@
 
 using ottla::BytesView;
 using ottla::Deserializer;
-using ottla::ErrorCode;
-using ottla::capi::check;
-using ottla::capi::fail;
-using ottla::capi::null_argument_error;
 
 struct ottla_decoded : ottla::capi::Handle {
   static constexpr const char* kTypeName = "ottla_decoded";
@@ -76,8 +72,7 @@ class DecodedBuilder {
 
 ottla_error* ottla_decoder_open(ottla_registry* registry, const char* subject, const ottla_schema* reader,
                                 const char* message, ottla_decoder** decoder) noexcept {
-  if (decoder == nullptr) return null_argument_error(__func__, "the output pointer for the decoder");
-  *decoder = nullptr;
+  if (ottla_error* error = clear_output(decoder, __func__, "the decoder")) return error;
   if (ottla_error* error = ottla::capi::check_open(registry, __func__)) return error;
   Deserializer::Options options{.subject = subject == nullptr ? "" : subject};
   if (reader != nullptr) {
@@ -93,8 +88,7 @@ ottla_error* ottla_decoder_open(ottla_registry* registry, const char* subject, c
 
 ottla_error* ottla_decoder_decode(ottla_decoder* decoder, const void* data, size_t size, const void* header,
                                   size_t header_size, int64_t wait_ms, ottla_decoded** decoded) noexcept {
-  if (decoded == nullptr) return null_argument_error(__func__, "the output pointer for the result");
-  *decoded = nullptr;
+  if (ottla_error* error = clear_output(decoded, __func__, "the result")) return error;
   if (ottla_error* error = check(decoder, __func__)) return error;
   std::optional<std::string_view> bytes;
   if (data != nullptr) bytes.emplace(static_cast<const char*>(data), size);
@@ -110,8 +104,7 @@ ottla_error* ottla_decoder_decode(ottla_decoder* decoder, const void* data, size
 
 ottla_error* ottla_decoder_decode_batch(ottla_decoder* decoder, const ottla_batch* batch, bool keys, int64_t wait_ms,
                                         ottla_decoded** decoded) noexcept {
-  if (decoded == nullptr) return null_argument_error(__func__, "the output pointer for the result");
-  *decoded = nullptr;
+  if (ottla_error* error = clear_output(decoded, __func__, "the result")) return error;
   if (ottla_error* error = check(decoder, __func__)) return error;
   if (ottla_error* error = check(batch, __func__)) return error;
   const ottla::RecordColumns& records = *batch->records.columns;

@@ -65,3 +65,11 @@ void destroy(T* handle, const char* function) {
 }
 
 }  // namespace ottla::capi
+
+// The C functions are in the global namespace, and nearly all of them need these names.
+using ottla::ErrorCode;
+using ottla::capi::check;
+using ottla::capi::clear_output;
+using ottla::capi::error_or_null;
+using ottla::capi::fail;
+using ottla::capi::null_argument_error;

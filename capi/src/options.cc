@@ -5,9 +5,6 @@
 
 #include "core/foundation/model/settings.h"
 
-using ottla::capi::check;
-using ottla::capi::null_argument_error;
-
 // The header's levels are those of the log.
 static_assert(OTTLA_LOG_DEBUG == static_cast<int>(ottla::LogLevel::debug));
 static_assert(OTTLA_LOG_INFO == static_cast<int>(ottla::LogLevel::info));

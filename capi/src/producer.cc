@@ -12,14 +12,10 @@
 #include "cluster/clients/records/record_writer.h"
 
 using ottla::BytesView;
-using ottla::ErrorCode;
 using ottla::HeaderView;
 using ottla::PartitionIndex;
 using ottla::RecordToAppend;
 using ottla::Timestamp;
-using ottla::capi::check;
-using ottla::capi::fail;
-using ottla::capi::null_argument_error;
 
 struct ottla_producer : ottla::capi::Handle {
   static constexpr const char* kTypeName = "ottla_producer";
@@ -62,8 +58,7 @@ ottla_error* await_transaction_end(ottla_producer* producer, bool commit, const 
 }  // namespace
 
 ottla_error* ottla_producer_open(ottla_client* client, ottla_queue* queue, ottla_producer** producer) noexcept {
-  if (producer == nullptr) return null_argument_error(__func__, "the output pointer for the producer");
-  *producer = nullptr;
+  if (ottla_error* error = clear_output(producer, __func__, "the producer")) return error;
   if (ottla_error* error = check(client, __func__)) return error;
   if (ottla_error* error = check(queue, __func__)) return error;
   *producer = new ottla_producer(*client, *queue);
@@ -72,8 +67,7 @@ ottla_error* ottla_producer_open(ottla_client* client, ottla_queue* queue, ottla
 
 ottla_error* ottla_producer_open_transactional(ottla_client* client, ottla_queue* queue, const char* transactional_id,
                                                uint64_t tag, ottla_producer** producer) noexcept {
-  if (producer == nullptr) return null_argument_error(__func__, "the output pointer for the producer");
-  *producer = nullptr;
+  if (ottla_error* error = clear_output(producer, __func__, "the producer")) return error;
   if (ottla_error* error = check(client, __func__)) return error;
   if (ottla_error* error = check(queue, __func__)) return error;
   if (transactional_id == nullptr || *transactional_id == 0)
@@ -91,15 +85,13 @@ ottla_error* ottla_producer_open_transactional(ottla_client* client, ottla_queue
 
 ottla_error* ottla_producer_begin_transaction(ottla_producer* producer) noexcept {
   if (ottla_error* error = check(producer, __func__)) return error;
-  const auto begun = producer->writer.begin_transaction();
-  return begun.ok() ? nullptr : fail(begun.error());
+  return error_or_null(producer->writer.begin_transaction());
 }
 
 ottla_error* ottla_producer_send_offsets_to_transaction(ottla_producer* producer, ottla_consumer* consumer) noexcept {
   if (ottla_error* error = check(producer, __func__)) return error;
   if (ottla_error* error = ottla::capi::check_consumer(consumer, __func__)) return error;
-  const auto added = producer->writer.add_offsets(consumer->reader);
-  return added.ok() ? nullptr : fail(added.error());
+  return error_or_null(producer->writer.add_offsets(consumer->reader));
 }
 
 ottla_error* ottla_producer_send_group_offset_to_transaction(ottla_producer* producer, const char* group,
@@ -110,8 +102,8 @@ ottla_error* ottla_producer_send_group_offset_to_transaction(ottla_producer* pro
   if (topic == nullptr) return null_argument_error(__func__, "the topic");
   if (partition < 0 || next_offset < 0)
     return fail(ErrorCode::invalid_argument, std::string(__func__) + ": partition and offset must not be negative");
-  const auto added = producer->writer.add_offset(group, {topic, PartitionIndex(partition)}, ottla::Offset(next_offset));
-  return added.ok() ? nullptr : fail(added.error());
+  return error_or_null(
+      producer->writer.add_offset(group, {topic, PartitionIndex(partition)}, ottla::Offset(next_offset)));
 }
 
 ottla_error* ottla_producer_commit_transaction(ottla_producer* producer) noexcept {
@@ -124,14 +116,12 @@ ottla_error* ottla_producer_abort_transaction(ottla_producer* producer) noexcept
 
 ottla_error* ottla_producer_commit_transaction_async(ottla_producer* producer, uint64_t tag) noexcept {
   if (ottla_error* error = check(producer, __func__)) return error;
-  const auto started = producer->writer.end_transaction(true, tag);
-  return started.ok() ? nullptr : fail(started.error());
+  return error_or_null(producer->writer.end_transaction(true, tag));
 }
 
 ottla_error* ottla_producer_abort_transaction_async(ottla_producer* producer, uint64_t tag) noexcept {
   if (ottla_error* error = check(producer, __func__)) return error;
-  const auto started = producer->writer.end_transaction(false, tag);
-  return started.ok() ? nullptr : fail(started.error());
+  return error_or_null(producer->writer.end_transaction(false, tag));
 }
 
 ottla_error* ottla_producer_notify_writable(ottla_producer* producer, ottla_queue* queue, uint64_t tag) noexcept {
@@ -171,17 +161,15 @@ ottla_error* ottla_producer_send_with_headers(ottla_producer* producer, const ch
                               .key = bytes_of(key, key_size),
                               .value = bytes_of(value, value_size),
                               .headers = headers};
-  const auto sent =
-      producer->writer.send(topic, explicit_partition(partition), record, tag, ottla::capi::wait_duration(wait_ms));
-  return sent.ok() ? nullptr : fail(sent.error());
+  return error_or_null(
+      producer->writer.send(topic, explicit_partition(partition), record, tag, ottla::capi::wait_duration(wait_ms)));
 }
 
 ottla_error* ottla_producer_send_many(ottla_producer* producer, const char* topic, int32_t partition, size_t count,
                                       const void* const* keys, const size_t* key_sizes, const void* const* values,
                                       const size_t* value_sizes, int64_t wait_ms, uint64_t first_tag,
                                       size_t* sent_count) noexcept {
-  if (sent_count == nullptr) return null_argument_error(__func__, "the output pointer for the number of records");
-  *sent_count = 0;
+  if (ottla_error* error = clear_output(sent_count, __func__, "the number of records")) return error;
   if (ottla_error* error = check(producer, __func__)) return error;
   if (topic == nullptr) return null_argument_error(__func__, "the topic");
   if (count > 0 && (values == nullptr || value_sizes == nullptr))
@@ -195,9 +183,8 @@ ottla_error* ottla_producer_send_many(ottla_producer* producer, const char* topi
     if (keys != nullptr) records[at].key = bytes_of(keys[at], key_sizes[at]);
     records[at].value = bytes_of(values[at], value_sizes[at]);
   }
-  const auto sent = producer->writer.send(topic, explicit_partition(partition), records, first_tag,
-                                          ottla::capi::wait_duration(wait_ms), *sent_count);
-  return sent.ok() ? nullptr : fail(sent.error());
+  return error_or_null(producer->writer.send(topic, explicit_partition(partition), records, first_tag,
+                                             ottla::capi::wait_duration(wait_ms), *sent_count));
 }
 
 struct ottla_table : ottla::capi::Handle {
@@ -221,8 +208,7 @@ JsonRows::Encoding encoding_of(const ottla_schema* schema, const char* message) 
 
 ottla_error* check_table_arguments(const char* function, ArrowArrayStream* stream,
                                    std::initializer_list<const ottla_schema*> schemas, ottla_table** table) {
-  if (table == nullptr) return null_argument_error(function, "the output pointer for the table");
-  *table = nullptr;
+  if (ottla_error* error = clear_output(table, function, "the table")) return error;
   if (stream == nullptr || stream->release == nullptr) return null_argument_error(function, "the stream");
   for (const ottla_schema* schema : schemas) {
     if (ottla_error* error = schema == nullptr ? nullptr : check(schema, function)) {
@@ -267,8 +253,7 @@ ottla_error* ottla_table_open_records(struct ArrowArrayStream* stream, const ott
 
 ottla_error* ottla_producer_send_table(ottla_producer* producer, const char* topic, ottla_table* table, int64_t wait_ms,
                                        uint64_t first_tag, size_t* sent_count) noexcept {
-  if (sent_count == nullptr) return null_argument_error(__func__, "the output pointer for the number of records");
-  *sent_count = 0;
+  if (ottla_error* error = clear_output(sent_count, __func__, "the number of records")) return error;
   if (ottla_error* error = check(producer, __func__)) return error;
   if (ottla_error* error = check(table, __func__)) return error;
   if (topic == nullptr) return null_argument_error(__func__, "the topic");

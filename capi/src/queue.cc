@@ -3,22 +3,15 @@
 
 #include "capi/src/client.h"
 
-using ottla::ErrorCode;
-using ottla::capi::check;
-using ottla::capi::fail;
-using ottla::capi::null_argument_error;
-
 ottla_error* ottla_queue_open(size_t limit, ottla_queue** queue) noexcept {
-  if (queue == nullptr) return null_argument_error(__func__, "the output pointer for the queue");
-  *queue = nullptr;
+  if (ottla_error* error = clear_output(queue, __func__, "the queue")) return error;
   if (limit == 0) return fail(ErrorCode::invalid_argument, std::string(__func__) + ": the limit must be at least 1");
   *queue = new ottla_queue(limit);
   return nullptr;
 }
 
 ottla_error* ottla_queue_fd(ottla_queue* queue, int32_t* fd) noexcept {
-  if (fd == nullptr) return null_argument_error(__func__, "the output pointer for the descriptor");
-  *fd = 0;
+  if (ottla_error* error = clear_output(fd, __func__, "the descriptor")) return error;
   if (ottla_error* error = check(queue, __func__)) return error;
   const int number = queue->events->descriptor();
   if (number < 0) return fail(ErrorCode::out_of_resources, std::string(__func__) + ": out of file descriptors");
@@ -27,8 +20,7 @@ ottla_error* ottla_queue_fd(ottla_queue* queue, int32_t* fd) noexcept {
 }
 
 ottla_error* ottla_queue_poll(ottla_queue* queue, int64_t wait_ms, ottla_events** events) noexcept {
-  if (events == nullptr) return null_argument_error(__func__, "the output pointer for the events");
-  *events = nullptr;
+  if (ottla_error* error = clear_output(events, __func__, "the events")) return error;
   if (ottla_error* error = check(queue, __func__)) return error;
   auto taken = std::make_unique<ottla_events>();
   if (queue->events->take(taken->events, ottla::capi::deadline_after(wait_ms))) *events = taken.release();

@@ -6,18 +6,13 @@
 #include "capi/src/client.h"
 #include "capi/src/reader.h"
 
-using ottla::ErrorCode;
 using ottla::Offset;
 using ottla::PartitionIndex;
 using ottla::SharedClient;
-using ottla::capi::check;
-using ottla::capi::fail;
-using ottla::capi::null_argument_error;
 using ottla::capi::start_operation;
 
 ottla_error* ottla_reader_open(ottla_client* client, bool follow, ottla_reader** reader) noexcept {
-  if (reader == nullptr) return null_argument_error(__func__, "the output pointer for the reader");
-  *reader = nullptr;
+  if (ottla_error* error = clear_output(reader, __func__, "the reader")) return error;
   if (ottla_error* error = check(client, __func__)) return error;
   std::shared_ptr<SharedClient> shared = client->shared;
   // A broker responds to the requests of a connection in order, and this reader's fetches wait for new records.

@@ -6,15 +6,11 @@
 #include "capi/src/client.h"
 #include "capi/src/options.h"
 
-using ottla::ErrorCode;
 using ottla::RegistryClient;
 using ottla::SchemaDefinition;
 using ottla::SchemaType;
-using ottla::capi::check;
 using ottla::capi::check_open;
 using ottla::capi::deadline_after;
-using ottla::capi::fail;
-using ottla::capi::null_argument_error;
 
 namespace {
 
@@ -45,8 +41,7 @@ using FoundSchema = ottla::Result<ottla::ClientSchemaPtr, ottla::ClientError>;
 template <class Find>
 ottla_error* return_schema(const char* function, ottla_registry* registry, const char* subject, ottla_schema** schema,
                            Find&& find) {
-  if (schema == nullptr) return null_argument_error(function, "the output pointer for the schema");
-  *schema = nullptr;
+  if (ottla_error* error = clear_output(schema, function, "the schema")) return error;
   if (ottla_error* error = check_open(registry, function)) return error;
   if (subject == nullptr) return null_argument_error(function, "the subject");
   FoundSchema found = find(*registry->client);
@@ -67,15 +62,14 @@ void ottla_buffer_destroy(ottla_buffer* buffer) noexcept { ottla::capi::destroy(
 
 ottla_error* ottla_registry_open(ottla_client* client, const ottla_options* options,
                                  ottla_registry** registry) noexcept {
-  if (registry == nullptr) return null_argument_error(__func__, "the output pointer for the registry");
-  *registry = nullptr;
+  if (ottla_error* error = clear_output(registry, __func__, "the registry")) return error;
   if (ottla_error* error = client != nullptr ? check(client, __func__) : nullptr) return error;
   ottla::ClientSettings settings = client != nullptr ? client->settings : ottla::ClientSettings();
   if (client == nullptr && options == nullptr) return null_argument_error(__func__, ottla_options::kTypeName);
   if (options != nullptr) {
     if (ottla_error* error = check(options, __func__)) return error;
     for (const auto& [name, value] : options->values.settings) {
-      if (const auto set = settings.set(name, value); !set.ok()) return fail(set.error().code, set.error().text);
+      if (const auto set = settings.set(name, value); !set.ok()) return fail(set.error());
     }
   }
   auto opened = RegistryClient::open(settings, client != nullptr ? client->shared : nullptr);
@@ -85,8 +79,7 @@ ottla_error* ottla_registry_open(ottla_client* client, const ottla_options* opti
 }
 
 ottla_error* ottla_registry_url(ottla_registry* registry, int64_t wait_ms, const char** url) noexcept {
-  if (url == nullptr) return null_argument_error(__func__, "the output pointer for the URL");
-  *url = nullptr;
+  if (ottla_error* error = clear_output(url, __func__, "the URL")) return error;
   if (ottla_error* error = check_open(registry, __func__)) return error;
   auto found = registry->client->url(deadline_after(wait_ms));
   if (!found.ok()) return fail(found.error());
@@ -163,8 +156,7 @@ void ottla_registry_destroy(ottla_registry* registry) noexcept { ottla::capi::de
 
 ottla_error* ottla_schema_parse(int32_t type, const char* text, size_t reference_count, const char* const* names,
                                 const ottla_schema* const* references, ottla_schema** schema) noexcept {
-  if (schema == nullptr) return null_argument_error(__func__, "the output pointer for the schema");
-  *schema = nullptr;
+  if (ottla_error* error = clear_output(schema, __func__, "the schema")) return error;
   auto definition = read_definition(__func__, type, text, nullptr);
   if (!definition.ok()) return fail(definition.error());
   std::vector<ottla::ResolvedReference> resolved;
@@ -194,8 +186,7 @@ const char* ottla_schema_text(const ottla_schema* schema) noexcept {
 
 ottla_error* ottla_schema_describe(const ottla_schema* schema, const char* message,
                                    ottla_buffer** description) noexcept {
-  if (description == nullptr) return null_argument_error(__func__, "the output pointer for the description");
-  *description = nullptr;
+  if (ottla_error* error = clear_output(description, __func__, "the description")) return error;
   if (ottla_error* error = check(schema, __func__)) return error;
   const auto type = schema->schema->codec->data_type(message == nullptr ? "" : message);
   if (!type.ok()) return fail(ErrorCode::invalid_argument, type.error());
@@ -205,8 +196,7 @@ ottla_error* ottla_schema_describe(const ottla_schema* schema, const char* messa
 
 ottla_error* ottla_schema_encode(const ottla_schema* schema, const char* message, const char* json, size_t json_size,
                                  ottla_buffer** encoded) noexcept {
-  if (encoded == nullptr) return null_argument_error(__func__, "the output pointer for the bytes");
-  *encoded = nullptr;
+  if (ottla_error* error = clear_output(encoded, __func__, "the bytes")) return error;
   if (ottla_error* error = check(schema, __func__)) return error;
   if (json == nullptr) return null_argument_error(__func__, "the value");
   ottla::BytesBuffer bytes(ottla::kSchemaPrefixSize + json_size);

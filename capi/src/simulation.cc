@@ -12,14 +12,10 @@
 #include "core/sim/lab/lab.h"
 
 using ottla::Duration;
-using ottla::ErrorCode;
 using ottla::capi::ArrayParts;
-using ottla::capi::check;
-using ottla::capi::fail;
 using ottla::capi::make_array;
 using ottla::capi::make_schema;
 using ottla::capi::mark_nulls;
-using ottla::capi::null_argument_error;
 using ottla::sim::Lab;
 using ottla::sim::Table;
 
@@ -104,8 +100,7 @@ void release_stream(ArrowArrayStream* stream) {
 
 ottla_error* ottla_simulation_open(const ottla_options* options, uint64_t seed,
                                    ottla_simulation** simulation) noexcept {
-  if (simulation == nullptr) return null_argument_error(__func__, "the output pointer for the simulation");
-  *simulation = nullptr;
+  if (ottla_error* error = clear_output(simulation, __func__, "the simulation")) return error;
   ottla::sim::LabOptions lab{.seed = seed};
   if (options != nullptr) {
     if (ottla_error* error = check(options, __func__)) return error;
@@ -113,32 +108,30 @@ ottla_error* ottla_simulation_open(const ottla_options* options, uint64_t seed,
     for (const auto& [name, value] : options->values.settings) lab.settings[name] = value;
   }
   auto opened = Lab::open(lab);
-  if (!opened.ok()) return fail(opened.error().code, opened.error().text);
+  if (!opened.ok()) return fail(opened.error());
   *simulation = new ottla_simulation(std::move(opened).value());
   return nullptr;
 }
 
 ottla_error* ottla_simulation_execute(ottla_simulation* simulation, const char* line, const char** result) noexcept {
-  if (result == nullptr) return null_argument_error(__func__, "the output pointer for the result");
-  *result = nullptr;
+  if (ottla_error* error = clear_output(result, __func__, "the result")) return error;
   if (ottla_error* error = check(simulation, __func__)) return error;
   if (line == nullptr) return null_argument_error(__func__, "the line");
   const std::lock_guard lock(simulation->mutex);
   auto done = simulation->lab->execute(line);
-  if (!done.ok()) return fail(done.error().code, done.error().text);
+  if (!done.ok()) return fail(done.error());
   *result = simulation->results.insert(std::move(done).value()).first->c_str();
   return nullptr;
 }
 
 ottla_error* ottla_simulation_export(ottla_simulation* simulation, const char* line,
                                      struct ArrowArrayStream* stream) noexcept {
-  if (stream == nullptr) return null_argument_error(__func__, "the output pointer for the stream");
-  *stream = ArrowArrayStream{};
+  if (ottla_error* error = clear_output(stream, __func__, "the stream")) return error;
   if (ottla_error* error = check(simulation, __func__)) return error;
   if (line == nullptr) return null_argument_error(__func__, "the line");
   const std::lock_guard lock(simulation->mutex);
   auto table = simulation->lab->table(line);
-  if (!table.ok()) return fail(table.error().code, table.error().text);
+  if (!table.ok()) return fail(table.error());
   stream->get_schema = get_schema;
   stream->get_next = get_next;
   stream->get_last_error = get_last_error;
@@ -148,19 +141,17 @@ ottla_error* ottla_simulation_export(ottla_simulation* simulation, const char* l
 }
 
 ottla_error* ottla_simulation_rewind(ottla_simulation* simulation, int64_t to_us, ottla_simulation** earlier) noexcept {
-  if (earlier == nullptr) return null_argument_error(__func__, "the output pointer for the simulation");
-  *earlier = nullptr;
+  if (ottla_error* error = clear_output(earlier, __func__, "the simulation")) return error;
   if (ottla_error* error = check(simulation, __func__)) return error;
   const std::lock_guard lock(simulation->mutex);
   auto then = simulation->lab->rewind(Duration::from_us(to_us));
-  if (!then.ok()) return fail(then.error().code, then.error().text);
+  if (!then.ok()) return fail(then.error());
   *earlier = new ottla_simulation(std::move(then).value());
   return nullptr;
 }
 
 ottla_error* ottla_simulation_console_url(ottla_simulation* simulation, const char** url) noexcept {
-  if (url == nullptr) return null_argument_error(__func__, "the output pointer for the URL");
-  *url = nullptr;
+  if (ottla_error* error = clear_output(url, __func__, "the URL")) return error;
   if (ottla_error* error = check(simulation, __func__)) return error;
   const std::lock_guard lock(simulation->mutex);
   if (simulation->console == nullptr) {
@@ -169,7 +160,7 @@ ottla_error* ottla_simulation_console_url(ottla_simulation* simulation, const ch
                                                   .host_names = {"*"},
                                                   .link = ottla::console::Options::Link::framed,
                                                   .simulate = ottla::capi::simulate});
-    if (!opened.ok()) return fail(opened.error().code, opened.error().text);
+    if (!opened.ok()) return fail(opened.error());
     simulation->console = std::move(opened).value();
   }
   *url = simulation->results.insert(simulation->console->url(ottla::capi::simulation_page(*simulation->lab)))

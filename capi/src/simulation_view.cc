@@ -3,12 +3,15 @@
 #include <algorithm>
 #include <cmath>
 
+#include "cluster/clients/admin/fields.h"
 #include "core/foundation/http/message.h"
 #include "core/foundation/os/posix_clock.h"
 
 namespace ottla::capi {
 namespace {
 
+using admin::Fields;
+using admin::JsonArray;
 using sim::Lab;
 
 constexpr Duration kReplayTimeMax = Duration::from_s(10);
@@ -49,17 +52,6 @@ Lab::RecordedStep read_step(const std::string& text) {
   return step;
 }
 
-void write_cell(const sim::Table::Column& column, size_t row, JsonWriter& json) {
-  if (column.is_set[row] == 0) return json.null();
-  switch (column.kind) {
-    case sim::Table::Kind::integer: return json.number(column.integers[row]);
-    case sim::Table::Kind::decimal: return json.number(column.decimals[row]);
-    case sim::Table::Kind::boolean: return json.boolean(column.booleans[row] != 0);
-    case sim::Table::Kind::text: break;
-  }
-  json.string(std::string_view(column.text).substr(column.bounds[row], column.bounds[row + 1] - column.bounds[row]));
-}
-
 const sim::Table::Column& column_of(const sim::Table& table, std::string_view name) {
   return *std::ranges::find_if(table.columns(), [&](const auto& column) { return column.name == name; });
 }
@@ -68,20 +60,29 @@ std::string text_at(const sim::Table::Column& column, size_t row) {
   return column.text.substr(column.bounds[row], column.bounds[row + 1] - column.bounds[row]);
 }
 
-void write_row(const sim::Table& table, size_t row, JsonWriter& json) {
-  json.begin_object();
-  for (const sim::Table::Column& column : table.columns()) json.key(column.name), write_cell(column, row, json);
-  json.end_object();
+admin::Json cell_at(const sim::Table::Column& column, size_t row) {
+  if (column.is_set[row] == 0) return {};
+  switch (column.kind) {
+    case sim::Table::Kind::integer: return column.integers[row];
+    case sim::Table::Kind::decimal: return column.decimals[row];
+    case sim::Table::Kind::boolean: return column.booleans[row] != 0;
+    case sim::Table::Kind::text: break;
+  }
+  return text_at(column, row);
 }
 
 // A history ends with the present state of each thing, in ascending order. `key_of(row)` names the thing.
 template <class Key>
-void write_present(const sim::Table& history, Key key_of, JsonWriter& json) {
+JsonArray present_rows(const sim::Table& history, Key key_of) {
   std::map<decltype(key_of(size_t{0})), size_t> last;
   for (size_t row = 0; row < history.size(); ++row) last[key_of(row)] = row;
-  json.begin_array();
-  for (const auto& [key, row] : last) write_row(history, row, json);
-  json.end_array();
+  JsonArray rows;
+  for (const auto& [key, row] : last) {
+    Fields cells;
+    for (const sim::Table::Column& column : history.columns()) cells.add(column.name, cell_at(column, row));
+    rows.add(cells);
+  }
+  return rows;
 }
 
 class Replay {
@@ -114,72 +115,59 @@ class Replay {
     run_to(time);
   }
 
-  void write_state(JsonWriter& json) {
-    json.key("nodes"), json.begin_array();
-    for (size_t id = 1; id <= lab_->options().node_count; ++id) {
-      json.begin_object();
-      json.key("id"), json.number(id);
-      json.key("state"), json.string(lab_value(lab_->execute("state " + std::to_string(id))));
-      json.end_object();
-    }
-    json.end_array();
-    json.key("partitions"), json.begin_array();
+  Fields state() {
+    JsonArray nodes;
+    for (size_t id = 1; id <= lab_->options().node_count; ++id)
+      nodes.add(Fields{{"id", id}, {"state", lab_value(lab_->execute("state " + std::to_string(id)))}});
+
+    JsonArray partitions;
     for_each_partition(
         [&](const std::string& topic, int32_t index, const std::string& words, const sim::Table& history) {
-          json.begin_object();
-          json.key("topic"), json.string(topic);
-          json.key("partition"), json.number(index);
-          json.key("explanation"), json.string(lab_value(lab_->execute("explain " + words)));
-          json.key("replicas"),
-              write_present(history, [&](size_t row) { return column_of(history, "node").integers[row]; }, json);
-          json.end_object();
+          const auto node_of = [&](size_t row) { return column_of(history, "node").integers[row]; };
+          partitions.add(Fields{{"topic", topic},
+                                {"partition", index},
+                                {"explanation", lab_value(lab_->execute("explain " + words))},
+                                {"replicas", present_rows(history, node_of)}});
         });
-    json.end_array();
-    json.key("groups"), json.begin_array();
+
+    JsonArray groups;
     for (const std::string& group : groups_) {
       const sim::Table history = lab_value(lab_->table("history group=" + group));
       const auto key_of = [&](size_t row) {
         return std::pair(text_at(column_of(history, "topic"), row), column_of(history, "partition").integers[row]);
       };
-      json.begin_object();
-      json.key("group"), json.string(group);
-      json.key("positions"), write_present(history, key_of, json);
-      json.end_object();
+      groups.add(Fields{{"group", group}, {"positions", present_rows(history, key_of)}});
     }
-    json.end_array();
-    const sim::Table clients = lab_value(lab_->table("clients"));
-    json.key("clients"), json.begin_array();
-    for (size_t row = 0; row < clients.size(); ++row) {
-      const std::string name = text_at(column_of(clients, "name"), row);
-      json.begin_object();
-      json.key("name"), json.string(name);
-      json.key("explanation"), json.string(lab_value(lab_->execute("explain " + name)));
-      json.end_object();
+
+    JsonArray clients;
+    const sim::Table table = lab_value(lab_->table("clients"));
+    for (size_t row = 0; row < table.size(); ++row) {
+      const std::string name = text_at(column_of(table, "name"), row);
+      clients.add(Fields{{"name", name}, {"explanation", lab_value(lab_->execute("explain " + name))}});
     }
-    json.end_array();
-    json.key("lost"), json.number(lab_value(lab_->table("lost")).size());
-    json.key("refused"), json.begin_array();
-    for (const std::string& text : refused_) json.string(text);
-    json.end_array();
+    return {{"nodes", nodes},
+            {"partitions", partitions},
+            {"groups", groups},
+            {"clients", clients},
+            {"lost", lab_value(lab_->table("lost")).size()},
+            {"refused", refused_}};
   }
 
-  void write_elections(JsonWriter& json) {
-    json.begin_array();
+  JsonArray elections() {
+    JsonArray all;
     for_each_partition([&](const std::string& topic, int32_t index, const std::string&, const sim::Table& history) {
       int64_t epoch = -1;
       for (size_t row = 0; row < history.size(); ++row) {
         if (text_at(column_of(history, "role"), row) != "leader" || column_of(history, "epoch").integers[row] <= epoch)
           continue;
         if (std::exchange(epoch, column_of(history, "epoch").integers[row]) < 0) continue;
-        json.begin_object();
-        json.key("ms"), json.number(column_of(history, "ms").decimals[row]);
-        json.key("topic"), json.string(topic);
-        json.key("partition"), json.number(index);
-        json.key("node"), json.number(column_of(history, "node").integers[row]);
-        json.end_object();
+        all.add(Fields{{"ms", column_of(history, "ms").decimals[row]},
+                       {"topic", topic},
+                       {"partition", index},
+                       {"node", column_of(history, "node").integers[row]}});
       }
     });
-    json.end_array();
+    return all;
   }
 
  private:
@@ -229,16 +217,12 @@ std::string simulate(const JsonValue& arguments, const std::function<bool()>& mu
   const Duration at = read_ms("at", given.text("at"));
   Replay replay(given, must_stop);
   replay.go_to(at);
-  std::string text;
-  JsonWriter json(text);
-  json.begin_object();
-  replay.write_state(json);
+  Fields result = replay.state();
   if (given.find("end") != nullptr) {
     replay.go_to(read_ms("end", given.text("end")));
-    json.key("elections"), replay.write_elections(json);
+    result.add("elections", replay.elections());
   }
-  json.end_object();
-  return text;
+  return to_json(result);
 }
 
 std::string simulation_page(const Lab& lab) {

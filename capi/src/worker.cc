@@ -9,13 +9,9 @@
 #include "cluster/clients/records/job_reader.h"
 
 using ottla::Duration;
-using ottla::ErrorCode;
 using ottla::JobReader;
 using ottla::Offset;
 using ottla::PartitionIndex;
-using ottla::capi::check;
-using ottla::capi::fail;
-using ottla::capi::null_argument_error;
 using ottla::capi::start_operation;
 using JobOutcome = ottla::ShareConsumer::Outcome;
 
@@ -48,8 +44,7 @@ ottla_error* check_worker(const ottla_worker* worker, const char* function) {
 
 ottla_error* ottla_worker_open(ottla_client* client, const char* group, size_t topic_count, const char* const* topics,
                                bool follow, ottla_worker** worker) noexcept {
-  if (worker == nullptr) return null_argument_error(__func__, "the output pointer for the worker");
-  *worker = nullptr;
+  if (ottla_error* error = clear_output(worker, __func__, "the worker")) return error;
   if (ottla_error* error = ottla::capi::check_subscription(client, group, topic_count, topics, __func__)) return error;
   // The worker decodes its jobs under the lock of its client, which must not delay the program's producers.
   auto dedicated_client = ottla::SharedClient::start(client->settings.client());
@@ -97,8 +92,7 @@ ottla_error* ottla_worker_reject(ottla_worker* worker, const char* topic, int32_
 
 ottla_error* ottla_worker_holds(ottla_worker* worker, const char* topic, int32_t partition, int64_t offset,
                                 bool* holds) noexcept {
-  if (holds == nullptr) return null_argument_error(__func__, "the output pointer for the result");
-  *holds = false;
+  if (ottla_error* error = clear_output(holds, __func__, "the result")) return error;
   if (ottla_error* error = check_worker(worker, __func__)) return error;
   if (topic == nullptr) return null_argument_error(__func__, "the topic");
   *holds = worker->reader.holds({topic, PartitionIndex(partition)}, Offset(offset));
@@ -107,9 +101,8 @@ ottla_error* ottla_worker_holds(ottla_worker* worker, const char* topic, int32_t
 
 ottla_error* ottla_worker_commit(ottla_worker* worker, int64_t wait_ms) noexcept {
   if (ottla_error* error = check_worker(worker, __func__)) return error;
-  const auto committed = ottla::await_event(ottla::capi::deadline_after(wait_ms),
-                                            [&](ottla::Waiter waiter) { worker->reader.commit(std::move(waiter)); });
-  return committed.ok() ? nullptr : fail(committed.error());
+  return error_or_null(ottla::await_event(ottla::capi::deadline_after(wait_ms),
+                                          [&](ottla::Waiter waiter) { worker->reader.commit(std::move(waiter)); }));
 }
 
 ottla_error* ottla_worker_close(ottla_worker* worker) noexcept {
