@@ -68,50 +68,25 @@ Result<std::vector<std::unique_ptr<Disk>>, StartError> open_disks(const SettingV
   return disks;
 }
 
-// Members are in the order of their use: each may use those above it, and is destroyed before them.
-struct Node::Components {
-  std::vector<std::unique_ptr<Disk>> disks;
-  std::unique_ptr<Broker> broker;
-  std::optional<BrokerHandler> handler;
-  std::unique_ptr<Host> host;
-  std::unique_ptr<CertificateReloader> certificates;
-  std::vector<std::unique_ptr<JwksFetcher>> issuers;
-  std::unique_ptr<AddressBook> addresses;  // of the other nodes
-  std::unique_ptr<MonitoringPort> monitoring;
-  RegistryPort* registry = nullptr;  // null: this node does not serve it
-  std::vector<std::string> listeners;
-  std::optional<ClientListener> first_client_listener;
-  std::string bootstrap;
-  std::string local_address;
-  std::string peer_address;
-  std::string metrics_address;
-  NodeOrigin origin = NodeOrigin::rejoined;
-  std::function<bool()> awaits_ca_keys;  // null once the node was ready
-  const Timestamp started = wall_now();
-
-  void use(SettingValues& settings, LockedDirectory own);
-  [[nodiscard]] std::vector<Disk*> all_disks() const;
-  void listen(const SettingValues& settings, std::vector<BoundListener> clients,
-              std::vector<BoundListener> controllers);
-  void in_broker(const std::function<void()>& step);
-  Readiness readiness();
-  void write_metrics(std::string& text, const NodeOptions& options);
-};
-
-void Node::Components::use(SettingValues& settings, LockedDirectory own) {
-  const auto set = settings.set(settings::kLogDirs.name, own.name, ConfigSource::static_broker);
-  OTTLA_ASSERT(set.ok(), own.name);
-  disks.push_back(std::move(own.disk));
+std::vector<Disk*> disk_pointers(const std::vector<std::unique_ptr<Disk>>& disks) {
+  std::vector<Disk*> pointers;
+  for (const auto& disk : disks) pointers.push_back(disk.get());
+  return pointers;
 }
 
-std::vector<Disk*> Node::Components::all_disks() const {
-  std::vector<Disk*> all;
-  for (const auto& disk : disks) all.push_back(disk.get());
-  return all;
+void Node::use_directory(SettingValues& settings, LockedDirectory own) {
+  const auto set = settings.set(settings::kLogDirs.name, own.name, ConfigSource::static_broker);
+  OTTLA_ASSERT(set.ok(), own.name);
+  disks_.push_back(std::move(own.disk));
 }
 
 Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOptions& options) {
-  auto components = std::make_unique<Components>();
+  std::unique_ptr<Node> node(new Node);
+  OTTLA_TRY_DONE(node->open(loop, options));
+  return node;
+}
+
+Result<void, StartError> Node::open(Loop& loop, const NodeOptions& options) {
   SettingValues& settings = *options.settings;
   if (const auto foreign = find_foreign_voter(settings)) {
     return Failure(
@@ -135,23 +110,22 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
     return Failure(StartError{"listeners: there is no client listener; add one", ErrorCode::bad_setting});
   }
   const bool needs_login = !clients.empty() && authenticates_over_tls(settings, clients.front());
-  OTTLA_TRY(
-      components->monitoring,
-      MonitoringPort::open(loop, *options.threads, *options.sink, settings,
-                           {HttpLimits(options), http_host_names(options, clients.empty() ? controllers : clients),
-                            needs_login ? clients.front().keys.tls : nullptr}));
+  OTTLA_TRY(monitoring_, MonitoringPort::open(
+                             loop, *options.threads, *options.sink, settings,
+                             {HttpLimits(options), http_host_names(options, clients.empty() ? controllers : clients),
+                              needs_login ? clients.front().keys.tls : nullptr}));
   if (options.registry != nullptr) OTTLA_TRY_DONE(options.registry->configure(clients));
   // Nodes that join may share a working directory, so each looks for a directory of its own.
   const bool chooses = joins && settings.source(settings::kLogDirs.name) == ConfigSource::default_config;
   const std::string directory(settings.get(settings::kLogDirs).next().value_or(""));
   if (!chooses) {
-    OTTLA_TRY(components->disks, open_disks(settings, options.open_disk));
+    OTTLA_TRY(disks_, open_disks(settings, options.open_disk));
   } else {
     OTTLA_TRY(LockedDirectory left, find_previous_directory(directory, configured_node_id(settings)));
-    if (left.disk != nullptr) components->use(settings, std::move(left));
+    if (left.disk != nullptr) use_directory(settings, std::move(left));
   }
 
-  if (!components->disks.empty()) OTTLA_TRY_DONE(check_finalized_features(*components->disks.front()));
+  if (!disks_.empty()) OTTLA_TRY_DONE(check_finalized_features(*disks_.front()));
 
   BrokerOptions broker;
   broker.settings = &settings;
@@ -185,35 +159,35 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
   };
   if (options.cluster != nullptr) {
     // Such nodes count as one machine. Here each would count by itself, and topics would get replicas on all of them.
-    OTTLA_TRY(const std::optional<DirectoryOwner> owner, Broker::find_meta_properties(components->all_disks()));
+    OTTLA_TRY(const std::optional<DirectoryOwner> owner, Broker::find_meta_properties(disk_pointers(disks_)));
     if (owner.has_value() && owner->joined) {
       return Failure(
-          StartError{std::string(components->disks.front()->name()) +
+          StartError{std::string(disks_.front()->name()) +
                          ": holds the data of a node that was run with --nodes or --join; start it the same way again",
                      ErrorCode::bad_setting});
     }
     // The links within a process do not compare recoveries.
     if (owner.has_value() && owner->recovery > Offset(0) && options.cluster->voters.size() > 1) {
-      return Failure(StartError{std::string(components->disks.front()->name()) +
-                                    ": its metadata quorum was recovered; run each node in its own process",
-                                ErrorCode::bad_setting});
+      return Failure(StartError{
+          std::string(disks_.front()->name()) + ": its metadata quorum was recovered; run each node in its own process",
+          ErrorCode::bad_setting});
     }
     broker.cluster_id = options.cluster->id;
     broker.voters = options.cluster->voters;
   }
   if (is_reachable) {
-    OTTLA_TRY(const std::optional<DirectoryOwner> owner, Broker::find_meta_properties(components->all_disks()));
-    if (!components->disks.empty()) {
-      for (const auto& [id, address] : read_address_book(*components->disks.front())) {
+    OTTLA_TRY(const std::optional<DirectoryOwner> owner, Broker::find_meta_properties(disk_pointers(disks_)));
+    if (!disks_.empty()) {
+      for (const auto& [id, address] : read_address_book(*disks_.front())) {
         options.links->add(id, address);
         broker.known_nodes.push_back(id);
       }
     }
-    broker.disks = components->all_disks();
-    OTTLA_TRY(components->origin, find_membership(loop, options, owner, clients, controllers, broker));
-    if (components->disks.empty()) {
+    broker.disks = disk_pointers(disks_);
+    OTTLA_TRY(origin_, find_membership(loop, options, owner, clients, controllers, broker));
+    if (disks_.empty()) {
       OTTLA_TRY(LockedDirectory fresh, make_new_directory(directory));
-      components->use(settings, std::move(fresh));
+      use_directory(settings, std::move(fresh));
     }
   }
   if (const auto wanted = settings.find(settings::kClusterId)) {
@@ -224,160 +198,138 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
     }
     broker.cluster_id = *wanted;
   }
-  broker.disks = components->all_disks();
-  OTTLA_TRY(components->broker, Broker::start(broker, monotonic_now(), wall_now()));
+  broker.disks = disk_pointers(disks_);
+  OTTLA_TRY(broker_, Broker::start(broker, monotonic_now(), wall_now()));
 
   std::vector<ListenerKeys> certificates;
   for (const BoundListener& client : clients) certificates.push_back(client.keys);
-  components->certificates = std::make_unique<CertificateReloader>(loop, *options.threads, settings, *options.sink,
-                                                                   std::move(certificates), options.renew_certificate);
+  certificates_ = std::make_unique<CertificateReloader>(loop, *options.threads, settings, *options.sink,
+                                                        std::move(certificates), options.renew_certificate);
 
-  Components& all = *components;
-  all.awaits_ca_keys = options.awaits_ca_keys;
-  components->handler.emplace(*components->broker, settings, options.sync_delay);
-  components->host = std::make_unique<Host>(loop, *components->handler, *options.threads, &settings, *options.sink);
+  awaits_ca_keys_ = options.awaits_ca_keys;
+  handler_ = std::make_unique<BrokerHandler>(*broker_, settings, options.sync_delay);
+  host_ = std::make_unique<Host>(loop, *handler_, *options.threads, &settings, *options.sink);
   for (const BoundListener& client : clients) {
     if (!client.keys.jwks) continue;
-    all.issuers.push_back(std::make_unique<JwksFetcher>(loop, *options.sink, client.endpoint.name, *client.keys.jwks,
-                                                        *client.keys.tokens,
-                                                        [&all](const auto& step) { all.in_broker(step); }));
+    issuers_.push_back(std::make_unique<JwksFetcher>(loop, *options.sink, client.endpoint.name, *client.keys.jwks,
+                                                     *client.keys.tokens,
+                                                     [this](const auto& step) { in_broker(step); }));
   }
   // Nodes that share a loop serve tests and demos, whose clients seldom spread evenly.
-  if (is_reachable) components->host->limit_clients(descriptors.clients_max);
+  if (is_reachable) host_->limit_clients(descriptors.clients_max);
   if (options.links != nullptr) {
-    const PeerNode self{.cluster = components->broker->cluster_id(),
+    const PeerNode self{.cluster = broker_->cluster_id(),
                         .id = BrokerId(static_cast<int32_t>(settings.get(settings::kNodeId))),
-                        .incarnation = components->broker->incarnation(),
+                        .incarnation = broker_->incarnation(),
                         .features = {},
                         .address = inter_node_address(settings, controllers, clients),
-                        .recovery = components->broker->recovery(),
-                        .founding = components->broker->founding()};
-    components->peer_address = self.address;
-    options.links->start(self, *components->handler);
-    components->host->connect_peers(*options.links);
+                        .recovery = broker_->recovery(),
+                        .founding = broker_->founding()};
+    peer_address_ = self.address;
+    options.links->start(self, *handler_);
+    host_->connect_peers(*options.links);
   }
   if (is_reachable) {
-    const auto find = [&all](BrokerId node) { return all.handler->registered_address(node); };
-    components->addresses =
-        std::make_unique<AddressBook>(loop, *options.threads, *components->disks.front(), *components->broker, find);
+    const auto find = [this](BrokerId node) { return handler_->registered_address(node); };
+    addresses_ = std::make_unique<AddressBook>(loop, *options.threads, *disks_.front(), *broker_, find);
   }
-  if (components->monitoring != nullptr) {
-    components->metrics_address = components->monitoring->metrics_url();
-    components->monitoring->attach(
-        *components->broker, *components->host, [&all] { return all.readiness(); },
-        [&all, options](std::string& page) { all.write_metrics(page, options); });
+  if (monitoring_ != nullptr) {
+    metrics_address_ = monitoring_->metrics_url();
+    monitoring_->attach(
+        *broker_, *host_, [this] { return readiness(); },
+        [this, options](std::string& page) { write_metrics(page, options); });
   }
   if (options.registry != nullptr && !clients.empty()) {
-    components->registry = options.registry;
-    options.registry->add(*components->handler, *components->host);
+    registry_ = options.registry;
+    options.registry->add(*handler_, *host_);
   }
   if (!clients.empty())
-    components->first_client_listener = {clients.front().endpoint, clients.front().keys.tls,
-                                         http_host_names(options, clients)};
-  components->listen(settings, std::move(clients), std::move(controllers));
-  return std::unique_ptr<Node>(new Node(std::move(components)));
+    first_client_listener_ = {clients.front().endpoint, clients.front().keys.tls, http_host_names(options, clients)};
+  listen(settings, std::move(clients), std::move(controllers));
+  return {};
 }
 
-void Node::Components::listen(const SettingValues& settings, std::vector<BoundListener> clients,
-                              std::vector<BoundListener> controllers) {
+void Node::listen(const SettingValues& settings, std::vector<BoundListener> clients,
+                  std::vector<BoundListener> controllers) {
   const Endpoint& first = (clients.empty() ? controllers : clients).front().endpoint;
-  bootstrap = address_text(first.advertised_host, first.advertised_port);
+  bootstrap_ = address_text(first.advertised_host, first.advertised_port);
   const bool is_wildcard = first.host.empty() || first.host == "0.0.0.0";
-  local_address = address_text(is_wildcard ? "127.0.0.1" : first.host, first.port);
+  local_address_ = address_text(is_wildcard ? "127.0.0.1" : first.host, first.port);
   uint32_t id = 0;
   for (BoundListener& client : clients) {
     const Endpoint& endpoint = client.endpoint;
-    listeners.push_back(endpoint_text(endpoint.name, endpoint.host, endpoint.port));
-    host->listen(ListenerId(id++), endpoint.name, std::move(client.socket), socket_options(settings),
-                 {.tls = std::move(client.keys.tls), .has_sasl = !endpoint.mechanisms.empty()});
+    listeners_.push_back(endpoint_text(endpoint.name, endpoint.host, endpoint.port));
+    host_->listen(ListenerId(id++), endpoint.name, std::move(client.socket), socket_options(settings),
+                  {.tls = std::move(client.keys.tls), .has_sasl = !endpoint.mechanisms.empty()});
   }
   for (BoundListener& controller : controllers) {
     const Endpoint& endpoint = controller.endpoint;
-    if (clients.empty()) listeners.push_back(endpoint_text(endpoint.name, endpoint.host, endpoint.port));
-    host->reserve_for_nodes(endpoint.name);
-    host->listen(ListenerId(id++), endpoint.name, std::move(controller.socket), socket_options(settings));
+    if (clients.empty()) listeners_.push_back(endpoint_text(endpoint.name, endpoint.host, endpoint.port));
+    host_->reserve_for_nodes(endpoint.name);
+    host_->listen(ListenerId(id++), endpoint.name, std::move(controller.socket), socket_options(settings));
   }
 }
 
-void Node::Components::in_broker(const std::function<void()>& step) {
-  broker->tick(monotonic_now(), wall_now());
+void Node::in_broker(const std::function<void()>& step) {
+  broker_->tick(monotonic_now(), wall_now());
   step();
-  host->request_turn();
+  host_->request_turn();
 }
 
 // Without the keys, the loss of the node that has them would leave the cluster unable to admit any node.
-Readiness Node::Components::readiness() {
-  const Readiness of_broker = broker->readiness();
+Readiness Node::readiness() const {
+  const Readiness of_broker = broker_->readiness();
   if (of_broker != Readiness::ready) return of_broker;
-  if (awaits_ca_keys && awaits_ca_keys()) return Readiness::awaits_vote;
-  awaits_ca_keys = nullptr;
+  if (awaits_ca_keys_ && awaits_ca_keys_()) return Readiness::awaits_vote;
+  awaits_ca_keys_ = nullptr;
   return Readiness::ready;
 }
 
-void Node::Components::write_metrics(std::string& text, const NodeOptions& options) {
+void Node::write_metrics(std::string& text, const NodeOptions& options) {
   PrometheusPage page(text);
-  write_host_metrics(page, host->counts());
+  write_host_metrics(page, host_->counts());
   if (options.links != nullptr) write_link_metrics(page, options.links->counts());
-  if (registry != nullptr && registry->server() != nullptr) write_http_metrics(page, registry->server()->counts());
-  write_certificate_metrics(page, certificates->listeners());
-  write_issuer_metrics(page, issuers);
+  if (registry_ != nullptr && registry_->server() != nullptr) write_http_metrics(page, registry_->server()->counts());
+  write_certificate_metrics(page, certificates_->listeners());
+  write_issuer_metrics(page, issuers_);
   write_node_metrics(page, BrokerId(static_cast<int32_t>(options.settings->get(settings::kNodeId))),
-                     broker->cluster_id(), readiness(), started);
+                     broker_->cluster_id(), readiness(), started_);
   if (options.write_metrics) options.write_metrics(page);
   write_process_metrics(page);
 }
 
-Node::Node(std::unique_ptr<Components> components) : components_(std::move(components)) {}
+Node::Node() : started_(wall_now()) {}
 Node::~Node() {
-  if (components_->registry != nullptr) components_->registry->remove(*components_->handler);
+  if (registry_ != nullptr) registry_->remove(*handler_);
 }
-
-bool Node::ready() const { return components_->broker->ready(); }
-Readiness Node::readiness() const { return components_->readiness(); }
-const std::optional<StartError>& Node::failed() const { return components_->broker->failed(); }
 
 void Node::stop(Duration drain, Broker::Stop what) {
-  components_->host->stop_listening();
-  components_->broker->stop(drain, what);
-  components_->host->drain();
+  host_->stop_listening();
+  broker_->stop(drain, what);
+  host_->drain();
 }
 
-bool Node::stopped() const { return components_->broker->stopped(); }
-
 void Node::pause() {
-  components_->host->pause();
-  if (components_->monitoring != nullptr) components_->monitoring->host().pause();
-  if (components_->registry != nullptr) components_->registry->remove(*components_->handler);
+  host_->pause();
+  if (monitoring_ != nullptr) monitoring_->host().pause();
+  if (registry_ != nullptr) registry_->remove(*handler_);
 }
 
 void Node::resume() {
-  if (paused() && components_->registry != nullptr)
-    components_->registry->add(*components_->handler, *components_->host);
-  components_->host->resume();
-  if (components_->monitoring != nullptr) components_->monitoring->host().resume();
+  if (paused() && registry_ != nullptr) registry_->add(*handler_, *host_);
+  host_->resume();
+  if (monitoring_ != nullptr) monitoring_->host().resume();
 }
 
-bool Node::paused() const { return components_->host->paused(); }
-const std::vector<std::string>& Node::listeners() const { return components_->listeners; }
-NodeOrigin Node::origin() const { return components_->origin; }
-const std::string& Node::bootstrap() const { return components_->bootstrap; }
-const std::optional<Node::ClientListener>& Node::first_client_listener() const {
-  return components_->first_client_listener;
-}
-const std::string& Node::local_address() const { return components_->local_address; }
-const std::string& Node::peer_address() const { return components_->peer_address; }
-std::string Node::address_of(BrokerId node) const { return components_->handler->registered_address(node); }
-const std::string& Node::metrics_address() const { return components_->metrics_address; }
+bool Node::paused() const { return host_->paused(); }
+std::string Node::address_of(BrokerId node) const { return handler_->registered_address(node); }
 RegistryAddress Node::registry_address() const {
-  return components_->registry == nullptr ? RegistryAddress() : components_->registry->address();
+  return registry_ == nullptr ? RegistryAddress() : registry_->address();
 }
-std::string Node::registry_url() const { return components_->registry == nullptr ? "" : components_->registry->url(); }
-const Broker& Node::broker() const { return *components_->broker; }
-const Host& Node::host() const { return *components_->host; }
-CertificateReloader& Node::certificates() { return *components_->certificates; }
+std::string Node::registry_url() const { return registry_ == nullptr ? "" : registry_->url(); }
 
 void Node::change(const std::function<void(Broker&)>& step) {
-  components_->in_broker([&] { step(*components_->broker); });
+  in_broker([&] { step(*broker_); });
 }
 
 }  // namespace ottla

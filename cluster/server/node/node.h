@@ -28,6 +28,7 @@ using OpenDisk = std::function<IoResult<std::unique_ptr<Disk>>(const std::string
 IoResult<std::unique_ptr<Disk>> open_posix_disk(const std::string& directory);
 // Those of log.dirs, in their order.
 Result<std::vector<std::unique_ptr<Disk>>, StartError> open_disks(const SettingValues& node, const OpenDisk& open);
+std::vector<Disk*> disk_pointers(const std::vector<std::unique_ptr<Disk>>& disks);
 
 // What nodes that share a process know of their cluster, so that they need not look for each other.
 struct SharedCluster {
@@ -48,10 +49,16 @@ struct RegistryAddress {
   // For the clients of a listener. Empty without a port.
   [[nodiscard]] std::string url(const std::string& advertised_host) const;
 };
+class AddressBook;
+class BrokerHandler;
 class CertificateReloader;
 class Host;
+class JwksFetcher;
+class MonitoringPort;
 class PrometheusPage;
 class RegistryPort;
+struct BoundListener;
+struct LockedDirectory;
 
 struct NodeOptions {
   SettingValues* settings = nullptr;  // must have passed check_node_settings
@@ -95,47 +102,47 @@ class Node {
   Node& operator=(const Node&) = delete;
 
   // Whether the node has the metadata and serves requests.
-  [[nodiscard]] bool ready() const;
+  [[nodiscard]] bool ready() const { return broker_->ready(); }
   // Whether it has also done its part for the cluster, as /health/ready reports it.
   [[nodiscard]] Readiness readiness() const;
   // Set when the node has failed. Stop it then.
-  [[nodiscard]] const std::optional<StartError>& failed() const;
+  [[nodiscard]] const std::optional<StartError>& failed() const { return broker_->failed(); }
   // Accepts no more connections, completes requests in progress for at most `drain`, then syncs and checkpoints.
   void stop(Duration drain, Broker::Stop what = Broker::Stop::one_node);
-  [[nodiscard]] bool stopped() const;
+  [[nodiscard]] bool stopped() const { return broker_->stopped(); }
 
   // A paused node does nothing, like a process after SIGSTOP. It keeps its ports and connections.
   void pause();
   void resume();
   [[nodiscard]] bool paused() const;
 
-  [[nodiscard]] NodeOrigin origin() const;
+  [[nodiscard]] NodeOrigin origin() const { return origin_; }
   // The listeners with their real ports: "PLAINTEXT://127.0.0.1:9092".
-  [[nodiscard]] const std::vector<std::string>& listeners() const;
+  [[nodiscard]] const std::vector<std::string>& listeners() const { return listeners_; }
   // The advertised address of the first listener, as "host:port".
-  [[nodiscard]] const std::string& bootstrap() const;
+  [[nodiscard]] const std::string& bootstrap() const { return bootstrap_; }
   struct ClientListener {
     Endpoint endpoint;
     std::shared_ptr<const TlsServer> tls;  // null: plain text
     std::vector<std::string> host_names;   // by which HTTP clients may call the node
   };
   // Nothing if the node is only a controller.
-  [[nodiscard]] const std::optional<ClientListener>& first_client_listener() const;
+  [[nodiscard]] const std::optional<ClientListener>& first_client_listener() const { return first_client_listener_; }
   // Where programs of this machine reach that listener, also if its advertised name means nothing here.
-  [[nodiscard]] const std::string& local_address() const;
+  [[nodiscard]] const std::string& local_address() const { return local_address_; }
   // The address at which other nodes connect to this one; empty if it has no links.
-  [[nodiscard]] const std::string& peer_address() const;
+  [[nodiscard]] const std::string& peer_address() const { return peer_address_; }
   // The registered address at which a node accepts connections from other nodes; empty if it is not registered.
   [[nodiscard]] std::string address_of(BrokerId node) const;
   // "http://127.0.0.1:9100/metrics"; empty when metrics are not served.
-  [[nodiscard]] const std::string& metrics_address() const;
+  [[nodiscard]] const std::string& metrics_address() const { return metrics_address_; }
   // Where this node serves the schema registry. It has no port if it does not, or not yet.
   [[nodiscard]] RegistryAddress registry_address() const;
   // The same for the clients of the first listener: "http://127.0.0.1:8081", or empty.
   [[nodiscard]] std::string registry_url() const;
-  [[nodiscard]] const Broker& broker() const;
-  [[nodiscard]] const Host& host() const;
-  [[nodiscard]] CertificateReloader& certificates();
+  [[nodiscard]] const Broker& broker() const { return *broker_; }
+  [[nodiscard]] const Host& host() const { return *host_; }
+  [[nodiscard]] CertificateReloader& certificates() { return *certificates_; }
   // Gives the broker the time, calls `step` with it, and asks for a turn. Faults are injected so.
   void change(const std::function<void(Broker&)>& step);
   void audit(const AuditEntry& entry) {
@@ -143,9 +150,33 @@ class Node {
   }
 
  private:
-  struct Components;
-  explicit Node(std::unique_ptr<Components> components);
-  std::unique_ptr<Components> components_;
+  Node();
+  Result<void, StartError> open(Loop& loop, const NodeOptions& options);
+  void use_directory(SettingValues& settings, LockedDirectory own);
+  void listen(const SettingValues& settings, std::vector<BoundListener> clients,
+              std::vector<BoundListener> controllers);
+  void in_broker(const std::function<void()>& step);
+  void write_metrics(std::string& text, const NodeOptions& options);
+
+  // Each member may use those above it, and is destroyed before them.
+  std::vector<std::unique_ptr<Disk>> disks_;
+  std::unique_ptr<Broker> broker_;
+  std::unique_ptr<BrokerHandler> handler_;
+  std::unique_ptr<Host> host_;
+  std::unique_ptr<CertificateReloader> certificates_;
+  std::vector<std::unique_ptr<JwksFetcher>> issuers_;
+  std::unique_ptr<AddressBook> addresses_;  // of the other nodes
+  std::unique_ptr<MonitoringPort> monitoring_;
+  RegistryPort* registry_ = nullptr;  // null: this node does not serve it
+  std::vector<std::string> listeners_;
+  std::optional<ClientListener> first_client_listener_;
+  std::string bootstrap_;
+  std::string local_address_;
+  std::string peer_address_;
+  std::string metrics_address_;
+  NodeOrigin origin_ = NodeOrigin::rejoined;
+  mutable std::function<bool()> awaits_ca_keys_;  // null once the node was ready
+  const Timestamp started_;
 };
 
 }  // namespace ottla

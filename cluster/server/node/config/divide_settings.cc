@@ -152,10 +152,9 @@ size_t node_number(std::string_view directory) {
 Result<std::vector<SettingValues>, SettingError> divide_settings(const SettingValues& all, size_t node_count) {
   for (const std::string_view name : kPerNodeSettings) {
     if (all.source(name) != ConfigSource::static_broker) continue;
-    return Failure(SettingError{ErrorCode::bad_setting,
-                                std::string(name) +
-                                    ": applies only to a node with its own process; leave it unset, because nodes "
-                                    "that share a process are numbered from 1 and know each other"});
+    return refuse_division(std::string(name) +
+                           ": applies only to a node with its own process; leave it unset, because nodes "
+                           "that share a process are numbered from 1 and know each other");
   }
   std::vector<SettingValues> divided;
   for (size_t index = 0; index < node_count; ++index) {

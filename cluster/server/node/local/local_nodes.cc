@@ -157,11 +157,10 @@ void LocalNodes::share_process(size_t number) {
 Result<void, StartError> LocalNodes::find_cluster_id(Entropy& entropy) {
   for (const auto& member : members_) {
     OTTLA_TRY(const auto disks, open_disks(*member->settings, member->options.open_disk));
-    std::vector<Disk*> all;
-    for (const auto& disk : disks) all.push_back(disk.get());
-    OTTLA_TRY(const std::optional<DirectoryOwner> found, Broker::find_meta_properties(all));
-    if (found.has_value()) cluster_.id = found->cluster_id;
-    if (found.has_value()) return {};
+    OTTLA_TRY(const std::optional<DirectoryOwner> found, Broker::find_meta_properties(disk_pointers(disks)));
+    if (!found.has_value()) continue;
+    cluster_.id = found->cluster_id;
+    return {};
   }
   const auto wanted = members_.front()->settings->find(settings::kClusterId);
   cluster_.id = wanted.has_value() ? std::string(*wanted) : Uuid::random(entropy).text();

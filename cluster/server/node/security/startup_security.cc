@@ -52,10 +52,8 @@ void replace_voters_by_join(SettingValues& node, const SecretsDirectory& secrets
 
 // A node that has only lost sight of its first directory must not make the keys of a new cluster there.
 Result<void, StartError> check_other_directories_are_new(const SettingValues& node) {
-  OTTLA_TRY(const auto opened, open_disks(node, open_posix_disk));
-  std::vector<Disk*> disks;
-  for (const auto& disk : opened) disks.push_back(disk.get());
-  return Broker::check_directories_are_new(disks);
+  OTTLA_TRY(const auto disks, open_disks(node, open_posix_disk));
+  return Broker::check_directories_are_new(disk_pointers(disks));
 }
 
 Result<void, StartError> make_files(SecuritySetup& files, Entropy& entropy) {
