@@ -298,10 +298,9 @@ Result<std::string, ClusterError> EmbeddedCluster::fault(std::string_view operat
 Result<const char*, ClusterError> EmbeddedCluster::console_url(const console::Simulate& simulate) {
   if (!console_url_.empty()) return console_url_.c_str();
   Result<void, ClusterError> outcome;
-  components_->thread->run_until([&](Loop& loop) {
+  components_->thread->call([&](Loop& loop) {
     outcome = components_->open_console(loop, simulate);
     if (outcome.ok()) console_url_ = components_->console->url();
-    return true;
   });
   OTTLA_TRY_DONE(outcome);
   return console_url_.c_str();
@@ -310,10 +309,7 @@ Result<const char*, ClusterError> EmbeddedCluster::console_url(const console::Si
 Result<const char*, ClusterError> EmbeddedCluster::schema_registry_url() {
   if (!schema_registry_url_.empty()) return schema_registry_url_.c_str();
   Result<std::string, StartError> url = std::string();
-  components_->thread->run_until([&](Loop&) {
-    url = components_->nodes->open_registry();
-    return true;
-  });
+  components_->thread->call([&](Loop&) { url = components_->nodes->open_registry(); });
   if (!url.ok()) return Failure(ClusterError{url.error().code, url.error().text});
   if (url->empty()) {
     return Failure(ClusterError{ErrorCode::invalid_state,
@@ -325,18 +321,12 @@ Result<const char*, ClusterError> EmbeddedCluster::schema_registry_url() {
 
 std::string EmbeddedCluster::under_replicated_partition() {
   std::string missing;
-  components_->thread->run_until([&](Loop&) {
-    missing = find_under_replicated_partition(*components_->nodes);
-    return true;
-  });
+  components_->thread->call([&](Loop&) { missing = find_under_replicated_partition(*components_->nodes); });
   return missing;
 }
 
 Result<void, ClusterError> EmbeddedCluster::close() {
-  components_->thread->run_until([this](Loop&) {
-    components_->faults->close();
-    return true;
-  });
+  components_->thread->call([this](Loop&) { components_->faults->close(); });
   std::unique_lock lock(mutex_);
   const std::unique_ptr<Components> components = std::move(components_);
   lock.unlock();

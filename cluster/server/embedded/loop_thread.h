@@ -27,6 +27,13 @@ class LoopThread {
   // Several threads may call this at the same time, but not the loop's own.
   using Step = std::function<bool(Loop&)>;
   void run_until(Step step);
+  // Runs `action` once on the loop's thread, and waits for it.
+  void call(const std::function<void(Loop&)>& action) {
+    run_until([&](Loop& loop) {
+      action(loop);
+      return true;
+    });
+  }
 
  private:
   struct Request {

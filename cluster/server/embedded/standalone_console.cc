@@ -18,11 +18,7 @@ struct StandaloneConsole::Components {
 StandaloneConsole::StandaloneConsole() : components_(std::make_unique<Components>()) {}
 
 StandaloneConsole::~StandaloneConsole() {
-  if (components_->thread != nullptr)
-    components_->thread->run_until([this](Loop&) {
-      components_->console.reset();
-      return true;
-    });
+  if (components_->thread != nullptr) components_->thread->call([this](Loop&) { components_->console.reset(); });
 }
 
 Result<std::unique_ptr<StandaloneConsole>, ClusterError> StandaloneConsole::open(console::Options options) {
@@ -37,11 +33,10 @@ Result<std::unique_ptr<StandaloneConsole>, ClusterError> StandaloneConsole::open
   if (!thread.ok()) return Failure(ClusterError{ErrorCode::out_of_resources, thread.error()});
   parts.thread = std::move(*thread);
   std::optional<ClusterError> failure;
-  parts.thread->run_until([&](Loop& loop) {
+  parts.thread->call([&](Loop& loop) {
     auto opened = console::Console::open(loop, *parts.jobs, parts.sink, std::move(options));
     if (opened.ok()) parts.console = std::move(*opened);
     if (!opened.ok()) failure = ClusterError{opened.error().code, opened.error().text};
-    return true;
   });
   if (failure) return Failure(std::move(*failure));
   return made;
@@ -49,10 +44,7 @@ Result<std::unique_ptr<StandaloneConsole>, ClusterError> StandaloneConsole::open
 
 std::string StandaloneConsole::url(const std::string& page) const {
   std::string url;
-  components_->thread->run_until([&](Loop&) {
-    url = components_->console->url(page);
-    return true;
-  });
+  components_->thread->call([&](Loop&) { url = components_->console->url(page); });
   return url;
 }
 

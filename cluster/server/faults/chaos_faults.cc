@@ -206,7 +206,7 @@ Subject chaos_faults() {
   const Parameter seed{"seed", Parameter::number,
                        "Reproduces the faults, but not the clients' timing. Random by default."};
   return {{{"chaos", "Injects random faults that a correct client must survive.", run_chaos, {seed}}},
-          [](Loop&) -> std::unique_ptr<State> { return std::make_unique<ChaosState>(); }};
+          make_state<ChaosState>};
 }
 
 }  // namespace ottla::faults

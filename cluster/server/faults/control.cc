@@ -12,7 +12,7 @@ namespace ottla::faults {
 Control::Control(Loop& loop, std::function<void(const Node&)> on_added)
     : loop_(loop), on_added_(std::move(on_added)), calls_(loop) {
   for (const Subject& subject : all_subjects()) {
-    if (subject.make_state != nullptr) states_.push_back(subject.make_state(loop));
+    if (subject.make_state != nullptr) states_.push_back(subject.make_state());
   }
 }
 

@@ -205,7 +205,7 @@ Subject disk_faults() {
                run_power_cut,
                {nodes, restart}},
           },
-          [](Loop&) -> std::unique_ptr<State> { return std::make_unique<DiskStates>(); }};
+          make_state<DiskStates>};
 }
 
 }  // namespace ottla::faults

@@ -215,7 +215,7 @@ std::string run_slow_follower(Context& context, const Arguments& given) {
 }
 
 std::string run_leader(Context& context, const Arguments& given) {
-  const TopicPartition name{given.text("topic"), PartitionIndex(given.number<int32_t>("partition").value_or(0))};
+  const TopicPartition name = given_partition(given);
   BrokerId leader = kNoBroker;
   context.wait([&](LocalNodes& nodes) -> std::string {
     const Node* controller = find_controller(context, nodes);
@@ -224,7 +224,7 @@ std::string run_leader(Context& context, const Arguments& given) {
     const bool runs = leader != kNoBroker && nodes.node(context.number_of(leader.value())) != nullptr;
     return runs ? "" : name.text() + " has no leader";
   });
-  return "{\"node\":" + std::to_string(leader.value()) + "}";
+  return to_json(admin::Fields{{"node", leader}});
 }
 
 }  // namespace

@@ -95,7 +95,7 @@ std::string run_stop(Context& context, const Arguments& given) {
 }
 
 std::string run_controller(Context& context, const Arguments&) {
-  return "{\"node\":" + std::to_string(context.id_of(await_controller(context)).value()) + "}";
+  return to_json(admin::Fields{{"node", context.id_of(await_controller(context))}});
 }
 
 std::string run_add_node(Context& context, const Arguments&) {
@@ -116,10 +116,7 @@ std::string run_add_node(Context& context, const Arguments&) {
     return node.readiness() == Readiness::ready ? "" : node_name(number) + " is running, but has not joined yet";
   });
   await_ready(context);
-  JsonValue result = JsonValue::object();
-  result.add("node", JsonValue::of_integer(static_cast<int64_t>(number)));
-  result.add("address", JsonValue::of_string(address));
-  return result.dump();
+  return to_json(admin::Fields{{"node", number}, {"address", address}});
 }
 
 // Waits until the cluster can do without a node.

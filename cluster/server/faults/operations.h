@@ -9,10 +9,6 @@
 
 #include "cluster/clients/admin/arguments.h"
 
-namespace ottla {
-class Loop;
-}
-
 namespace ottla::faults {
 
 class Context;
@@ -45,8 +41,14 @@ struct Operation {
 // The faults of one kind.
 struct Subject {
   std::vector<Operation> operations{};
-  std::unique_ptr<State> (*make_state)(Loop&) = nullptr;
+  std::unique_ptr<State> (*make_state)() = nullptr;
 };
+
+template <class T>
+std::unique_ptr<State> make_state() {
+  return std::make_unique<T>();
+}
+
 // Each is in the file of its name.
 Subject request_faults();
 Subject node_faults();

@@ -381,7 +381,7 @@ Subject request_faults() {
                {clear},
                false},
           },
-          [](Loop&) -> std::unique_ptr<State> { return std::make_unique<RequestState>(); }};
+          make_state<RequestState>};
 }
 
 }  // namespace ottla::faults

@@ -175,7 +175,7 @@ Subject time_faults() {
             "Ages the cluster's data, and waits for retention, compaction and expiration.",
             run_advance_time,
             {{"byMs", Parameter::duration, "How much older everything becomes.", Parameter::required}}}},
-          [](Loop&) -> std::unique_ptr<State> { return std::make_unique<TimeState>(); }};
+          make_state<TimeState>};
 }
 
 }  // namespace ottla::faults
