@@ -177,7 +177,7 @@ LINUX_WORDS_IN = (
 # Handlers reach what a client names only through RequestAuthorizer, whose lookups require a permission.
 HANDLERS = ("core/broker/api/", "core/broker/fetch/fetch_read.", "core/broker/share/share_operation.")
 LOOK_UP = re.compile(
-    r"(?:\.|->)\s*(?:find_topic|for_each_topic)\s*\(|\bimage_?(?:\(\))?\s*(?:\.|->)\s*topic\s*\(|\b(?:groups|transactions)\s*->\s*find\s*\("
+    r"(?:\.|->)\s*(?:find_topic|find_partition|for_each_topic)\s*\(|\bimage_?(?:\(\))?\s*(?:\.|->)\s*topic\s*\(|\b(?:groups|transactions)\s*->\s*(?:shards\(\)\.)?find\s*\("
 )
 WITH_PERMISSION = re.compile(
     r"\s*(?:AclOperation\s*::|Permission\s*::\s*on_cluster\b|(?:operation|permission|kPermission)\s*,|permission_for\s*\()"

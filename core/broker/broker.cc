@@ -629,10 +629,10 @@ void Broker::take_effects(Effects& effects) {
     moved |= p.connections.run();
     moved |= p.append_queue->flush();
     moved |= p.shares->turn();
-    moved |= p.transactions->turn();
+    moved |= p.transactions->shards().turn();
     if (p.has_served) moved |= p.audit->turn();
     if (p.stage < Parts::Stage::closing) moved |= p.share_router->turn();
-    moved |= p.groups->turn();
+    moved |= p.groups->shards().turn();
     if (p.schema_registry != nullptr) moved |= p.schema_registry->turn(p.has_served);
     moved |= p.route->turn();
     moved |= p.peer_requests->turn();
@@ -772,14 +772,14 @@ void Broker::Parts::continue_shutdown() {
     drain_until = now + std::min(drain, kClientDrainMax);
     connections.set_running(false);
     purgatory->complete_read_only();
-    groups->stop_waiting();
+    groups->shards().stop_waiting();
   }
   if (stage == Stage::draining) {
     if (!drained() && now < drain_until) return;
     shares->stop();
     share_router->stop();
-    groups->stop();
-    transactions->stop();
+    groups->shards().stop();
+    transactions->shards().stop();
     if (schema_registry != nullptr) schema_registry->stop();
     purgatory->stop();
     connections.close_all("the broker stops");
@@ -831,8 +831,8 @@ Instant Broker::next_deadline() const {
   if (p.stage == Parts::Stage::stopped) return Instant::never();
   if (p.woken) return p.now;
   Instant next =
-      std::min({p.connections.next_deadline(), p.purgatory->next_deadline(), p.groups->next_deadline(),
-                p.transactions->next_deadline(), p.quorum->next_deadline(), p.controller->next_deadline(),
+      std::min({p.connections.next_deadline(), p.purgatory->next_deadline(), p.groups->shards().next_deadline(),
+                p.transactions->shards().next_deadline(), p.quorum->next_deadline(), p.controller->next_deadline(),
                 p.quorum_requests->next_deadline(), p.route->next_deadline(), p.registration->next_deadline(),
                 p.replicas->next_deadline(), p.peer_requests->next_deadline(), p.shares->next_deadline()});
   if (p.stage < Parts::Stage::closing) next = std::min(next, p.share_router->next_deadline());
@@ -856,9 +856,9 @@ Instant Broker::next_deadline() const {
 bool Broker::ready() const { return parts_->stage == Parts::Stage::ready; }
 const std::optional<StartError>& Broker::failed() const { return parts_->failure; }
 std::string Broker::coordinator_error() const {
-  std::string error = parts_->groups->error();
+  std::string error = parts_->groups->shards().error();
   if (error.empty() && parts_->schema_registry != nullptr) error = parts_->schema_registry->error();
-  return error.empty() ? parts_->transactions->error() : error;
+  return error.empty() ? parts_->transactions->shards().error() : error;
 }
 const ImagePtr& Broker::image() const { return parts_->image; }
 const std::string& Broker::cluster_id() const { return parts_->cluster_id; }
@@ -897,8 +897,8 @@ std::vector<BrokerId> Broker::voters() const {
 int64_t Broker::turn_work() const {
   int64_t work = 0;
   work += parts_->replicas->turn_work() + parts_->shares->turn_work();
-  work +=
-      parts_->request_work + parts_->budget.spent() + parts_->groups->turn_work() + parts_->transactions->turn_work();
+  work += parts_->request_work + parts_->budget.spent() + parts_->groups->shards().turn_work() +
+          parts_->transactions->shards().turn_work();
   work += parts_->quorum->turn_work() + parts_->controller->turn_work() + parts_->metadata_cache->budget.spent();
   if (parts_->schema_registry != nullptr) work += parts_->schema_registry->turn_work();
   return work;

@@ -32,8 +32,8 @@ void TimeCatchUp::tick() {
   if (round_ != advances_.round()) begin_round();
   if (broker_.now < next_step_) return;
   visit_partitions();
-  pending_coordinator_ = transactions_.catch_up(round_);
-  if (pending_coordinator_.empty()) pending_coordinator_ = groups_.catch_up(round_);
+  pending_coordinator_ = transactions_.shards().catch_up(round_);
+  if (pending_coordinator_.empty()) pending_coordinator_ = groups_.shards().catch_up(round_);
   // A round that is stuck takes fewer and fewer steps.
   const Duration pause = std::clamp((broker_.now - progress_at_) / 8, Duration::from_ms(1), Duration::from_s(1));
   next_step_ = pending_.empty() && pending_coordinator_.empty() ? Instant::never() : broker_.now + pause;

@@ -113,7 +113,7 @@ class FetchOperation {
   bool watch_logs(std::span<LogNumber>& logs);
 
   void respond();
-  void respond_with_error(ErrorCode error);
+  void respond_with_error(ErrorCode error) { context_->respond_with_error<wire::FetchResponse>(error); }
   void copy_small_slices(std::span<PartitionResult> parts);
   [[nodiscard]] const TopicImage* refresh_topic(const PartitionResult& part) const;
   void count_metrics(std::span<const PartitionResult> parts);
@@ -292,9 +292,7 @@ void FetchOperation::take_from_scratch() {
   for (PartitionResult& part : parts) {
     auto& aborted = part.response.aborted_transactions;
     if (aborted.is_null() || aborted->empty()) continue;
-    const auto kept = context_->arena().array<wire::FetchResponse::AbortedTransaction>(aborted->size());
-    std::copy(aborted->begin(), aborted->end(), kept.begin());
-    aborted = wire::Array<wire::FetchResponse::AbortedTransaction>(kept);
+    aborted = wire::Array<wire::FetchResponse::AbortedTransaction>(context_->arena().copy_array(*aborted));
   }
   services_->fetch_scratch->clear();
 }
@@ -541,12 +539,6 @@ bool FetchOperation::watch_logs(std::span<LogNumber>& logs) {
 }
 
 // --- The response
-
-void FetchOperation::respond_with_error(ErrorCode error) {
-  wire::FetchResponse response;
-  response.error_code = static_cast<int16_t>(error);
-  context_->respond(response);
-}
 
 void FetchOperation::respond() {
   constexpr wire::Version kLeaderHintsMinVersion = 16;

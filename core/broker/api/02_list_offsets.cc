@@ -25,10 +25,8 @@
 #include <vector>
 
 #include "core/broker/api/handlers.h"
-#include "core/broker/api/ready_wait.h"
 #include "core/broker/api/request_steps.h"
 #include "core/broker/auth/request_authorizer.h"
-#include "core/broker/partition_access.h"
 #include "core/broker/services.h"
 #include "core/foundation/base/hash_map.h"
 #include "core/foundation/io/job.h"
@@ -271,9 +269,7 @@ class Repetitions {
   std::span<uint64_t> keys_;           // of all partitions, sorted
 };
 
-void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt);
-
-class OffsetListing : public PartitionSteps<Request> {
+class OffsetListing : public PartitionSteps<Request, Response> {
  public:
   using PartitionSteps::PartitionSteps;
   [[nodiscard]] bool abandoned() const { return !context_->open(); }
@@ -281,11 +277,7 @@ class OffsetListing : public PartitionSteps<Request> {
   int64_t step() {
     const Request::Topic& topic = current_topic();
     const Run run = take_run(topic.partitions.size());
-    if (run.begin == 0) {
-      results_ = context_->arena().array<Response::Partition>(topic.partitions.size());
-      topics_[run.topic].name = topic.name;
-      topics_[run.topic].partitions = results_;
-    }
+    topics_[run.topic] = {.name = topic.name, .partitions = results_};
     const auto [allowed, image] = authorizer_for(run).find_topic(AclOperation::describe, topic.name.view());
     size_t listed_count = 0;
     for (size_t at = run.begin; at < run.end; ++at) {
@@ -305,9 +297,7 @@ class OffsetListing : public PartitionSteps<Request> {
   }
 
   void finish(bool is_stopping) {
-    if (!waits_.empty() && !last_attempt_ && !is_stopping) {
-      return wait_until_ready(services_, std::move(context_), request_, waits_, &try_handle);
-    }
+    if (wait_for_logs(is_stopping, &handle)) return;
     Operation operation{.services = &services_,
                         .context = std::move(context_),
                         .response = {},
@@ -327,33 +317,23 @@ class OffsetListing : public PartitionSteps<Request> {
     const PartitionAccess access = request_.replica_id == kDebuggingReplica
                                        ? services_.partitions->access_replica(topic, index, epoch)
                                        : services_.partitions->access_leader(topic, index, epoch);
-    if (access.error != ErrorCode::none) {
-      OffsetLookup::fail(result, access.error);
-    } else if (!access.replica->ready()) {
-      OffsetLookup::fail(result, ErrorCode::not_leader_or_follower);
-      waits_.push_back(access.number);
+    if (const ErrorCode error = check_ready(true, access); error != ErrorCode::none) {
+      OffsetLookup::fail(result, error);
     } else if (const auto search = OffsetLookup(request_, *context_).find(partition, *access.replica, result)) {
       searches_[search_count_++] = *search;
     }
   }
 
-  std::span<Response::Topic> topics_ = context_->arena().array<Response::Topic>(request_.topics.size());
-  std::span<Response::Partition> results_;  // of the current topic
-  std::vector<LogNumber> waits_;            // logs that are loading
   Repetitions repetitions_{request_, context_->arena()};
   size_t count_ = partition_count(request_);
   std::span<Search> searches_{static_cast<Search*>(context_->arena().allocate(count_ * sizeof(Search))), count_};
   size_t search_count_ = 0;
 };
 
-void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
-  DelayedSteps<OffsetListing>::run(services, {services, std::move(context), request, last_attempt});
-}
-
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::ListOffsetsRequest& request) {
-  try_handle(services, std::move(context), request, false);
+  DelayedSteps<OffsetListing>::run(services, {services, std::move(context), request});
 }
 
 }  // namespace ottla::api::list_offsets

@@ -26,7 +26,7 @@ void act(GroupCoordinator& coordinator, const Request& request, RequestContext&,
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::OffsetCommitRequest& request) {
-  SingleGroupHandler<Request>::handle<act, refuse>(services, std::move(context), request, false);
+  handle_for_group<Request, act, refuse>(services, std::move(context), request);
 }
 
 }  // namespace ottla::api::offset_commit

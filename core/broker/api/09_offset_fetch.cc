@@ -53,8 +53,7 @@ Request::Group without_repetitions(Request::Group group, wire::Arena& arena) {
     partitions[*place].insert(partitions[*place].end(), topic.partition_indexes.begin(), topic.partition_indexes.end());
   }
   for (size_t t = 0; t < partitions.size(); ++t)
-    fill_array(topics[t].partition_indexes, distinct_partitions(partitions[t]), arena,
-               [](int32_t& out, int32_t index) { out = index; });
+    topics[t].partition_indexes = arena.copy_array(distinct_partitions(partitions[t]));
   group.topics = wire::Array<Request::Topic>(topics.first(partitions.size()));
   return group;
 }
@@ -159,14 +158,22 @@ void respond(Services& services, RequestContextPtr context, const Request& reque
   context->respond(response);
 }
 
-void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
+}  // namespace
+
+void handle(Services& services, RequestContextPtr context, const wire::OffsetFetchRequest& request) {
+  size_t name_count = request.groups.size() + request.topics.or_empty().size();
+  for (const Request::Group& group : request.groups) name_count += group.topics.or_empty().size();
+  if (name_count > limits::kOffsetFetchNamesMax) {
+    report_limit(*services.sink, Limit::request_elements, context->account_name());
+    return context->close_connection("an OffsetFetch with too many groups and topics");
+  }
   Request::Group single;
   const RequestAuthorizer auth = RequestAuthorizer(services, *context).quiet();
   std::vector<LeadershipProbe> probes;
   for (const Request::Group& group : groups_of(*context, request, single)) {
     const GroupCoordinators::Access access = auth.find_group(AclOperation::describe, group.group_id.view());
-    if (access.loading && !last_attempt)
-      return wait_for_groups<Request>(services, std::move(context), request, &try_handle);
+    if (access.loading && context->may_retry())
+      return wait_until_loaded(services, services.groups->shards(), std::move(context), request, &handle);
     if (std::ranges::find(probes, access.log, &LeadershipProbe::log) != probes.end()) continue;
     Replica* replica = access.error == ErrorCode::none ? services.replicas->find(access.log) : nullptr;
     const uint64_t probe_number = replica == nullptr ? 0 : replica->request_leadership_check();
@@ -178,18 +185,6 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
       [&services, context = std::move(context), &request](std::span<const LeadershipStatus> outcomes) mutable {
         respond(services, std::move(context), request, !all_confirmed(outcomes));
       });
-}
-
-}  // namespace
-
-void handle(Services& services, RequestContextPtr context, const wire::OffsetFetchRequest& request) {
-  size_t name_count = request.groups.size() + request.topics.or_empty().size();
-  for (const Request::Group& group : request.groups) name_count += group.topics.or_empty().size();
-  if (name_count > limits::kOffsetFetchNamesMax) {
-    report_limit(*services.sink, Limit::request_elements, context->account_name());
-    return context->close_connection("an OffsetFetch with too many groups and topics");
-  }
-  try_handle(services, std::move(context), request, false);
 }
 
 }  // namespace ottla::api::offset_fetch

@@ -124,20 +124,16 @@ bool is_any_authorized(const RequestAuthorizer& auth, wire::Version version, con
                                           : std::ranges::any_of(request.coordinator_keys, allowed);
 }
 
-void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
-  const std::string_view topic = topic_of(request.key_type);
-  if (!last_attempt && !topic.empty() && find_internal_topic(services, topic) == nullptr &&
-      is_any_authorized(RequestAuthorizer(services, *context), context->version(), request)) {
-    return create_internal_topic<Request>(services, topic, std::move(context), request, &try_handle);
-  }
-  if (context->version() < kBatchedKeysMinVersion) return respond_for_one_key(services, *context, request);
-  DelayedSteps<CoordinatorListing>::run(services, {services, std::move(context), request});
-}
-
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::FindCoordinatorRequest& request) {
-  try_handle(services, std::move(context), request, false);
+  const std::string_view topic = topic_of(request.key_type);
+  if (context->may_retry() && !topic.empty() && find_internal_topic(services, topic) == nullptr &&
+      is_any_authorized(RequestAuthorizer(services, *context), context->version(), request)) {
+    return create_internal_topic<Request>(services, topic, std::move(context), request, &handle);
+  }
+  if (context->version() < kBatchedKeysMinVersion) return respond_for_one_key(services, *context, request);
+  DelayedSteps<CoordinatorListing>::run(services, {services, std::move(context), request});
 }
 
 }  // namespace ottla::api::find_coordinator

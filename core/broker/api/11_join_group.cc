@@ -18,14 +18,10 @@ void refuse(RequestContext& context, const Request& request, ErrorCode error) {
   context.respond(response);
 }
 
-void act(GroupCoordinator& coordinator, const Request& request, RequestContext& context, GroupReplyPtr reply) {
-  coordinator.join(request, group_client(context), std::move(reply));
-}
-
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::JoinGroupRequest& request) {
-  SingleGroupHandler<Request>::handle<act, refuse>(services, std::move(context), request, false);
+  handle_for_group<Request, &GroupCoordinator::join, refuse>(services, std::move(context), request);
 }
 
 }  // namespace ottla::api::join_group

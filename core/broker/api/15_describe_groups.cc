@@ -6,19 +6,16 @@
 #include "core/broker/api/handlers.h"
 
 namespace ottla::api::describe_groups {
-namespace {
 
 using Request = wire::DescribeGroupsRequest;
 using Response = wire::DescribeGroupsResponse;
 
-void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
+void handle(Services& services, RequestContextPtr context, const wire::DescribeGroupsRequest& request) {
   const RequestAuthorizer auth(services, *context);
-  if (!last_attempt && is_any_loading(auth, AclOperation::describe, request.groups))
-    return wait_for_groups<Request>(services, std::move(context), request, &try_handle);
+  if (context->may_retry() && is_any_loading(auth, AclOperation::describe, request.groups))
+    return wait_until_loaded(services, services.groups->shards(), std::move(context), request, &handle);
   wire::Arena& arena = context->arena();
-  std::span<wire::String> names = arena.array<wire::String>(request.groups.size());
-  std::copy(request.groups.begin(), request.groups.end(), names.begin());
-  names = distinct(names, arena);
+  const std::span<wire::String> names = distinct(arena.copy_array(request.groups), arena);
   const auto groups = arena.array<Response::Group>(names.size());
   for (size_t i = 0; i < groups.size(); ++i) {
     const GroupCoordinators::Access access = auth.find_group(AclOperation::describe, names[i].view());
@@ -34,12 +31,6 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
   Response response;
   response.groups = groups;
   context->respond(response);
-}
-
-}  // namespace
-
-void handle(Services& services, RequestContextPtr context, const wire::DescribeGroupsRequest& request) {
-  try_handle(services, std::move(context), request, false);
 }
 
 }  // namespace ottla::api::describe_groups

@@ -63,20 +63,16 @@ struct Listing {
   Response response{};
 };
 
-void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
-  const std::vector<GroupCoordinators::Access> coordinators = services.groups->all();
-  const bool loading =
-      std::any_of(coordinators.begin(), coordinators.end(), [](const auto& shard) { return shard.loading; });
-  if (loading && !last_attempt) return wait_for_groups<Request>(services, std::move(context), request, &try_handle);
-  Listing listing{services, std::move(context), request};
-  for (const auto& access : coordinators) listing.logs.push_back(access.log);
-  DelayedSteps<Listing>::run(services, std::move(listing));
-}
-
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::ListGroupsRequest& request) {
-  try_handle(services, std::move(context), request, false);
+  const std::vector<GroupCoordinators::Access> coordinators = services.groups->all();
+  const bool loading = std::ranges::any_of(coordinators, &GroupCoordinators::Access::loading);
+  if (loading && context->may_retry())
+    return wait_until_loaded(services, services.groups->shards(), std::move(context), request, &handle);
+  Listing listing{services, std::move(context), request};
+  for (const auto& access : coordinators) listing.logs.push_back(access.log);
+  DelayedSteps<Listing>::run(services, std::move(listing));
 }
 
 }  // namespace ottla::api::list_groups

@@ -17,17 +17,15 @@ constexpr wire::Version kSaslAuthenticateMinVersion = 1;
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::SaslHandshakeRequest& request) {
-  wire::SaslHandshakeResponse response;
   SaslAuthenticator* authenticator = context->authenticator();
-  if (authenticator == nullptr || authenticator->has_begun()) {
-    response.error_code = static_cast<int16_t>(ErrorCode::illegal_sasl_state);
-    return context->respond(response);
-  }
+  if (authenticator == nullptr || authenticator->has_begun())
+    return context->respond_with_error<wire::SaslHandshakeResponse>(ErrorCode::illegal_sasl_state);
   const BrokerListener& listener = services.listener_of(*context);
   const std::vector<std::string>& served = listener.mechanisms;
   const auto mechanisms = context->arena().array<wire::String>(served.size());
   std::transform(served.begin(), served.end(), mechanisms.begin(),
                  [](const std::string& name) { return std::string_view(name); });
+  wire::SaslHandshakeResponse response;
   response.mechanisms = mechanisms;
   if (std::ranges::find(served, request.mechanism.view()) == served.end()) {
     response.error_code = static_cast<int16_t>(ErrorCode::unsupported_sasl_mechanism);

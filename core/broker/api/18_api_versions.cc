@@ -65,17 +65,12 @@ ErrorCode check(const Services& services, wire::Version version, const wire::Api
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::ApiVersionsRequest& request) {
-  Response response;
   if (const SaslAuthenticator* sasl = context->authenticator(); sasl != nullptr && sasl->has_begun()) {
-    response.error_code = static_cast<int16_t>(ErrorCode::illegal_sasl_state);
     context->close_after_response();
-    return context->respond(response);
+    return context->respond_with_error<Response>(ErrorCode::illegal_sasl_state);
   }
   const ErrorCode refusal = check(services, context->version(), request);
-  if (refusal != ErrorCode::none) {
-    response.error_code = static_cast<int16_t>(refusal);
-    return context->respond(response);
-  }
+  if (refusal != ErrorCode::none) return context->respond_with_error<Response>(refusal);
 
   context->set_from_librdkafka(names_librdkafka(request));
   wire::Arena& arena = context->arena();
@@ -87,6 +82,7 @@ void handle(Services& services, RequestContextPtr context, const wire::ApiVersio
     if (!is_unadvertised(row.key, request) && (!at_controller || is_controller_api(row.key)))
       apis[count++] = version_range(row.api());
   }
+  Response response;
   response.api_keys = apis.first(count);
 
   const auto supported = arena.array<Response::SupportedFeature>(supported_features().size());

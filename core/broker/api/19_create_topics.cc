@@ -8,16 +8,8 @@ namespace ottla::api::create_topics {
 namespace {
 
 void refuse(RequestContext& context, const wire::CreateTopicsRequest& request, ErrorCode error, std::string_view why) {
-  using Response = wire::CreateTopicsResponse;
-  const auto topics = context.arena().array<Response::Topic>(request.topics.size());
-  for (size_t i = 0; i < topics.size(); ++i) {
-    topics[i].name = request.topics[i].name;
-    topics[i].error_code = static_cast<int16_t>(error);
-    topics[i].error_message = why;
-  }
-  Response response;
-  response.topics = topics;
-  context.respond(response);
+  refuse_each(context, &wire::CreateTopicsResponse::topics, request.topics, error, why,
+              [](auto& result, const auto& topic) { result.name = topic.name; });
 }
 
 }  // namespace

@@ -9,23 +9,14 @@ namespace ottla::api::delete_topics {
 namespace {
 
 void refuse(RequestContext& context, const wire::DeleteTopicsRequest& request, ErrorCode error, std::string_view why) {
-  using Response = wire::DeleteTopicsResponse;
-  const bool by_topic = context.version() >= 6;
-  const auto topics =
-      context.arena().array<Response::Topic>(by_topic ? request.topics.size() : request.topic_names.size());
-  for (size_t i = 0; i < topics.size(); ++i) {
-    if (by_topic) {
-      topics[i].name = request.topics[i].name;
-      topics[i].topic_id = request.topics[i].topic_id;
-    } else {
-      topics[i].name = request.topic_names[i];
-    }
-    topics[i].error_code = static_cast<int16_t>(error);
-    topics[i].error_message = why;
-  }
-  Response response;
-  response.responses = topics;
-  context.respond(response);
+  constexpr auto kResults = &wire::DeleteTopicsResponse::responses;
+  if (context.version() < 6)
+    return refuse_each(context, kResults, request.topic_names, error, why,
+                       [](auto& result, wire::String name) { result.name = name; });
+  refuse_each(context, kResults, request.topics, error, why, [](auto& result, const auto& topic) {
+    result.name = topic.name;
+    result.topic_id = topic.topic_id;
+  });
 }
 
 }  // namespace

@@ -14,11 +14,9 @@
 #include <vector>
 
 #include "core/broker/api/handlers.h"
-#include "core/broker/api/ready_wait.h"
 #include "core/broker/api/request_steps.h"
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/confirmation_wait.h"
-#include "core/broker/partition_access.h"
 #include "core/broker/runtime/topic_log_config.h"
 #include "core/broker/services.h"
 #include "core/foundation/model/topic_name.h"
@@ -42,31 +40,21 @@ ErrorCode delete_records(Services& services, const TopicImage& topic, Replica& r
 }
 
 // If a log is loading, the request begins again later. The deletions in the other partitions are repeated then.
-void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt);
-
-class RecordDeletion : public PartitionSteps<Request> {
+class RecordDeletion : public PartitionSteps<Request, Response> {
  public:
   using PartitionSteps::PartitionSteps;
 
   int64_t step() {
     const Request::Topic& topic = current_topic();
     const Run run = take_run(topic.partitions.size());
-    if (run.begin == 0) {
-      results_ = context_->arena().array<Response::Partition>(topic.partitions.size());
-      topics_[run.topic].name = topic.name;
-      topics_[run.topic].partitions = results_;
-    }
+    topics_[run.topic] = {.name = topic.name, .partitions = results_};
     const auto [allowed, image] = authorizer_for(run).find_topic(AclOperation::remove, topic.name.view());
     for (size_t at = run.begin; at < run.end; ++at) {
       const Request::Partition& partition = topic.partitions[at];
       Response::Partition& result = results_[at];
       const PartitionAccess access =
           services_.partitions->access_leader(image, PartitionIndex(partition.partition_index));
-      ErrorCode error = allowed ? access.error : ErrorCode::topic_authorization_failed;
-      if (error == ErrorCode::none && !access.replica->ready()) {
-        waits_.push_back(access.number);
-        error = ErrorCode::not_leader_or_follower;
-      }
+      ErrorCode error = check_ready(allowed, access);
       if (error == ErrorCode::none)
         error = delete_records(services_, *image, *access.replica, Offset(partition.offset));
       result.partition_index = partition.partition_index;
@@ -84,9 +72,7 @@ class RecordDeletion : public PartitionSteps<Request> {
   }
 
   void finish(bool is_stopping) {
-    if (!waits_.empty() && !last_attempt_ && !is_stopping) {
-      return wait_until_ready(services_, std::move(context_), request_, waits_, &try_handle);
-    }
+    if (wait_for_logs(is_stopping, &handle)) return;
     Response response;
     response.topics = topics_;
     // As in Kafka, the client's timeout is for the followers, and not for this broker's own work.
@@ -111,22 +97,15 @@ class RecordDeletion : public PartitionSteps<Request> {
   }
 
  private:
-  std::span<Response::Topic> topics_ = context_->arena().array<Response::Topic>(request_.topics.size());
-  std::span<Response::Partition> results_;  // of the current topic
-  std::vector<LogNumber> waits_;            // logs that are loading
   // A follower that acknowledges a probe has stored the new log start offset, which travels with the probe.
   std::vector<LeadershipProbe> probes_;
   std::vector<Response::Partition*> unconfirmed_;  // in the request's arena, one for each probe
 };
 
-void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
-  DelayedSteps<RecordDeletion>::run(services, {services, std::move(context), request, last_attempt});
-}
-
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::DeleteRecordsRequest& request) {
-  try_handle(services, std::move(context), request, false);
+  DelayedSteps<RecordDeletion>::run(services, {services, std::move(context), request});
 }
 
 }  // namespace ottla::api::delete_records

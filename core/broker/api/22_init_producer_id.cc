@@ -24,7 +24,9 @@ void respond(RequestContext& context, const Request&, const TransactionResult& r
   context.respond(response);
 }
 
-void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
+}  // namespace
+
+void handle(Services& services, RequestContextPtr context, const wire::InitProducerIdRequest& request) {
   if ((request.producer_id == -1) != (request.producer_epoch == -1)) {
     return respond(*context, request, {ErrorCode::invalid_request});
   }
@@ -39,7 +41,7 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
   const std::string_view id = request.transactional_id.or_empty().view();
   TransactionCoordinators::Access access;
   if (transactional) {
-    access = find_transaction_coordinator<Request>(services, id, context, request, &respond, &try_handle, last_attempt);
+    access = find_transaction_coordinator<Request>(services, id, context, request, &respond, &handle);
     if (access.coordinator == nullptr) return;
   }
   ProducerIdManager& ids = *services.producer_ids;
@@ -47,9 +49,10 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
     // All clients retry on this error. An isolated broker gets no block, so they have to do that elsewhere.
     const bool is_isolated = services.isolation->is_isolated();
     if (is_isolated) context->close_after_response();
-    if (last_attempt || is_isolated) return respond(*context, request, {ErrorCode::coordinator_load_in_progress});
+    if (!context->may_retry() || is_isolated)
+      return respond(*context, request, {ErrorCode::coordinator_load_in_progress});
     const Instant received = context->received();
-    return ids.wait(std::make_unique<DelayedUntilLoaded<Request>>(services, std::move(context), request, &try_handle),
+    return ids.wait(std::make_unique<DelayedUntilLoaded<Request>>(services, std::move(context), request, &handle),
                     received);
   }
   if (!transactional) return respond(*context, request, {ErrorCode::none, {*ids.take(), ProducerEpoch(0)}});
@@ -58,12 +61,6 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
   access.coordinator->init_producer_id(
       id, Duration::from_ms(request.transaction_timeout_ms), known,
       std::make_unique<TransactionRequest<Request>>(services, access.log, std::move(context), request, &respond));
-}
-
-}  // namespace
-
-void handle(Services& services, RequestContextPtr context, const wire::InitProducerIdRequest& request) {
-  try_handle(services, std::move(context), request, false);
 }
 
 }  // namespace ottla::api::init_producer_id

@@ -176,22 +176,20 @@ void act(Services& services, const RequestAuthorizer& auth, const Request::Trans
                                      std::make_unique<AddPartitionsReply>(services, access.log, shared, slot));
 }
 
-void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
+}  // namespace
+
+void handle(Services& services, RequestContextPtr context, const wire::AddPartitionsToTxnRequest& request) {
   const bool from_broker = context->version() >= kBrokerRequestMinVersion;
   const RequestAuthorizer auth(services, *context);
   // Brokers send many transactions at once, on behalf of their producers.
-  if (from_broker && !auth.cluster(AclOperation::cluster_action)) {
-    wire::AddPartitionsToTxnResponse refusal;
-    refusal.error_code = static_cast<int16_t>(ErrorCode::cluster_authorization_failed);
-    return context->respond(refusal);
-  }
+  if (from_broker && !auth.cluster(AclOperation::cluster_action))
+    return context->respond_with_error<Response>(ErrorCode::cluster_authorization_failed);
   const auto transactions = transactions_of(*context, request);
-  const bool loading =
-      std::any_of(transactions.begin(), transactions.end(), [&](const Request::Transaction& transaction) {
-        return auth.quiet().find_transaction(permission_for(from_broker), transaction.transactional_id.view()).loading;
-      });
-  if (loading && !last_attempt)
-    return wait_for_transactions<Request>(services, std::move(context), request, &try_handle);
+  const bool loading = std::ranges::any_of(transactions, [&](const Request::Transaction& transaction) {
+    return auth.quiet().find_transaction(permission_for(from_broker), transaction.transactional_id.view()).loading;
+  });
+  if (loading && context->may_retry())
+    return wait_until_loaded(services, services.transactions->shards(), std::move(context), request, &handle);
   const auto shared = std::make_shared<SharedResponse>(std::move(context), transactions);
   std::set<std::string_view> changed;  // each change writes all partitions of the transaction again
   for (size_t i = 0; i < transactions.size(); ++i) {
@@ -201,12 +199,6 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
       shared->set_all_errors(i, ErrorCode::invalid_request);
     }
   }
-}
-
-}  // namespace
-
-void handle(Services& services, RequestContextPtr context, const wire::AddPartitionsToTxnRequest& request) {
-  try_handle(services, std::move(context), request, false);
 }
 
 }  // namespace ottla::api::add_partitions_to_txn

@@ -15,12 +15,13 @@ using Request = wire::AddOffsetsToTxnRequest;
 constexpr wire::Version kProducerFencedMinVersion = 2;
 
 void respond(RequestContext& context, const Request&, const TransactionResult& result) {
-  wire::AddOffsetsToTxnResponse response;
-  response.error_code = static_cast<int16_t>(error_for(context, result.error, kProducerFencedMinVersion));
-  context.respond(response);
+  context.respond_with_error<wire::AddOffsetsToTxnResponse>(
+      error_for(context, result.error, kProducerFencedMinVersion));
 }
 
-void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
+}  // namespace
+
+void handle(Services& services, RequestContextPtr context, const wire::AddOffsetsToTxnRequest& request) {
   const std::string_view id = request.transactional_id.view();
   const RequestAuthorizer auth(services, *context);
   if (!auth.transactional_id(AclOperation::write, id))
@@ -28,12 +29,11 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
   if (!auth.group(AclOperation::read, request.group_id.view()))
     return respond(*context, request, {ErrorCode::group_authorization_failed});
   const TopicImage* offsets = find_internal_topic(services, kOffsetsTopic);
-  if (offsets == nullptr && !last_attempt) {  // the group has no coordinator yet either
-    return create_internal_topic<Request>(services, kOffsetsTopic, std::move(context), request, &try_handle);
+  if (offsets == nullptr && context->may_retry()) {  // the group has no coordinator yet either
+    return create_internal_topic<Request>(services, kOffsetsTopic, std::move(context), request, &handle);
   }
   if (offsets == nullptr) return respond(*context, request, {ErrorCode::coordinator_not_available});
-  const auto access =
-      find_transaction_coordinator<Request>(services, id, context, request, &respond, &try_handle, last_attempt);
+  const auto access = find_transaction_coordinator<Request>(services, id, context, request, &respond, &handle);
   if (access.coordinator == nullptr) return;
   const TopicPartition partition{std::string(kOffsetsTopic),
                                  coordinating_partition(request.group_id.view(), offsets->partitions.size())};
@@ -41,12 +41,6 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
   access.coordinator->add_partitions(
       id, producer, std::span(&partition, 1), 0,
       std::make_unique<TransactionRequest<Request>>(services, access.log, std::move(context), request, &respond));
-}
-
-}  // namespace
-
-void handle(Services& services, RequestContextPtr context, const wire::AddOffsetsToTxnRequest& request) {
-  try_handle(services, std::move(context), request, false);
 }
 
 }  // namespace ottla::api::add_offsets_to_txn

@@ -22,22 +22,17 @@ void respond(RequestContext& context, const Request&, const TransactionResult& r
   context.respond(response);
 }
 
-void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
+}  // namespace
+
+void handle(Services& services, RequestContextPtr context, const wire::EndTxnRequest& request) {
   const std::string_view id = request.transactional_id.view();
-  const auto access =
-      find_transaction_coordinator<Request>(services, id, context, request, &respond, &try_handle, last_attempt);
+  const auto access = find_transaction_coordinator<Request>(services, id, context, request, &respond, &handle);
   if (access.coordinator == nullptr) return;
   const int16_t client_version = context->version() >= kTransactionV2MinVersion ? kTransactionsV2 : int16_t{0};
   const ProducerIdAndEpoch producer{ProducerId(request.producer_id), ProducerEpoch(request.producer_epoch)};
   access.coordinator->end(
       id, producer, request.committed, client_version,
       std::make_unique<TransactionRequest<Request>>(services, access.log, std::move(context), request, &respond));
-}
-
-}  // namespace
-
-void handle(Services& services, RequestContextPtr context, const wire::EndTxnRequest& request) {
-  try_handle(services, std::move(context), request, false);
 }
 
 }  // namespace ottla::api::end_txn

@@ -50,7 +50,9 @@ void commit(Services& services, RequestContextPtr context, const Request& reques
   access.coordinator->commit_offsets(request, std::move(reply));
 }
 
-void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
+}  // namespace
+
+void handle(Services& services, RequestContextPtr context, const wire::TxnOffsetCommitRequest& request) {
   const ProducerIdAndEpoch producer = producer_of(request);
   const RequestAuthorizer auth(services, *context);
   if (!auth.transactional_id(AclOperation::write, request.transactional_id.view()))
@@ -66,8 +68,8 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
   if (producer.producer < ProducerId(0)) return refuse(*context, request, ErrorCode::invalid_producer_id_mapping);
   if (producer.epoch < ProducerEpoch(0)) return refuse(*context, request, ErrorCode::invalid_producer_epoch);
   const GroupCoordinators::Access access = auth.find_group(AclOperation::read, request.group_id.view());
-  if (access.loading && !last_attempt)
-    return wait_for_groups<Request>(services, std::move(context), request, &try_handle);
+  if (access.loading && context->may_retry())
+    return wait_until_loaded(services, services.groups->shards(), std::move(context), request, &handle);
   if (access.error != ErrorCode::none) return refuse(*context, request, access.error);
 
   const wire::Version version = context->version();
@@ -104,12 +106,6 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
                                       .adds = version >= kTransactionV2MinVersion,
                                       .partitions = {{std::string(kOffsetsTopic), access.partition}}},
                                      on_checked);
-}
-
-}  // namespace
-
-void handle(Services& services, RequestContextPtr context, const wire::TxnOffsetCommitRequest& request) {
-  try_handle(services, std::move(context), request, false);
 }
 
 }  // namespace ottla::api::txn_offset_commit

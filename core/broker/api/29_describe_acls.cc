@@ -28,10 +28,8 @@ void handle(Services& services, RequestContextPtr context, const wire::DescribeA
   const auto resources = arena.array<Response::Resource>(found.size());
   size_t count = 0;
   for (const auto& [pattern, acls] : found) {
-    const auto kept = arena.array<Response::Acl>(acls.size());
-    std::ranges::copy(acls, kept.begin());
     resources[count++] = {static_cast<int8_t>(pattern.type), arena.copy(pattern.name),
-                          static_cast<int8_t>(pattern.pattern), kept};
+                          static_cast<int8_t>(pattern.pattern), arena.copy_array(acls)};
   }
   Response response;
   response.error_message = wire::null;

@@ -9,15 +9,7 @@ namespace ottla::api::create_acls {
 namespace {
 
 void refuse(RequestContext& context, const wire::CreateAclsRequest& request, ErrorCode error, std::string_view why) {
-  using Response = wire::CreateAclsResponse;
-  const auto results = context.arena().array<Response::CreationResult>(request.creations.size());
-  for (Response::CreationResult& result : results) {
-    result.error_code = static_cast<int16_t>(error);
-    result.error_message = why;
-  }
-  Response response;
-  response.results = results;
-  context.respond(response);
+  refuse_each(context, &wire::CreateAclsResponse::results, request.creations, error, why, [](auto&, const auto&) {});
 }
 
 }  // namespace

@@ -8,15 +8,8 @@ namespace ottla::api::delete_acls {
 namespace {
 
 void refuse(RequestContext& context, const wire::DeleteAclsRequest& request, ErrorCode error, std::string_view why) {
-  using Response = wire::DeleteAclsResponse;
-  const auto results = context.arena().array<Response::FilterResult>(request.filters.size());
-  for (Response::FilterResult& result : results) {
-    result.error_code = static_cast<int16_t>(error);
-    result.error_message = why;
-  }
-  Response response;
-  response.filter_results = results;
-  context.respond(response);
+  refuse_each(context, &wire::DeleteAclsResponse::filter_results, request.filters, error, why,
+              [](auto&, const auto&) {});
 }
 
 }  // namespace

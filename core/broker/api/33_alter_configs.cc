@@ -8,17 +8,11 @@ namespace ottla::api::alter_configs {
 namespace {
 
 void refuse(RequestContext& context, const wire::AlterConfigsRequest& request, ErrorCode error, std::string_view why) {
-  using Response = wire::AlterConfigsResponse;
-  const auto responses = context.arena().array<Response::Resource>(request.resources.size());
-  for (size_t i = 0; i < responses.size(); ++i) {
-    responses[i].resource_type = request.resources[i].resource_type;
-    responses[i].resource_name = request.resources[i].resource_name;
-    responses[i].error_code = static_cast<int16_t>(error);
-    responses[i].error_message = why;
-  }
-  Response response;
-  response.responses = responses;
-  context.respond(response);
+  refuse_each(context, &wire::AlterConfigsResponse::responses, request.resources, error, why,
+              [](auto& result, const auto& resource) {
+                result.resource_type = resource.resource_type;
+                result.resource_name = resource.resource_name;
+              });
 }
 
 }  // namespace

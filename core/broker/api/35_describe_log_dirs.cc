@@ -39,9 +39,8 @@ class PartitionFilter {
     for (size_t i = 0; i < topics_.size(); ++i) {
       const Request::Topic& topic = (*request.topics)[i];
       topics_[i].name = topic.topic;
-      topics_[i].partitions = arena.array<int32_t>(topic.partitions.size());
-      std::copy(topic.partitions.begin(), topic.partitions.end(), topics_[i].partitions.begin());
-      std::sort(topics_[i].partitions.begin(), topics_[i].partitions.end());
+      topics_[i].partitions = arena.copy_array(topic.partitions);
+      std::ranges::sort(topics_[i].partitions);
     }
     std::stable_sort(topics_.begin(), topics_.end(), [](const Topic& a, const Topic& b) { return a.name < b.name; });
   }
@@ -114,8 +113,7 @@ class DirectoryListing {
  private:
   template <class T>
   std::span<T> move_to_arena(std::vector<T>& values) {
-    const std::span<T> kept = context_->arena().array<T>(values.size());
-    std::copy(values.begin(), values.end(), kept.begin());
+    const std::span<T> kept = context_->arena().copy_array(values);
     values.clear();
     return kept;
   }
@@ -202,12 +200,9 @@ class DirectoryListing {
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::DescribeLogDirsRequest& request) {
-  if (!RequestAuthorizer(services, *context)
-           .cluster(request.ottla_scrub ? AclOperation::alter : AclOperation::describe)) {
-    Response refusal;
-    refusal.error_code = static_cast<int16_t>(ErrorCode::cluster_authorization_failed);
-    return context->respond(refusal);
-  }
+  const AclOperation operation = request.ottla_scrub ? AclOperation::alter : AclOperation::describe;
+  if (!RequestAuthorizer(services, *context).cluster(operation))
+    return context->respond_with_error<Response>(ErrorCode::cluster_authorization_failed);
   DelayedSteps<DirectoryListing>::run(services, {services, std::move(context), request});
 }
 

@@ -8,16 +8,8 @@ namespace {
 
 void refuse(RequestContext& context, const wire::CreatePartitionsRequest& request, ErrorCode error,
             std::string_view why) {
-  using Response = wire::CreatePartitionsResponse;
-  const auto results = context.arena().array<Response::Topic>(request.topics.size());
-  for (size_t i = 0; i < results.size(); ++i) {
-    results[i].name = request.topics[i].name;
-    results[i].error_code = static_cast<int16_t>(error);
-    results[i].error_message = why;
-  }
-  Response response;
-  response.results = results;
-  context.respond(response);
+  refuse_each(context, &wire::CreatePartitionsResponse::results, request.topics, error, why,
+              [](auto& result, const auto& topic) { result.name = topic.name; });
 }
 
 }  // namespace

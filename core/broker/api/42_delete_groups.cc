@@ -65,20 +65,14 @@ struct Deletion {
   size_t next = 0;
 };
 
-void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
-  const RequestAuthorizer auth(services, *context);
-  if (!last_attempt && is_any_loading(auth, AclOperation::remove, request.groups_names))
-    return wait_for_groups<Request>(services, std::move(context), request, &try_handle);
-  std::span<wire::String> names = context->arena().array<wire::String>(request.groups_names.size());
-  std::ranges::copy(request.groups_names, names.begin());
-  names = distinct(names, context->arena());
-  DelayedSteps<Deletion>::run(services, {auth, names, std::make_shared<SharedResponse>(std::move(context), names)});
-}
-
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::DeleteGroupsRequest& request) {
-  try_handle(services, std::move(context), request, false);
+  const RequestAuthorizer auth(services, *context);
+  if (context->may_retry() && is_any_loading(auth, AclOperation::remove, request.groups_names))
+    return wait_until_loaded(services, services.groups->shards(), std::move(context), request, &handle);
+  const std::span<wire::String> names = distinct(context->arena().copy_array(request.groups_names), context->arena());
+  DelayedSteps<Deletion>::run(services, {auth, names, std::make_shared<SharedResponse>(std::move(context), names)});
 }
 
 }  // namespace ottla::api::delete_groups

@@ -12,17 +12,11 @@ namespace {
 
 void respond_to_all(RequestContext& context, const wire::IncrementalAlterConfigsRequest& request, ErrorCode error,
                     std::string_view why) {
-  using Response = wire::IncrementalAlterConfigsResponse;
-  const auto responses = context.arena().array<Response::Resource>(request.resources.size());
-  for (size_t i = 0; i < responses.size(); ++i) {
-    responses[i].resource_type = request.resources[i].resource_type;
-    responses[i].resource_name = request.resources[i].resource_name;
-    responses[i].error_code = static_cast<int16_t>(error);
-    responses[i].error_message = why;
-  }
-  Response response;
-  response.responses = responses;
-  context.respond(response);
+  refuse_each(context, &wire::IncrementalAlterConfigsResponse::responses, request.resources, error, why,
+              [](auto& result, const auto& resource) {
+                result.resource_type = resource.resource_type;
+                result.resource_name = resource.resource_name;
+              });
 }
 
 void alter_logger(Services& services, RequestContext& context, const wire::IncrementalAlterConfigsRequest& request) {

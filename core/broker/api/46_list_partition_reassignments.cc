@@ -13,12 +13,9 @@ namespace {
 
 using Response = wire::ListPartitionReassignmentsResponse;
 
-void add(const TopicImage& topic, std::vector<Response::Partition> partitions, wire::Arena& arena,
+void add(const TopicImage& topic, const std::vector<Response::Partition>& partitions, wire::Arena& arena,
          std::vector<Response::Topic>& into) {
-  if (partitions.empty()) return;
-  const auto kept = arena.array<Response::Partition>(partitions.size());
-  std::copy(partitions.begin(), partitions.end(), kept.begin());
-  into.push_back({std::string_view(topic.name), kept});
+  if (!partitions.empty()) into.push_back({std::string_view(topic.name), arena.copy_array(partitions)});
 }
 
 void add_if_reassigning(const TopicImage& topic, size_t index, wire::Arena& arena,
@@ -44,22 +41,20 @@ void handle(Services& services, RequestContextPtr context, const wire::ListParti
       if (topic.counts.reassigning == 0) return has_any;
       std::vector<Response::Partition> reassigning;
       for (size_t i = 0; i < topic.partitions.size(); ++i) add_if_reassigning(topic, i, arena, reassigning);
-      add(topic, std::move(reassigning), arena, topics);
+      add(topic, reassigning, arena, topics);
       return true;
     });
   } else {
     for (const auto& wanted : *request.topics) {
       const TopicImage* topic = auth.find_topic(kPermission, wanted.name.view()).image;
       if (topic == nullptr) continue;
-      const std::span<int32_t> indexes = arena.array<int32_t>(wanted.partition_indexes.size());
-      std::copy(wanted.partition_indexes.begin(), wanted.partition_indexes.end(), indexes.begin());
       std::vector<Response::Partition> reassigning;
-      for (const int32_t index : distinct(indexes, arena)) {
+      for (const int32_t index : distinct(arena.copy_array(wanted.partition_indexes), arena)) {
         if (topic->find(PartitionIndex(index)) != nullptr) {
           add_if_reassigning(*topic, static_cast<size_t>(index), arena, reassigning);
         }
       }
-      add(*topic, std::move(reassigning), arena, topics);
+      add(*topic, reassigning, arena, topics);
     }
   }
   Response response;

@@ -4,25 +4,13 @@
 #include "core/broker/api/handlers.h"
 
 namespace ottla::api::offset_delete {
-namespace {
 
 using Request = wire::OffsetDeleteRequest;
 using Response = wire::OffsetDeleteResponse;
 
-void refuse(RequestContext& context, const Request&, ErrorCode error) {
-  Response response;
-  response.error_code = static_cast<int16_t>(error);
-  context.respond(response);
-}
-
-void act(GroupCoordinator& coordinator, const Request& request, RequestContext&, GroupReplyPtr reply) {
-  coordinator.delete_offsets(request, std::move(reply));
-}
-
-}  // namespace
-
 void handle(Services& services, RequestContextPtr context, const wire::OffsetDeleteRequest& request) {
-  SingleGroupHandler<Request, AclOperation::remove>::handle<act, refuse>(services, std::move(context), request, false);
+  handle_for_group<Request, &GroupCoordinator::delete_offsets, refuse_whole<Response>, AclOperation::remove>(
+      services, std::move(context), request);
 }
 
 }  // namespace ottla::api::offset_delete

@@ -8,11 +8,8 @@ namespace {
 
 void refuse(RequestContext& context, const wire::AlterClientQuotasRequest& request, ErrorCode error,
             std::string_view why) {
-  using Response = wire::AlterClientQuotasResponse;
-  const auto entries = context.arena().array<Response::Entry>(request.entries.size());
-  for (size_t i = 0; i < entries.size(); ++i)
-    entries[i] = {static_cast<int16_t>(error), why, request.entries[i].entity};
-  context.respond(Response{.entries = entries});
+  refuse_each(context, &wire::AlterClientQuotasResponse::entries, request.entries, error, why,
+              [](auto& result, const auto& entry) { result.entity = entry.entity; });
 }
 
 }  // namespace

@@ -47,9 +47,7 @@ void handle(Services& services, RequestContextPtr context, const wire::DescribeU
       result.error_message = times > 1 ? "The user is named more than once." : "The user has no SCRAM credentials.";
       continue;
     }
-    const auto infos = arena.array<Response::CredentialInfo>(found->second.size());
-    std::copy(found->second.begin(), found->second.end(), infos.begin());
-    result.credential_infos = infos;
+    result.credential_infos = arena.copy_array(found->second);
   }
   Response response;
   response.error_message = wire::null;

@@ -12,20 +12,11 @@ namespace {
 using Request = wire::AlterUserScramCredentialsRequest;
 
 void refuse(RequestContext& context, const Request& request, ErrorCode error, std::string_view why) {
-  using Response = wire::AlterUserScramCredentialsResponse;
   std::set<std::string_view> names;
   for (const auto& deletion : request.deletions) names.insert(deletion.name.view());
   for (const auto& upsertion : request.upsertions) names.insert(upsertion.name.view());
-  const auto users = context.arena().array<Response::User>(names.size());
-  size_t count = 0;
-  for (const std::string_view name : names) {
-    users[count].user = name;
-    users[count].error_code = static_cast<int16_t>(error);
-    users[count++].error_message = why;
-  }
-  Response response;
-  response.results = users;
-  context.respond(response);
+  refuse_each(context, &wire::AlterUserScramCredentialsResponse::results, names, error, why,
+              [](auto& result, std::string_view name) { result.user = name; });
 }
 
 }  // namespace

@@ -75,8 +75,9 @@ void add_activity(const Services& services, RequestContext& context, wire::Descr
   response.ottla_events = events;
 }
 
-void describe(Services& services, RequestContextPtr context, const wire::DescribeClusterRequest& request,
-              bool last_attempt) {
+}  // namespace
+
+void handle(Services& services, RequestContextPtr context, const wire::DescribeClusterRequest& request) {
   if (request.endpoint_type != kBrokers && request.endpoint_type != kControllers) {
     return refuse(*context, ErrorCode::unsupported_endpoint_type,
                   "Endpoint types are 1 (brokers) and 2 (controllers).");
@@ -90,13 +91,14 @@ void describe(Services& services, RequestContextPtr context, const wire::Describ
   }
 
   const bool has_schemas = find_internal_topic(services, kSchemasTopic) != nullptr;
-  if (request.ottla_confirm_no_schemas && !has_schemas && !last_attempt && !listener.is_controller_listener) {
+  if (request.ottla_confirm_no_schemas && !has_schemas && context->may_retry() && !listener.is_controller_listener) {
     // This node's image may lag behind the first registration. The request changes nothing, and its response waits for
     // the controller's image. Without a controller this image has to do, because topics must stay writable.
+    context->set_may_retry(false);
     services.purgatory->send_to_controller(
         {make_internal_topic_request(services, "schema-registry", kSchemasTopic, true)},
         std::make_unique<DelayedTopicCreation<wire::DescribeClusterRequest>>(services, std::move(context), request,
-                                                                             describe),
+                                                                             &handle),
         services.now + kRegistryStaleAfter);
     return;
   }
@@ -134,12 +136,6 @@ void describe(Services& services, RequestContextPtr context, const wire::Describ
   if (request.ottla_include_activity) add_activity(services, *context, response);
   if (request.ottla_include_metadata_end) response.ottla_metadata_end = view.image().end().value();
   context->respond(response);
-}
-
-}  // namespace
-
-void handle(Services& services, RequestContextPtr context, const wire::DescribeClusterRequest& request) {
-  describe(services, std::move(context), request, false);
 }
 
 }  // namespace ottla::api::describe_cluster

@@ -6,10 +6,8 @@
 #include <utility>
 
 #include "core/broker/api/handlers.h"
-#include "core/broker/api/ready_wait.h"
 #include "core/broker/api/request_steps.h"
 #include "core/broker/auth/request_authorizer.h"
-#include "core/broker/partition_access.h"
 #include "core/broker/services.h"
 #include "core/protocol/wire/messages/61_describe_producers.h"
 
@@ -35,9 +33,7 @@ wire::Array<Response::ActiveProducer> describe(const ProducerState& producers, w
   return described;
 }
 
-void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt);
-
-class ProducerLookup : public PartitionSteps<Request> {
+class ProducerLookup : public PartitionSteps<Request, Response> {
  public:
   using PartitionSteps::PartitionSteps;
   [[nodiscard]] bool abandoned() const { return !context_->open(); }
@@ -47,10 +43,7 @@ class ProducerLookup : public PartitionSteps<Request> {
     const Request::Topic& topic = current_topic();
     const Run run = take_run(topic.partition_indexes.size(), 1);
     Response::Topic& described = topics_[run.topic];
-    if (run.begin == 0) {
-      results_ = context_->arena().array<Response::Partition>(topic.partition_indexes.size());
-      described.name = topic.name;
-    }
+    described.name = topic.name;
     const auto [allowed, image] = authorizer_for(run).find_topic(AclOperation::read, topic.name.view());
     if (run.size() == 0) return 1;
     const int32_t index = topic.partition_indexes[run.begin];
@@ -60,11 +53,7 @@ class ProducerLookup : public PartitionSteps<Request> {
     described.partitions = results_.first(described.partitions.size() + 1);
     result.partition_index = index;
     const PartitionAccess access = services_.partitions->access_replica(image, PartitionIndex(index), kNoLeaderEpoch);
-    ErrorCode error = allowed ? access.error : ErrorCode::topic_authorization_failed;
-    if (error == ErrorCode::none && !access.replica->ready()) {
-      waits_.push_back(access.number);
-      error = ErrorCode::not_leader_or_follower;
-    }
+    const ErrorCode error = check_ready(allowed, access);
     result.error_code = static_cast<int16_t>(error);
     if (error == ErrorCode::none)
       result.active_producers = describe(access.replica->log().producers(), context_->arena());
@@ -72,29 +61,20 @@ class ProducerLookup : public PartitionSteps<Request> {
   }
 
   void finish(bool is_stopping) {
-    if (!waits_.empty() && !last_attempt_ && !is_stopping) {
-      return wait_until_ready(services_, std::move(context_), request_, waits_, &try_handle);
-    }
+    if (wait_for_logs(is_stopping, &handle)) return;
     Response response;
     response.topics = topics_;
     context_->respond(response);
   }
 
  private:
-  std::span<Response::Topic> topics_ = context_->arena().array<Response::Topic>(request_.topics.size());
-  std::span<Response::Partition> results_;  // of the current topic
-  std::vector<LogNumber> waits_;            // logs that are loading
   std::set<std::pair<std::string_view, int32_t>> named_;
 };
-
-void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
-  DelayedSteps<ProducerLookup>::run(services, {services, std::move(context), request, last_attempt});
-}
 
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::DescribeProducersRequest& request) {
-  try_handle(services, std::move(context), request, false);
+  DelayedSteps<ProducerLookup>::run(services, {services, std::move(context), request});
 }
 
 }  // namespace ottla::api::describe_producers

@@ -22,18 +22,17 @@ void filter_unauthorized_topics(const RequestAuthorizer& auth, wire::Arena& aren
   result.topics = kept.first(count);
 }
 
-void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
+}  // namespace
+
+void handle(Services& services, RequestContextPtr context, const wire::DescribeTransactionsRequest& request) {
   const RequestAuthorizer auth(services, *context);
   const bool loading = std::ranges::any_of(request.transactional_ids, [&](const wire::String& id) {
     return auth.quiet().find_transaction(AclOperation::describe, id.view()).loading;
   });
-  if (loading && !last_attempt)
-    return wait_for_transactions<Request>(services, std::move(context), request, &try_handle);
+  if (loading && context->may_retry())
+    return wait_until_loaded(services, services.transactions->shards(), std::move(context), request, &handle);
   wire::Arena& arena = context->arena();
-  auto ids = arena.array<std::string_view>(request.transactional_ids.size());
-  std::transform(request.transactional_ids.begin(), request.transactional_ids.end(), ids.begin(),
-                 [](const wire::String& id) { return id.view(); });
-  ids = distinct(ids, arena);
+  const std::span<wire::String> ids = distinct(arena.copy_array(request.transactional_ids), arena);
   const auto result = arena.array<Response::TransactionState>(ids.size());
   for (size_t i = 0; i < result.size(); ++i) {
     const TransactionCoordinators::Access access = auth.find_transaction(AclOperation::describe, ids[i]);
@@ -48,12 +47,6 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
   Response response;
   response.transaction_states = result;
   context->respond(response);
-}
-
-}  // namespace
-
-void handle(Services& services, RequestContextPtr context, const wire::DescribeTransactionsRequest& request) {
-  try_handle(services, std::move(context), request, false);
 }
 
 }  // namespace ottla::api::describe_transactions

@@ -32,8 +32,7 @@ struct Listing {
       }
     }
     response.unknown_state_filters = distinct(unknown.all(), arena);
-    producers = arena.array<int64_t>(request.producer_id_filters.size());
-    std::ranges::copy(request.producer_id_filters, producers.begin());
+    producers = arena.copy_array(request.producer_id_filters);
     std::ranges::sort(producers);
   }
   // The filter for durations passes transactions that have been open for longer.
@@ -108,32 +107,23 @@ constexpr Pattern::Bounds kBounds{.text_size_max = limits::kPatternSizeMax,
                                   .program_size_max = limits::kPatternProgramMax,
                                   .depth_max = limits::kPatternDepthMax};
 
-void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
+}  // namespace
+
+void handle(Services& services, RequestContextPtr context, const wire::ListTransactionsRequest& request) {
   const std::vector<TransactionCoordinators::Access> coordinators = services.transactions->all();
-  const bool loading =
-      std::any_of(coordinators.begin(), coordinators.end(), [](const auto& shard) { return shard.loading; });
-  if (loading && !last_attempt)
-    return wait_for_transactions<Request>(services, std::move(context), request, &try_handle);
-  Response response;
+  const bool loading = std::ranges::any_of(coordinators, &TransactionCoordinators::Access::loading);
+  if (loading && context->may_retry())
+    return wait_until_loaded(services, services.transactions->shards(), std::move(context), request, &handle);
   std::optional<Pattern> wanted;  // none: all ids
   if (const std::string_view text = request.transactional_id_pattern.or_empty().view(); !text.empty()) {
     auto compiled = Pattern::compile(text, kBounds);
-    if (!compiled.ok()) {
-      response.error_code = static_cast<int16_t>(ErrorCode::invalid_regular_expression);
-      return context->respond(response);
-    }
+    if (!compiled.ok()) return context->respond_with_error<Response>(ErrorCode::invalid_regular_expression);
     wanted = std::move(compiled).value();
   }
   Listing listing{services, std::move(context), request, std::move(wanted)};
   listing.read_filters();
   for (const auto& access : coordinators) listing.logs.push_back(access.log);
   DelayedSteps<Listing>::run(services, std::move(listing));
-}
-
-}  // namespace
-
-void handle(Services& services, RequestContextPtr context, const wire::ListTransactionsRequest& request) {
-  try_handle(services, std::move(context), request, false);
 }
 
 }  // namespace ottla::api::list_transactions

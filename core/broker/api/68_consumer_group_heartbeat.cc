@@ -5,22 +5,15 @@
 #include "core/broker/api/handlers.h"
 
 namespace ottla::api::consumer_group_heartbeat {
-namespace {
 
 using Request = wire::ConsumerGroupHeartbeatRequest;
 using Response = wire::ConsumerGroupHeartbeatResponse;
 
-void act(GroupCoordinator& coordinator, const Request& request, RequestContext& context, GroupReplyPtr reply) {
-  coordinator.consumer_heartbeat(request, group_client(context), std::move(reply));
-}
-
-}  // namespace
-
 void handle(Services& services, RequestContextPtr context, const wire::ConsumerGroupHeartbeatRequest& request) {
   if (!services.groups->serves(OptionalProtocol::consumer))
-    return refuse_whole<Request, Response>(*context, request, ErrorCode::unsupported_version);
-  SingleGroupHandler<Request>::handle<act, refuse_whole<Request, Response>>(services, std::move(context), request,
-                                                                            false);
+    return context->respond_with_error<Response>(ErrorCode::unsupported_version);
+  handle_for_group<Request, &GroupCoordinator::consumer_heartbeat, refuse_whole<Response>>(services, std::move(context),
+                                                                                           request);
 }
 
 }  // namespace ottla::api::consumer_group_heartbeat

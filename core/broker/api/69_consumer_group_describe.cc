@@ -31,7 +31,7 @@ bool are_topics_authorized(const RequestAuthorizer& auth, const Response::Group&
 
 void handle(Services& services, RequestContextPtr context, const wire::ConsumerGroupDescribeRequest& request) {
   describe_groups_of_kind<OptionalProtocol::consumer, Response, are_topics_authorized>(services, std::move(context),
-                                                                                       request, false);
+                                                                                       request);
 }
 
 }  // namespace ottla::api::consumer_group_describe

@@ -2,14 +2,11 @@
 // list the API, like a broker of Kafka's without a receiver.
 #include "core/protocol/wire/messages/71_get_telemetry_subscriptions.h"
 #include "core/broker/api/handlers.h"
-#include "core/broker/connection/request_context.h"
 
 namespace ottla::api::get_telemetry_subscriptions {
 
 void handle(Services&, RequestContextPtr context, const wire::GetTelemetrySubscriptionsRequest&) {
-  wire::GetTelemetrySubscriptionsResponse response;
-  response.error_code = static_cast<int16_t>(ErrorCode::unsupported_version);
-  context->respond(response);
+  context->respond_with_error<wire::GetTelemetrySubscriptionsResponse>(ErrorCode::unsupported_version);
 }
 
 }  // namespace ottla::api::get_telemetry_subscriptions

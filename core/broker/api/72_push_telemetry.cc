@@ -2,14 +2,11 @@
 // API, like a broker of Kafka's without a receiver.
 #include "core/protocol/wire/messages/72_push_telemetry.h"
 #include "core/broker/api/handlers.h"
-#include "core/broker/connection/request_context.h"
 
 namespace ottla::api::push_telemetry {
 
 void handle(Services&, RequestContextPtr context, const wire::PushTelemetryRequest&) {
-  wire::PushTelemetryResponse response;
-  response.error_code = static_cast<int16_t>(ErrorCode::unsupported_version);
-  context->respond(response);
+  context->respond_with_error<wire::PushTelemetryResponse>(ErrorCode::unsupported_version);
 }
 
 }  // namespace ottla::api::push_telemetry

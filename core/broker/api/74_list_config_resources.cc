@@ -50,17 +50,12 @@ void handle(Services& services, RequestContextPtr context, const wire::ListConfi
   uint64_t wanted = 0;  // one bit for each type
   uint64_t known = 0;
   for (const int8_t type : kTypes) known |= uint64_t{1} << type;
-  Response response;
   const RequestAuthorizer auth(services, *context);
-  if (!auth.cluster(AclOperation::describe_configs)) {
-    response.error_code = static_cast<int16_t>(ErrorCode::cluster_authorization_failed);
-    return context->respond(response);
-  }
+  if (!auth.cluster(AclOperation::describe_configs))
+    return context->respond_with_error<Response>(ErrorCode::cluster_authorization_failed);
   for (const int8_t type : request.resource_types) {
-    if (type < 0 || type > kGroup || (known >> type & 1) == 0) {
-      response.error_code = static_cast<int16_t>(ErrorCode::unsupported_version);
-      return context->respond(response);
-    }
+    if (type < 0 || type > kGroup || (known >> type & 1) == 0)
+      return context->respond_with_error<Response>(ErrorCode::unsupported_version);
     wanted |= uint64_t{1} << type;
   }
   if (context->version() == 0) {
@@ -72,6 +67,7 @@ void handle(Services& services, RequestContextPtr context, const wire::ListConfi
   for (const int8_t type : kTypes) {
     if ((wanted >> type & 1) != 0) add(auth, *services.image, type, context->arena(), resources);
   }
+  Response response;
   response.config_resources = resources;
   context->respond(response);
 }

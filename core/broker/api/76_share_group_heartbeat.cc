@@ -4,22 +4,15 @@
 #include "core/broker/api/handlers.h"
 
 namespace ottla::api::share_group_heartbeat {
-namespace {
 
 using Request = wire::ShareGroupHeartbeatRequest;
 using Response = wire::ShareGroupHeartbeatResponse;
 
-void act(GroupCoordinator& coordinator, const Request& request, RequestContext& context, GroupReplyPtr reply) {
-  coordinator.share_heartbeat(request, group_client(context), std::move(reply));
-}
-
-}  // namespace
-
 void handle(Services& services, RequestContextPtr context, const wire::ShareGroupHeartbeatRequest& request) {
   if (!services.groups->serves(OptionalProtocol::share))
-    return refuse_whole<Request, Response>(*context, request, ErrorCode::unsupported_version);
-  SingleGroupHandler<Request>::handle<act, refuse_whole<Request, Response>>(services, std::move(context), request,
-                                                                            false);
+    return context->respond_with_error<Response>(ErrorCode::unsupported_version);
+  handle_for_group<Request, &GroupCoordinator::share_heartbeat, refuse_whole<Response>>(services, std::move(context),
+                                                                                        request);
 }
 
 }  // namespace ottla::api::share_group_heartbeat

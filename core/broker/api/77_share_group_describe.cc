@@ -24,7 +24,7 @@ bool are_topics_authorized(const RequestAuthorizer& auth, const Response::Group&
 
 void handle(Services& services, RequestContextPtr context, const wire::ShareGroupDescribeRequest& request) {
   describe_groups_of_kind<OptionalProtocol::share, Response, are_topics_authorized>(services, std::move(context),
-                                                                                    request, false);
+                                                                                    request);
 }
 
 }  // namespace ottla::api::share_group_describe

@@ -25,9 +25,8 @@ void act(GroupCoordinator& coordinator, const Request& request, RequestContext& 
 
 void handle(Services& services, RequestContextPtr context, const wire::StreamsGroupHeartbeatRequest& request) {
   if (!services.groups->serves(OptionalProtocol::streams))
-    return refuse_whole<Request, Response>(*context, request, ErrorCode::unsupported_version);
-  SingleGroupHandler<Request>::handle<act, refuse_whole<Request, Response>>(services, std::move(context), request,
-                                                                            false);
+    return context->respond_with_error<Response>(ErrorCode::unsupported_version);
+  handle_for_group<Request, act, refuse_whole<Response>>(services, std::move(context), request);
 }
 
 }  // namespace ottla::api::streams_group_heartbeat

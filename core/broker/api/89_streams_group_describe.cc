@@ -26,7 +26,7 @@ bool are_topics_authorized(const RequestAuthorizer& auth, const Response::Group&
 
 void handle(Services& services, RequestContextPtr context, const wire::StreamsGroupDescribeRequest& request) {
   describe_groups_of_kind<OptionalProtocol::streams, Response, are_topics_authorized>(services, std::move(context),
-                                                                                      request, false);
+                                                                                      request);
 }
 
 }  // namespace ottla::api::streams_group_describe

@@ -136,11 +136,13 @@ class Description : public std::enable_shared_from_this<Description> {
   size_t steps_left_ = 1;  // respond_with_lags(), and each of its requests
 };
 
-void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
+}  // namespace
+
+void handle(Services& services, RequestContextPtr context, const wire::DescribeShareGroupOffsetsRequest& request) {
   const RequestAuthorizer auth = RequestAuthorizer(services, *context).quiet();
   for (const Request::Group& group : request.groups) {
-    if (!last_attempt && auth.find_group(AclOperation::describe, group.group_id.view()).loading)
-      return wait_for_groups<Request>(services, std::move(context), request, &try_handle);
+    if (context->may_retry() && auth.find_group(AclOperation::describe, group.group_id.view()).loading)
+      return wait_until_loaded(services, services.groups->shards(), std::move(context), request, &handle);
   }
   const auto description = std::make_shared<Description>(services, std::move(context));
   std::set<std::string_view> named;
@@ -148,12 +150,6 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
     if (named.insert(group.group_id.view()).second) description->add_group(group);
   }
   description->respond_with_lags();
-}
-
-}  // namespace
-
-void handle(Services& services, RequestContextPtr context, const wire::DescribeShareGroupOffsetsRequest& request) {
-  try_handle(services, std::move(context), request, false);
 }
 
 }  // namespace ottla::api::describe_share_group_offsets

@@ -22,8 +22,7 @@ void act(GroupCoordinator& coordinator, const Request& request, RequestContext&,
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::AlterShareGroupOffsetsRequest& request) {
-  SingleGroupHandler<Request>::handle<act, refuse_whole<Request, Response>>(services, std::move(context), request,
-                                                                            false);
+  handle_for_group<Request, act, refuse_whole<Response>>(services, std::move(context), request);
 }
 
 }  // namespace ottla::api::alter_share_group_offsets

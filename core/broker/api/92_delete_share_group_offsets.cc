@@ -4,20 +4,13 @@
 #include "core/broker/api/handlers.h"
 
 namespace ottla::api::delete_share_group_offsets {
-namespace {
 
 using Request = wire::DeleteShareGroupOffsetsRequest;
 using Response = wire::DeleteShareGroupOffsetsResponse;
 
-void act(GroupCoordinator& coordinator, const Request& request, RequestContext&, GroupReplyPtr reply) {
-  coordinator.delete_share_offsets(request, std::move(reply));
-}
-
-}  // namespace
-
 void handle(Services& services, RequestContextPtr context, const wire::DeleteShareGroupOffsetsRequest& request) {
-  SingleGroupHandler<Request, AclOperation::remove>::handle<act, refuse_whole<Request, Response>>(
-      services, std::move(context), request, false);
+  handle_for_group<Request, &GroupCoordinator::delete_share_offsets, refuse_whole<Response>, AclOperation::remove>(
+      services, std::move(context), request);
 }
 
 }  // namespace ottla::api::delete_share_group_offsets

@@ -8,10 +8,8 @@ namespace ottla {
 template <class Response>
 void refuse_delegation_tokens(RequestContext& context) {
   const bool is_authenticated = context.principal() != Principal::anonymous();
-  Response response;
-  response.error_code = static_cast<int16_t>(is_authenticated ? ErrorCode::delegation_token_auth_disabled
-                                                              : ErrorCode::delegation_token_request_not_allowed);
-  context.respond(response);
+  context.respond_with_error<Response>(is_authenticated ? ErrorCode::delegation_token_auth_disabled
+                                                        : ErrorCode::delegation_token_request_not_allowed);
 }
 
 }  // namespace ottla

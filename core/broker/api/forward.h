@@ -37,6 +37,23 @@ void respond_with_top_level_error(RequestContext& context, const Request&, Error
   context.respond(response);
 }
 
+// Refuses a request whose response has an error for each item, in the array `results`. `identify(result, item)` copies
+// the fields that say which item a result belongs to.
+template <class Response, class Entry, class Items, class Identify>
+void refuse_each(RequestContext& context, wire::Array<Entry> Response::* results, const Items& items, ErrorCode error,
+                 std::string_view why, Identify identify) {
+  const std::span<Entry> entries = context.arena().array<Entry>(items.size());
+  auto entry = entries.begin();
+  for (const auto& item : items) {
+    identify(*entry, item);
+    entry->error_code = static_cast<int16_t>(error);
+    entry++->error_message = why;
+  }
+  Response response;
+  response.*results = entries;
+  context.respond(response);
+}
+
 template <class Request, void (*refuse)(RequestContext&, const Request&, ErrorCode, std::string_view)>
 void forward(Services& services, RequestContextPtr context, const Request& request, int64_t timeout_ms) {
   forward(services, std::move(context), &request, timeout_ms,

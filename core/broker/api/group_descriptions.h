@@ -10,15 +10,13 @@ namespace ottla {
 
 // `are_topics_authorized(auth, group)` says whether the client may know all topics that a description names.
 template <OptionalProtocol protocol, class Response, auto are_topics_authorized, class Request>
-void describe_groups_of_kind(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
+void describe_groups_of_kind(Services& services, RequestContextPtr context, const Request& request) {
   const RequestAuthorizer auth(services, *context);
-  if (!last_attempt && is_any_loading(auth, AclOperation::describe, request.group_ids))
-    return wait_for_groups<Request>(services, std::move(context), request,
-                                    &describe_groups_of_kind<protocol, Response, are_topics_authorized>);
+  if (context->may_retry() && is_any_loading(auth, AclOperation::describe, request.group_ids))
+    return wait_until_loaded<Request>(services, services.groups->shards(), std::move(context), request,
+                                      &describe_groups_of_kind<protocol, Response, are_topics_authorized>);
   wire::Arena& arena = context->arena();
-  std::span<wire::String> names = arena.array<wire::String>(request.group_ids.size());
-  std::copy(request.group_ids.begin(), request.group_ids.end(), names.begin());
-  names = distinct(names, arena);
+  const std::span<wire::String> names = distinct(arena.copy_array(request.group_ids), arena);
   const auto groups = arena.array<typename Response::Group>(names.size());
   for (size_t i = 0; i < groups.size(); ++i) {
     GroupCoordinators::Access access{.error = ErrorCode::unsupported_version};

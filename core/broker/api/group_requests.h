@@ -15,19 +15,14 @@
 
 namespace ottla {
 
-// How long a request waits for a load before its client gets a retriable error.
-inline constexpr Duration kGroupLoadWait = Duration::from_s(5);
-
 // Refuses every item of the request, in the API's own form.
 template <class M>
 using GroupErrorResponder = void (*)(RequestContext& context, const M& request, ErrorCode error);
 
 // For a response that has one error code for the whole request.
-template <class M, class Response>
+template <class Response, class M>
 void refuse_whole(RequestContext& context, const M&, ErrorCode error) {
-  Response response;
-  response.error_code = static_cast<int16_t>(error);
-  context.respond(response);
+  context.respond_with_error<Response>(error);
 }
 
 // The host has a slash in front, as Java writes an address. Kafka's tools show it, and programs parse it.
@@ -79,14 +74,6 @@ class RequestReply final : public GroupReply {
   BytesView body_;  // in the arena, so that the connection is charged while the response waits
 };
 
-// Parks the request until some load has ended, and then begins it again.
-template <class M>
-void wait_for_groups(Services& services, RequestContextPtr context, const M& request, RetryHandler<M> again) {
-  const Instant deadline = context->received() + kGroupLoadWait;
-  services.groups->wake_after_load(services.purgatory->park(
-      std::make_unique<DelayedUntilLoaded<M>>(services, std::move(context), request, again), deadline, {}));
-}
-
 // Whether a request about these groups has to wait for a load.
 inline bool is_any_loading(const RequestAuthorizer& auth, AclOperation operation,
                            const wire::Array<wire::String>& groups) {
@@ -102,27 +89,26 @@ bool is_offset_topic_authorized(const RequestAuthorizer& auth, AclOperation oper
   return auth.topic(operation, topic.name.view());
 }
 
-// For APIs about one group, `request.group_id`. `act` is called with its coordinator. The client must be authorized for
-// `operation` on the group.
-template <class M, AclOperation operation = AclOperation::read>
-struct SingleGroupHandler {
-  // `act` takes the coordinator, the request, its context and the reply, and then the services if it needs them.
-  template <auto act, GroupErrorResponder<M> refuse>
-  static void handle(Services& services, RequestContextPtr context, const M& request, bool last_attempt) {
-    const GroupCoordinators::Access access =
-        RequestAuthorizer(services, *context).find_group(operation, request.group_id.view());
-    if (access.loading && !last_attempt) {
-      return wait_for_groups<M>(services, std::move(context), request, &handle<act, refuse>);
-    }
-    if (access.error != ErrorCode::none) return refuse(*context, request, access.error);
-    RequestContext& kept = *context;
-    GroupReplyPtr reply = std::make_unique<RequestReply<M>>(services, std::move(context), request, refuse);
-    if constexpr (std::is_invocable_v<decltype(act), GroupCoordinator&, const M&, RequestContext&, GroupReplyPtr>) {
-      act(*access.coordinator, request, kept, std::move(reply));
-    } else {
-      act(*access.coordinator, request, kept, std::move(reply), services);
-    }
+// Handles a request about one group, `request.group_id`. The client must be authorized for `operation` on the group.
+// `act` is a member function of GroupCoordinator that takes the request, optionally a GroupClient, and the reply. Or it is
+// a free function that also needs the request's context or the services.
+template <class M, auto act, GroupErrorResponder<M> refuse, AclOperation operation = AclOperation::read>
+void handle_for_group(Services& services, RequestContextPtr context, const M& request) {
+  const GroupCoordinators::Access access =
+      RequestAuthorizer(services, *context).find_group(operation, request.group_id.view());
+  if (access.loading && context->may_retry())
+    return wait_until_loaded<M>(services, services.groups->shards(), std::move(context), request,
+                                &handle_for_group<M, act, refuse, operation>);
+  if (access.error != ErrorCode::none) return refuse(*context, request, access.error);
+  RequestContext& kept = *context;
+  GroupReplyPtr reply = std::make_unique<RequestReply<M>>(services, std::move(context), request, refuse);
+  if constexpr (!std::is_member_function_pointer_v<decltype(act)>) {
+    act(*access.coordinator, request, kept, std::move(reply), services);
+  } else if constexpr (std::is_invocable_v<decltype(act), GroupCoordinator&, const M&, GroupReplyPtr>) {
+    (access.coordinator->*act)(request, std::move(reply));
+  } else {
+    (access.coordinator->*act)(request, group_client(kept), std::move(reply));
   }
-};
+}
 
 }  // namespace ottla

@@ -17,7 +17,7 @@ class DelayedTopicCreation final : public DelayedOperation {
   DelayedTopicCreation(Services& services, RequestContextPtr context, const M& request, RetryHandler<M> again)
       : services_(services), context_(std::move(context)), request_(request), retry_(again) {}
   bool wake(Wake, LogNumber) override {
-    retry_(services_, std::move(context_), request_, true);
+    retry_(services_, std::move(context_), request_);
     return true;
   }
 
@@ -32,7 +32,8 @@ class DelayedTopicCreation final : public DelayedOperation {
 template <class M>
 void create_internal_topic(Services& services, std::string_view topic, RequestContextPtr context, const M& request,
                            RetryHandler<M> again) {
-  if (!can_create_internal_topic(services, topic)) return again(services, std::move(context), request, true);
+  context->set_may_retry(false);
+  if (!can_create_internal_topic(services, topic)) return again(services, std::move(context), request);
   ForwardedRequest creation = make_internal_topic_request(services, context->client_id(), topic);
   services.purgatory->send_to_controller(
       {std::move(creation)}, std::make_unique<DelayedTopicCreation<M>>(services, std::move(context), request, again),

@@ -1,4 +1,4 @@
-// Requests that need a log which is still being recovered wait, and begin again when it is ready.
+// A request that needs a log or a coordinator which is still loading waits, and is handled again when that is ready.
 #pragma once
 
 #include <algorithm>
@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "core/broker/connection/request_context.h"
+#include "core/broker/coordinators/coordinator_shards.h"
 #include "core/broker/runtime/purgatory.h"
 #include "core/broker/services.h"
 #include "core/replication/replica/replica_manager.h"
@@ -15,10 +16,12 @@ namespace ottla {
 
 // Long enough to recover a large partition. After that the client gets a retriable error.
 inline constexpr Duration kReadyWaitMax = Duration::from_s(30);
+// The same for a coordinator's load.
+inline constexpr Duration kCoordinatorLoadWait = Duration::from_s(5);
 
-// Calls the handler again. With `last_attempt` it has to respond, even if a log is not ready.
+// The handler of a request that has waited. Unless RequestContext::may_retry(), it must respond even if a log is not ready.
 template <class M>
-using RetryHandler = void (*)(Services&, RequestContextPtr, const M&, bool last_attempt);
+using RetryHandler = void (*)(Services&, RequestContextPtr, const M&);
 
 template <class M>
 class DelayedUntilLoaded final : public DelayedOperation {
@@ -33,7 +36,8 @@ class DelayedUntilLoaded final : public DelayedOperation {
       while (!logs_.empty() && !is_loading(logs_.front())) logs_ = logs_.subspan(1);
       if (!logs_.empty()) return false;
     }
-    retry_(services_, std::move(context_), request_, why == Wake::deadline || why == Wake::stopping);
+    context_->set_may_retry(why != Wake::deadline && why != Wake::stopping);
+    retry_(services_, std::move(context_), request_);
     return true;
   }
 
@@ -54,8 +58,7 @@ template <class M>
 void wait_until_ready(Services& services, RequestContextPtr context, const M& request, std::span<const LogNumber> logs,
                       RetryHandler<M> again) {
   const Instant deadline = context->received() + kReadyWaitMax;
-  const std::span<LogNumber> kept = context->arena().template array<LogNumber>(logs.size());
-  std::copy(logs.begin(), logs.end(), kept.begin());
+  const std::span<LogNumber> kept = context->arena().copy_array(logs);
   const DelayedId id = services.purgatory->park(
       std::make_unique<DelayedUntilLoaded<M>>(services, std::move(context), request, again, kept), deadline, kept);
   // A request that took several turns has missed the notices of those turns.
@@ -64,6 +67,15 @@ void wait_until_ready(Services& services, RequestContextPtr context, const M& re
     return replica == nullptr || replica->ready() || replica->state() == ReplicaState::failed;
   };
   if (std::any_of(kept.begin(), kept.end(), is_done)) services.purgatory->wake_later(id);
+}
+
+// Parks the request until any of these coordinators has loaded, and then handles it again.
+template <class M>
+void wait_until_loaded(Services& services, CoordinatorShards& coordinators, RequestContextPtr context, const M& request,
+                       RetryHandler<M> again) {
+  const Instant deadline = context->received() + kCoordinatorLoadWait;
+  coordinators.wake_after_load(services.purgatory->park(
+      std::make_unique<DelayedUntilLoaded<M>>(services, std::move(context), request, again), deadline, {}));
 }
 
 }  // namespace ottla

@@ -6,10 +6,14 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <utility>
+#include <vector>
 
+#include "core/broker/api/ready_wait.h"
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/connection/request_context.h"
+#include "core/broker/partition_access.h"
 #include "core/broker/runtime/purgatory.h"
 #include "core/broker/services.h"
 
@@ -61,11 +65,11 @@ class DelayedSteps final : public DelayedOperation {
 };
 
 // The base of an operation that goes through request.topics, a run of partitions in each step.
-template <class Request>
+template <class Request, class Response>
 class PartitionSteps {
  public:
-  PartitionSteps(Services& services, RequestContextPtr context, const Request& request, bool last_attempt)
-      : services_(services), context_(std::move(context)), request_(request), last_attempt_(last_attempt) {}
+  PartitionSteps(Services& services, RequestContextPtr context, const Request& request)
+      : services_(services), context_(std::move(context)), request_(request) {}
 
   [[nodiscard]] bool done() const { return topic_ == request_.topics.size(); }
 
@@ -84,6 +88,7 @@ class PartitionSteps {
     const Run run{.topic = topic_, .begin = partition_, .end = std::min(partition_ + size_max, partition_count)};
     partition_ = run.end < partition_count ? run.end : 0;
     if (partition_ == 0) ++topic_;
+    if (run.begin == 0) results_ = context_->arena().template array<typename Response::Partition>(partition_count);
     return run;
   }
   // Returns an authorizer that logs a denial only once for each topic.
@@ -91,15 +96,32 @@ class PartitionSteps {
     const RequestAuthorizer auth(services_, *context_);
     return run.begin == 0 ? auth : auth.quiet();
   }
+  // Returns the error for a partition, or none if its replica can be used now. A log that is loading is remembered for
+  // wait_for_logs().
+  ErrorCode check_ready(bool is_authorized, const PartitionAccess& access) {
+    if (!is_authorized) return ErrorCode::topic_authorization_failed;
+    if (access.error != ErrorCode::none || access.replica->ready()) return access.error;
+    loading_.push_back(access.number);
+    return ErrorCode::not_leader_or_follower;
+  }
+  // Parks the request until those logs are ready, and then handles it again. Returns false if it must respond now.
+  bool wait_for_logs(bool is_stopping, RetryHandler<Request> again) {
+    if (loading_.empty() || !context_->may_retry() || is_stopping) return false;
+    wait_until_ready(services_, std::move(context_), request_, loading_, again);
+    return true;
+  }
 
   Services& services_;
   RequestContextPtr context_;
   const Request& request_;  // in the request's arena
-  bool last_attempt_;       // it does not wait for logs that are loading
+  std::span<typename Response::Topic> topics_ =
+      context_->arena().template array<typename Response::Topic>(request_.topics.size());
+  std::span<typename Response::Partition> results_;  // of the current topic
 
  private:
   size_t topic_ = 0;
   size_t partition_ = 0;
+  std::vector<LogNumber> loading_;
 };
 
 }  // namespace ottla

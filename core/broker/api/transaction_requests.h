@@ -15,9 +15,6 @@
 
 namespace ottla {
 
-// How long a request waits for a load before its client gets a retriable error.
-inline constexpr Duration kTransactionLoadWait = Duration::from_s(5);
-
 // Responds in the API's own form, with an error or without.
 template <class M>
 using TransactionResponder = void (*)(RequestContext& context, const M& request, const TransactionResult& result);
@@ -50,25 +47,16 @@ class TransactionRequest final : public TransactionReply {
   TransactionResult result_;
 };
 
-// Parks the request until some load has ended, and then begins it again.
-template <class M>
-void wait_for_transactions(Services& services, RequestContextPtr context, const M& request, RetryHandler<M> again) {
-  const Instant deadline = context->received() + kTransactionLoadWait;
-  services.transactions->wake_after_load(services.purgatory->park(
-      std::make_unique<DelayedUntilLoaded<M>>(services, std::move(context), request, again), deadline, {}));
-}
-
 // Finds the coordinator of the transactional id. If none can serve now, the request is answered or parked, and
 // `context` is empty afterwards.
 template <class M>
 TransactionCoordinators::Access find_transaction_coordinator(Services& services, std::string_view id,
                                                              RequestContextPtr& context, const M& request,
-                                                             TransactionResponder<M> respond, RetryHandler<M> again,
-                                                             bool last_attempt) {
+                                                             TransactionResponder<M> respond, RetryHandler<M> again) {
   const TransactionCoordinators::Access access =
       RequestAuthorizer(services, *context).find_transaction(AclOperation::write, id);
-  if (access.loading && !last_attempt) {
-    wait_for_transactions<M>(services, std::move(context), request, again);
+  if (access.loading && context->may_retry()) {
+    wait_until_loaded<M>(services, services.transactions->shards(), std::move(context), request, again);
     return {};
   }
   if (access.error == ErrorCode::none) return access;

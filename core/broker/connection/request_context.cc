@@ -71,6 +71,7 @@ RequestContextPtr RequestPool::take(Start start) {
   context->response_version_ = start.header.api_version;
   context->responded_ = false;
   context->mutes_ = context->closes_ = false;
+  context->may_retry_ = true;
   context->memory_.charge(sizeof(RequestContext) + start.frame.block_size());
   context->memory_.set_parent(start.owner->memory());
   context->start_ = std::move(start);

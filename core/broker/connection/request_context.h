@@ -112,6 +112,13 @@ class RequestContext {
     respond(wire::message_of<M>(), &response, slices);
   }
   void respond(const wire::Message& message, const void* response, std::span<const FileSlice> slices);
+  // Sends a response that has nothing but its top-level error code.
+  template <wire::WireMessage M>
+  void respond_with_error(ErrorCode error) {
+    M response;
+    response.error_code = static_cast<int16_t>(error);
+    respond(response);
+  }
   // For a body that is encoded already in this request's version. An interceptor may decode it to find its errors.
   void respond_with_body(const Bytes& body, bool may_have_errors = true) {
     respond_with_body(std::span(&body, 1), may_have_errors);
@@ -130,6 +137,11 @@ class RequestContext {
   // the first one has to wait before it is appended. The response unmutes it too.
   void mute_connection();
   void unmute_connection();
+
+  // Whether the handler may park the request and be called again later, for example while a log is loading. It is false
+  // in the last attempt, when the handler has to respond (api/ready_wait.h).
+  [[nodiscard]] bool may_retry() const { return may_retry_; }
+  void set_may_retry(bool may_retry) { may_retry_ = may_retry; }
 
  private:
   friend class RequestPool;
@@ -154,6 +166,7 @@ class RequestContext {
   bool responded_ = false;
   bool mutes_ = false;
   bool closes_ = false;
+  bool may_retry_ = true;
   MemoryAccount memory_;
   wire::Arena arena_{memory_};
   RequestPool* pool_ = nullptr;

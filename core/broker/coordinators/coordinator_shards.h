@@ -25,6 +25,21 @@ namespace ottla {
 // Maps a key to its coordinator's partition with Kafka's formula, since clients and tools compute it too.
 PartitionIndex coordinating_partition(std::string_view key, size_t partition_count);
 
+// The coordinator of a key, or the error for a request with that key.
+template <class Coordinator>
+struct CoordinatorAccess {
+  ErrorCode error = ErrorCode::none;
+  Coordinator* coordinator = nullptr;
+  bool loading = false;
+  LogNumber log{0};  // the log of the coordinator's partition; 0: there is no coordinator
+  PartitionIndex partition{0};
+
+  template <class Derived>
+  [[nodiscard]] CoordinatorAccess<Derived> as() const {
+    return {error, static_cast<Derived*>(coordinator), loading, log, partition};
+  }
+};
+
 class CoordinatorShards {
  public:
   struct Options {
@@ -39,14 +54,7 @@ class CoordinatorShards {
     int64_t turn_work_max = kTurnWorkDefault;  // for loads, timers and expiration, in all coordinators together
     CoordinatorMemory* memory = nullptr;       // null: there is no limit
   };
-  // The coordinator of a key, or the error for its request.
-  struct Access {
-    ErrorCode error = ErrorCode::none;
-    CoordinatorShard* coordinator = nullptr;
-    bool loading = false;
-    LogNumber log{0};  // the log of the coordinator's partition; 0: there is no coordinator
-    PartitionIndex partition{0};
-  };
+  using Access = CoordinatorAccess<CoordinatorShard>;
 
   CoordinatorShards(const Options& options, Instant now, Timestamp wall);
   ~CoordinatorShards();
@@ -66,6 +74,12 @@ class CoordinatorShards {
   Access find(PartitionIndex index);
   // One for each partition that this broker leads and that is not empty; those that cannot serve now have an error.
   std::vector<Access> all();
+  template <class Coordinator>
+  std::vector<CoordinatorAccess<Coordinator>> all_as() {
+    std::vector<CoordinatorAccess<Coordinator>> found;
+    for (const Access& shard : all()) found.push_back(shard.as<Coordinator>());
+    return found;
+  }
   // Writes a transaction's marker into a partition of the topic. Refused if its coordinator cannot serve now.
   void end_transaction(PartitionIndex partition, const TransactionEnd& end, int16_t transaction_version,
                        ReplyPtr reply);

@@ -47,14 +47,4 @@ void GroupCoordinators::apply(const ImagePtr& image, const MetadataDelta& delta)
   shards_.apply(image, delta);
 }
 
-GroupCoordinators::Access GroupCoordinators::access(const CoordinatorShards::Access& found) {
-  return {found.error, static_cast<GroupCoordinator*>(found.coordinator), found.loading, found.log, found.partition};
-}
-
-std::vector<GroupCoordinators::Access> GroupCoordinators::all() {
-  std::vector<Access> found;
-  for (const CoordinatorShards::Access& shard : shards_.all()) found.push_back(access(shard));
-  return found;
-}
-
 }  // namespace ottla

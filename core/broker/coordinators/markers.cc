@@ -55,8 +55,8 @@ void Markers::write(const Marker& marker, const TopicPartition& partition, Done 
       const ErrorCode error = partitions_.access_leader(topic, partition.partition, marker.leader_epoch).error;
       if (error != ErrorCode::none) return done(error);
     }
-    return groups_.end_transaction(partition.partition, marker.end, marker.transaction_version,
-                                   std::make_unique<GroupMarkerReply>(std::move(done)));
+    return groups_.shards().end_transaction(partition.partition, marker.end, marker.transaction_version,
+                                            std::make_unique<GroupMarkerReply>(std::move(done)));
   }
   // A producer can add a mirror's partition to its transaction, but cannot write there. Its coordinator would retry a
   // refusal for ever.

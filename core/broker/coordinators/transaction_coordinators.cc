@@ -50,14 +50,4 @@ void TransactionCoordinators::apply(const ImagePtr& image, const MetadataDelta& 
   shards_.apply(image, delta);
 }
 
-TransactionCoordinators::Access TransactionCoordinators::access(const CoordinatorShards::Access& found) {
-  return {found.error, static_cast<TransactionCoordinator*>(found.coordinator), found.loading, found.log};
-}
-
-std::vector<TransactionCoordinators::Access> TransactionCoordinators::all() {
-  std::vector<Access> found;
-  for (const CoordinatorShards::Access& shard : shards_.all()) found.push_back(access(shard));
-  return found;
-}
-
 }  // namespace ottla

@@ -27,13 +27,7 @@ class TransactionCoordinators final : private CoordinatorShardFactory, private P
     int64_t turn_work_max = kTurnWorkDefault;
     CoordinatorMemory* memory = nullptr;
   };
-  // The coordinator of a transactional id, or the error for its request.
-  struct Access {
-    ErrorCode error = ErrorCode::none;
-    TransactionCoordinator* coordinator = nullptr;
-    bool loading = false;
-    LogNumber log{0};  // the log of the coordinator's partition
-  };
+  using Access = CoordinatorAccess<TransactionCoordinator>;
 
   TransactionCoordinators(const Options& options, Instant now, Timestamp wall);
 
@@ -44,20 +38,14 @@ class TransactionCoordinators final : private CoordinatorShardFactory, private P
     context_.is_clock_trusted = health.is_clock_trusted;
     shards_.tick(now, wall);
   }
-  [[nodiscard]] Instant next_deadline() const { return shards_.next_deadline(); }
-  bool turn() { return shards_.turn(); }
-  std::string catch_up(uint64_t round) { return shards_.catch_up(round); }
-  [[nodiscard]] int64_t turn_work() const { return shards_.turn_work(); }
+  // The operations that are the same for all kinds of coordinators, such as turn() and stop().
+  [[nodiscard]] CoordinatorShards& shards() { return shards_; }
 
-  Access find(std::string_view transactional_id) { return access(shards_.find(transactional_id)); }
+  Access find(std::string_view transactional_id) { return shards_.find(transactional_id).as<TransactionCoordinator>(); }
   // One for each partition that this broker leads; those that cannot serve now have an error.
-  std::vector<Access> all();
-  void wake_after_load(DelayedId waiting) { shards_.wake_after_load(waiting); }
-  [[nodiscard]] std::string error() const { return shards_.error(); }
-  void stop() { shards_.stop(); }
+  std::vector<Access> all() { return shards_.all_as<TransactionCoordinator>(); }
 
  private:
-  static Access access(const CoordinatorShards::Access& found);
   std::unique_ptr<CoordinatorShard> make(Timeline& timeline, CoordinatorWriter& writer) override;
   std::optional<ProducerId> take() override;
 

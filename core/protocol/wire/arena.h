@@ -48,6 +48,13 @@ class Arena {
     std::uninitialized_value_construct_n(first, count);
     return {first, count};
   }
+  // Returns a shallow copy of the values in a container.
+  template <class Values>
+  auto copy_array(const Values& values) {
+    const auto copied = array<std::remove_cvref_t<decltype(*values.begin())>>(values.size());
+    std::copy(values.begin(), values.end(), copied.begin());
+    return copied;
+  }
   // For a Nullable struct.
   template <class T>
   T* make(const T& value = {}) {

@@ -57,13 +57,13 @@ TEST(GroupCoordinatorLoad, rejects_waiting_requests_when_the_leadership_ends) {
   const auto turn = [&] {
     world.settle();
     groups.tick(world.now, world.wall);
-    groups.turn();
+    groups.shards().turn();
   };
 
   apply_image();
   turn();
   ASSERT_TRUE(groups.find("group").loading);
-  groups.wake_after_load(purgatory.park(std::make_unique<WaitingCommit>(wakes), Instant::never(), {}));
+  groups.shards().wake_after_load(purgatory.park(std::make_unique<WaitingCommit>(wakes), Instant::never(), {}));
   turn();
   ASSERT_TRUE(wakes.empty());
 
