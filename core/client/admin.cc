@@ -250,9 +250,7 @@ void ClientAdmin::delete_topic(std::string name, Duration timeout, TopicDone don
           topics[0].name = std::string_view(name);
           request.topics = topics;
         } else {
-          const auto names = arena.array<wire::String>(1);
-          names[0] = std::string_view(name);
-          request.topic_names = names;
+          request.topic_names = arena.single<wire::String>(std::string_view(name));
         }
         request.timeout_ms = ms_of(timeout);
       },

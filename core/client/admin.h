@@ -52,7 +52,6 @@ using ClientTarget = std::variant<std::monostate, BrokerId, TopicPartition, Coor
 
 inline constexpr Timestamp kOffsetLatest = Timestamp::from_ms(-1);
 inline constexpr Timestamp kOffsetEarliest = Timestamp::from_ms(-2);
-inline constexpr Timestamp kOffsetOfMaxTimestamp = Timestamp::from_ms(-3);
 
 class ClientAdmin {
  public:

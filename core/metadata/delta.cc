@@ -645,7 +645,6 @@ MetadataResult<> MetadataDelta::replay(const wire::ProducerIdsRecord& record) {
   const ProducerId next(record.next_producer_id);
   if (next <= next_->next_producer_id_) return metadata_error("producer ids that were given already");
   next_->next_producer_id_ = next;
-  producer_ids_changed_ = true;
   return {};
 }
 
@@ -752,7 +751,6 @@ void MetadataDelta::find_changes() {
   }
   acls_changed_ = credentials_changed_ = client_quotas_changed_ = true;  // not compared: a snapshot is rarely read
   features_changed_ = before_->features() != after_->features();
-  producer_ids_changed_ = before_->next_producer_id() != after_->next_producer_id();
 }
 
 bool MetadataDelta::creates_partitions() const {

@@ -80,7 +80,6 @@ class MetadataDelta {
   [[nodiscard]] std::span<const BrokerId> brokers() const { return changed_brokers_; }        // ascending
   [[nodiscard]] std::span<const ConfigResource> configs() const { return changed_configs_; }  // ascending
   [[nodiscard]] bool features_changed() const { return features_changed_; }
-  [[nodiscard]] bool producer_ids_changed() const { return producer_ids_changed_; }
   [[nodiscard]] bool creates_partitions() const;
   [[nodiscard]] bool acls_changed() const { return acls_changed_; }
   [[nodiscard]] bool credentials_changed() const { return credentials_changed_; }
@@ -155,7 +154,6 @@ class MetadataDelta {
   int64_t work_ = 0;
   bool shares_parts_ = true;
   bool features_changed_ = false;
-  bool producer_ids_changed_ = false;
   bool acls_changed_ = false;
   bool credentials_changed_ = false;
   bool client_quotas_changed_ = false;

@@ -116,6 +116,11 @@ class MetadataImage {
 
   [[nodiscard]] const TopicImage* find_topic(std::string_view name) const;
   [[nodiscard]] const TopicImage* find_topic(const TopicId& id) const;
+  // `topic` is a name or a TopicId. Null if there is no such topic or partition.
+  [[nodiscard]] const PartitionImage* find_partition(const auto& topic, PartitionIndex index) const {
+    const TopicImage* found = find_topic(topic);
+    return found == nullptr ? nullptr : found->find(index);
+  }
   [[nodiscard]] TopicPtr topic(std::string_view name) const;  // for callers that keep it
   [[nodiscard]] size_t topic_count() const { return by_name_.size(); }
   [[nodiscard]] size_t partition_count() const { return partition_count_; }

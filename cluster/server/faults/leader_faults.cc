@@ -67,8 +67,7 @@ class ReplicaSurvey {
     for (size_t number = 1; number <= nodes_.count(); ++number) {
       const Broker* broker = live_broker(context_.id_of(number));
       if (broker == nullptr) continue;
-      const TopicImage* topic = broker->image()->find_topic(topic_->id);
-      const PartitionImage* known = topic == nullptr ? nullptr : topic->find(name_.partition);
+      const PartitionImage* known = broker->image()->find_partition(topic_->id, name_.partition);
       if (known == nullptr || known->leader_epoch < partition().leader_epoch) return false;
     }
     return true;

@@ -57,11 +57,6 @@ void TransactionRouter::serve_checks(CheckLocally check_locally) {
       [this](const Requester& requester, TransactionCheck check) { look_up(requester, std::move(check)); });
 }
 
-const PartitionImage* TransactionRouter::find(const TopicPartition& partition) const {
-  const TopicImage* topic = broker_.image->find_topic(partition.topic);
-  return topic == nullptr ? nullptr : topic->find(partition.partition);
-}
-
 // --- Outgoing requests
 
 void TransactionRouter::send(BrokerId node, PeerMessage request, size_t partition_count,
@@ -80,7 +75,7 @@ void TransactionRouter::write_markers(const TransactionMarkers& markers, MarkerR
   const Markers::Marker marker = Markers::Marker::of(markers);
   std::map<BrokerId, WriteMarkersRequest> elsewhere;
   for (const TopicPartition& partition : markers.partitions) {
-    const PartitionImage* image = find(partition);
+    const PartitionImage* image = broker_.image->find_partition(partition.topic, partition.partition);
     if (image == nullptr || image->leader == kNoBroker || image->leader == broker_.self) {
       markers_->write(marker, partition,
                       [shared_reply, partition](ErrorCode error) { shared_reply->on_result(partition, error); });
@@ -152,7 +147,9 @@ void TransactionRouter::look_up(const Requester& leader, TransactionCheck check)
   const auto respond = [&peers = peers_, leader](const TransactionCheckResult& result) {
     peers.respond(leader, result);
   };
-  const auto is_unknown = [&](const TopicPartition& partition) { return find(partition) == nullptr; };
+  const auto is_unknown = [&](const TopicPartition& partition) {
+    return broker_.image->find_partition(partition.topic, partition.partition) == nullptr;
+  };
   if (check.adds && std::ranges::any_of(check.partitions, is_unknown))
     return respond(result_of(check.partitions.size(), ErrorCode::coordinator_not_available));
   check_locally_(std::move(check), respond);

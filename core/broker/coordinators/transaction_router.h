@@ -50,7 +50,6 @@ class TransactionRouter final : public MarkerChannel {
   void send_markers(BrokerId leader, WriteMarkersRequest request, const std::shared_ptr<MarkerReply>& shared_reply);
   void write(const Requester& coordinator, const WriteMarkersRequest& request);
   void look_up(const Requester& leader, TransactionCheck check);
-  [[nodiscard]] const PartitionImage* find(const TopicPartition& partition) const;
 
   const BrokerState& broker_;
   PeerRequests& peers_;

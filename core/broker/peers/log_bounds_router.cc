@@ -44,8 +44,7 @@ EndOffsetsResponse LogBoundsRouter::serve(const EndOffsetsRequest& request) {
 // so the log is loaded for the next request.
 std::pair<Offset, Offset> LogBoundsRouter::local_bounds(const EndOffsetsRequest::Partition& partition) {
   constexpr std::pair kUnknown{Offset(-1), Offset(-1)};
-  const TopicImage* topic = broker_.image->find_topic(partition.topic);
-  const PartitionImage* image = topic == nullptr ? nullptr : topic->find(partition.index);
+  const PartitionImage* image = broker_.image->find_partition(partition.topic, partition.index);
   if (image == nullptr || image->leader != broker_.self) return kUnknown;
   if (const Replica* replica = replicas_.table().peek({partition.topic, partition.index})) {
     const bool knows = replica->state() == ReplicaState::leading && replica->is_high_watermark_current();

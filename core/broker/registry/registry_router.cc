@@ -27,8 +27,7 @@ class DelayedSchemasTopic final : public DelayedOperation {
 // --- The topic
 
 const PartitionImage* RegistryRouter::partition() const {
-  const TopicImage* topic = broker_.image->find_topic(kSchemasTopic);
-  return topic == nullptr ? nullptr : topic->find(PartitionIndex(0));
+  return broker_.image->find_partition(kSchemasTopic, PartitionIndex(0));
 }
 
 void RegistryRouter::create_topic() {

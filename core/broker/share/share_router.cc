@@ -90,8 +90,7 @@ Instant ShareRouter::next_deadline() const {
 }
 
 const PartitionImage* ShareRouter::destination_of(const Request& request) const {
-  const TopicImage* topic = broker_.image->find_topic(request.topic);
-  return topic == nullptr ? nullptr : topic->find(request.partition);
+  return broker_.image->find_partition(request.topic, request.partition);
 }
 
 // Each attempt has a new number. The response to an earlier one may have a token that this one voids.

@@ -167,9 +167,7 @@ void ConsumerGroupProtocol::describe_group(
   using Response = wire::ConsumerGroupDescribeResponse;
   coordinator_.send<wire::ConsumerGroupDescribeRequest, Response>(
       [this](wire::ConsumerGroupDescribeRequest& request, wire::Arena& arena) {
-        const auto groups = arena.array<wire::String>(1);
-        groups[0] = std::string_view(coordinator_.options.group);
-        request.group_ids = groups;
+        request.group_ids = arena.single<wire::String>(std::string_view(coordinator_.options.group));
       },
       [done = std::move(done)](ErrorCode error, const Response& response) {
         if (error != ErrorCode::none || response.groups.size() != 1) return done(error, nullptr);

@@ -87,9 +87,7 @@ void LeaderSession::fetch(const Partitions& wanted, int32_t count_max, Duration 
   for (auto& [name, partition] : partitions_) {
     partition.is_wanted = wanted.contains(name);
     if (partition.is_wanted || !partition.sent.empty() || !std::exchange(partition.is_in_session, false)) continue;
-    const auto index = arena.array<int32_t>(1);
-    index[0] = name.partition.value();
-    forgotten.push_back({partition.topic_id, index});
+    forgotten.push_back({partition.topic_id, arena.single(name.partition.value())});
   }
   wire::ShareFetchRequest request;
   add_topics(request, arena, true);

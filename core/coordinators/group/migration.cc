@@ -88,30 +88,27 @@ GroupError GroupCoordinator::upgrade(const ClassicGroup& group) {
 bool GroupCoordinator::downgrade_without(std::string_view group, std::string_view leaving) {
   if (!context_.settings.downgrade_enabled || !consumers_.has_only_classic_members_except(group, leaving)) return false;
   std::vector<ClassicMember> members;
-  hard_state_.consumers.members.for_each_from(
-      MemberKeyView(group, {}), [&](const MemberKey& key, const ConsumerMember& was) {
-        if (key.group != group) return false;
-        if (key.member == leaving) return true;
-        ClassicMember& member = members.emplace_back();
-        member.id = key.member;
-        member.instance = was.instance;
-        member.client_id = was.client_id;
-        member.client_host = was.client_host;
-        member.rebalance_timeout = was.rebalance_timeout;
-        member.session_timeout = was.classic->session_timeout;
-        member.protocols = was.classic->protocols;
-        member.expires = now_ + member.session_timeout;
-        // Its target may lack partitions that it still owns. If the group is soon upgraded again, nobody else may get
-        // those.
-        const auto* current = hard_state_.consumers.assignments.find(key);
-        const auto subscription =
-            member.protocols.empty() ? std::nullopt : read_subscription(member.protocols[0].metadata, *context_.image);
-        if (current != nullptr) {
-          const Partitions has = union_of(current->assigned, current->revoking);
-          member.assignment = write_assignment(has, subscription ? subscription->version : int16_t{0}, *context_.image);
-        }
-        return true;
-      });
+  for_each_member(hard_state_.consumers.members, group, [&](const std::string& id, const ConsumerMember& was) {
+    if (id == leaving) return;
+    ClassicMember& member = members.emplace_back();
+    member.id = id;
+    member.instance = was.instance;
+    member.client_id = was.client_id;
+    member.client_host = was.client_host;
+    member.rebalance_timeout = was.rebalance_timeout;
+    member.session_timeout = was.classic->session_timeout;
+    member.protocols = was.classic->protocols;
+    member.expires = now_ + member.session_timeout;
+    // Its target may lack partitions that it still owns. If the group is soon upgraded again, nobody else may get
+    // those.
+    const auto* current = hard_state_.consumers.assignments.find(MemberKeyView(group, id));
+    const auto subscription =
+        member.protocols.empty() ? std::nullopt : read_subscription(member.protocols[0].metadata, *context_.image);
+    if (current != nullptr) {
+      const Partitions has = union_of(current->assigned, current->revoking);
+      member.assignment = write_assignment(has, subscription ? subscription->version : int16_t{0}, *context_.image);
+    }
+  });
   // Members know this epoch. Removals may have raised the group's own since, and they would be fenced by that.
   const int32_t epoch = hard_state_.consumers.target_metadata.find(group)->epoch;
   std::optional<ClassicGroup> made = ClassicGroup::of_members(std::string(group), epoch, std::move(members), wall_);

@@ -25,10 +25,4 @@ std::string_view topic_name_error_message(TopicNameError error) {
   OTTLA_UNREACHABLE("a topic name fault without a text");
 }
 
-bool topic_names_collide(std::string_view a, std::string_view b) {
-  const auto metric_letter = [](char c) { return c == '.' ? '_' : c; };
-  return a != b && std::equal(a.begin(), a.end(), b.begin(), b.end(),
-                              [&](char x, char y) { return metric_letter(x) == metric_letter(y); });
-}
-
 }  // namespace ottla

@@ -19,10 +19,6 @@ constexpr bool is_topic_name_character(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' || c == '_' || c == '-';
 }
 
-// Whether two different names would give metrics the same name, because they differ only in '.' and '_'. Kafka refuses
-// to create the second such topic.
-bool topic_names_collide(std::string_view a, std::string_view b);
-
 // Internal topics, in which the cluster keeps groups, offsets, transactions, schemas and the audit log. Clients see that
 // they are internal. They cannot create them, and write to them only through coordinators.
 inline constexpr std::string_view kMetadataTopic = "__cluster_metadata";  // only a log; no image has it as a topic

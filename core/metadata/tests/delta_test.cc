@@ -84,7 +84,6 @@ TEST(MetadataDelta, reports_exactly_what_changed) {
   EXPECT_EQ(delta.configs()[0].name, "topic-00002");
   EXPECT_TRUE(delta.brokers().empty());
   EXPECT_FALSE(delta.features_changed());
-  EXPECT_FALSE(delta.producer_ids_changed());
   EXPECT_EQ(delta.after()->epoch(), LeaderEpoch(3));
   EXPECT_EQ(delta.after()->end(), image->end() + static_cast<int64_t>(records.size()));
 }

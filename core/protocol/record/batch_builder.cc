@@ -147,9 +147,6 @@ BytesView BatchBuilder::finish() {
     if (compressor == nullptr) compressor = make_compressor(options_.compression);
     compressor->compress(plain_.view(), options_.compression_level, *out_);
 
-    const size_t compressed = out_->size() - start_ - kHeaderSize;
-    const auto ratio = static_cast<uint32_t>(std::min<size_t>(compressed * 1000 / plain_.size(), 2000));
-    compressed_per_mille_[codec] = (compressed_per_mille_[codec] * 7 + ratio + 7) / 8;
     if (plain_.capacity() > limits::kScratchRetainedSizeMax) plain_ = BytesBuffer();
   }
   const size_t size = out_->size() - start_;
@@ -182,12 +179,6 @@ void BatchBuilder::write_header(uint8_t* to) const {
 size_t BatchBuilder::uncompressed_size() const {
   OTTLA_ASSERT(out_ != nullptr);
   return out_->size() - start_ + plain_.size();
-}
-
-size_t BatchBuilder::estimated_size() const {
-  OTTLA_ASSERT(out_ != nullptr);
-  const uint64_t ratio = compressed_per_mille_[static_cast<size_t>(options_.compression)];
-  return out_->size() - start_ + plain_.size() * ratio / 1000;
 }
 
 [[gnu::flatten]] size_t BatchBuilder::record_size_max(const RecordToAppend& record) {

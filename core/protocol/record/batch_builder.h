@@ -70,9 +70,6 @@ class BatchBuilder {
   [[nodiscard]] Offset next_offset() const { return options_.base_offset + next_offset_delta_; }
   // The exact size of the batch if it were not compressed.
   [[nodiscard]] size_t uncompressed_size() const;
-  // The size that finish() will probably write, judged by how well this builder's last batches compressed with the
-  // codec.
-  [[nodiscard]] size_t estimated_size() const;
   // The most that this record can add to uncompressed_size().
   static size_t record_size_max(const RecordToAppend& record);
 
@@ -86,7 +83,6 @@ class BatchBuilder {
   size_t start_ = 0;            // where the batch begins in out_
   BytesBuffer plain_;           // records that are to be compressed
   std::unique_ptr<Compressor> compressors_[kCompressionTypeCount];
-  uint32_t compressed_per_mille_[kCompressionTypeCount] = {1000, 1000, 1000, 1000, 1000};
 
   int32_t record_count_ = 0;
   int64_t next_offset_delta_ = 0;

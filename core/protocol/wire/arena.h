@@ -62,6 +62,11 @@ class Arena {
     *made = value;
     return made;
   }
+  // For an Array with one element.
+  template <class T>
+  std::span<T> single(const T& value = {}) {
+    return {make(value), 1};
+  }
   String copy(std::string_view text) {
     char* to = static_cast<char*>(allocate(text.size()));
     std::copy(text.begin(), text.end(), to);

@@ -229,8 +229,7 @@ AutoBalancer::StuckMoves AutoBalancer::find_stuck_moves(const MetadataImage& ima
 std::vector<PlannedMove> AutoBalancer::take_planned_moves(const MetadataImage& image) {
   std::vector<PlannedMove> moves;
   for (; !planned_.empty() && moves.size() < kMovesAtOnceMax; planned_.pop_front()) {
-    const TopicImage* topic = image.find_topic(planned_.front().topic);
-    const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(planned_.front().index);
+    const PartitionImage* partition = image.find_partition(planned_.front().topic, planned_.front().index);
     if (partition == nullptr || partition->is_pinned || partition->leader == kNoBroker ||
         !std::ranges::equal(partition->replicas(), planned_.front().from)) {
       planned_.clear();

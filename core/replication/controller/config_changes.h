@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "core/replication/controller/operation.h"
 
@@ -24,6 +25,27 @@ ApiError check_changes(const Operation& operation, const ConfigResource& resourc
 // Brokers write dead letters in the name of the client that has named their topic, or has turned copies on. Checks its
 // permissions if the valid `changes` do either, and adds its identity to them (core/access/dead_letter_owner.h).
 ApiError authorize_dead_letters(Operation& operation, const ConfigResource& resource, ConfigChanges& changes);
+
+// Calls alter(operation, resource) for each resource of an AlterConfigs or IncrementalAlterConfigs request.
+template <class Response, class Request, class Alter>
+Response alter_each_resource(Operation& operation, const Request& request, Alter alter) {
+  std::map<std::pair<int8_t, std::string_view>, int> occurrences;
+  for (const auto& requested : request.resources) ++occurrences[{requested.resource_type, requested.resource_name}];
+  const auto results = operation.arena.array<typename Response::Resource>(request.resources.size());
+  for (size_t index = 0; index < results.size(); ++index) {
+    const auto& requested = request.resources[index];
+    results[index].resource_type = requested.resource_type;
+    results[index].resource_name = requested.resource_name;
+    const ApiError error = occurrences[{requested.resource_type, requested.resource_name}] > 1
+                               ? ApiError{ErrorCode::invalid_request, "The request names the resource more than once."}
+                               : alter(operation, requested);
+    error.write_to(results[index], operation);
+  }
+  if (request.validate_only) operation.records.truncate(0);
+  Response response;
+  response.responses = results;
+  return response;
+}
 
 // Adds a record for each setting that really changes.
 void add_changes(Operation& operation, const ConfigResource& resource, const ConfigChanges& changes);

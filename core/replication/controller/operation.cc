@@ -11,21 +11,6 @@ namespace ottla {
 
 namespace {
 
-using operations::alter_client_quotas;
-using operations::alter_configs;
-using operations::alter_partition_reassignments;
-using operations::alter_scram_credentials;
-using operations::create_acls;
-using operations::create_partitions;
-using operations::create_topics;
-using operations::delete_acls;
-using operations::delete_topics;
-using operations::elect_leaders;
-using operations::incremental_alter_configs;
-using operations::unregister_broker;
-using operations::unregister_controller;
-using operations::update_features;
-
 void refuse(ControllerResponse& response, ErrorCode code, std::string message) {
   response.error = code;
   response.message = std::move(message);
@@ -56,7 +41,7 @@ void run_deletion(Operation& operation, const ForwardedRequest& forwarded, Contr
   if (operation.progress.is_continued) {
     response.body = operation.progress.response_body;
   } else {
-    run(operation, delete_topics, forwarded, response);
+    run(operation, operations::delete_topics, forwarded, response);
     operation.progress.response_body = response.body;
   }
   if (response.error == ErrorCode::none) operations::remove_topics(operation);
@@ -73,20 +58,20 @@ void run_forwarded(Operation& operation, const ForwardedRequest& forwarded, Cont
                   "Cluster authorization failed. This needs permission to ALTER the cluster.");
   }
   switch (forwarded.api_key) {
-    case 19: return run(operation, create_topics, forwarded, response);
+    case 19: return run(operation, operations::create_topics, forwarded, response);
     case 20: return run_deletion(operation, forwarded, response);
-    case 30: return run(operation, create_acls, forwarded, response);
-    case 31: return run(operation, delete_acls, forwarded, response);
-    case 33: return run(operation, alter_configs, forwarded, response);
-    case 37: return run(operation, create_partitions, forwarded, response);
-    case 43: return run(operation, elect_leaders, forwarded, response);
-    case 44: return run(operation, incremental_alter_configs, forwarded, response);
-    case 45: return run(operation, alter_partition_reassignments, forwarded, response);
-    case 49: return run(operation, alter_client_quotas, forwarded, response);
-    case 51: return run(operation, alter_scram_credentials, forwarded, response);
-    case 57: return run(operation, update_features, forwarded, response);
-    case 64: return run(operation, unregister_broker, forwarded, response);
-    case 94: return run(operation, unregister_controller, forwarded, response);
+    case 30: return run(operation, operations::create_acls, forwarded, response);
+    case 31: return run(operation, operations::delete_acls, forwarded, response);
+    case 33: return run(operation, operations::alter_configs, forwarded, response);
+    case 37: return run(operation, operations::create_partitions, forwarded, response);
+    case 43: return run(operation, operations::elect_leaders, forwarded, response);
+    case 44: return run(operation, operations::incremental_alter_configs, forwarded, response);
+    case 45: return run(operation, operations::alter_partition_reassignments, forwarded, response);
+    case 49: return run(operation, operations::alter_client_quotas, forwarded, response);
+    case 51: return run(operation, operations::alter_scram_credentials, forwarded, response);
+    case 57: return run(operation, operations::update_features, forwarded, response);
+    case 64: return run(operation, operations::unregister_broker, forwarded, response);
+    case 94: return run(operation, operations::unregister_controller, forwarded, response);
     default: return refuse(response, ErrorCode::unsupported_version, "The controller does not handle this request.");
   }
 }

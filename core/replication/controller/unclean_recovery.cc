@@ -55,8 +55,7 @@ const UncleanRecovery::Partition* UncleanRecovery::find(const TopicId& topic, Pa
 
 void UncleanRecovery::prune(const MetadataImage& image) {
   std::erase_if(partitions_, [&](const auto& each) {
-    const TopicImage* topic = image.find_topic(each.first.first);
-    const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(each.first.second);
+    const PartitionImage* partition = image.find_partition(each.first.first, each.first.second);
     return partition == nullptr || !needs_unclean_recovery(*partition) ||
            partition->leader_epoch != each.second.leader_epoch;
   });

@@ -6,7 +6,7 @@ namespace ottla::sim {
 
 namespace {
 
-// Brokers and clients have no API for inspection, so that nobody else comes to depend on their parts. An explicit
+// Brokers have no API for inspection, so that nobody else comes to depend on their parts. An explicit
 // instantiation may name private members, and keeps that access within this file.
 template <auto kMember>
 struct BrokerAccess {
@@ -14,13 +14,6 @@ struct BrokerAccess {
 };
 template struct BrokerAccess<&Broker::parts_>;
 auto& parts_of(const Broker& broker);
-
-template <auto kMember>
-struct MemberAccess {
-  friend const auto& places_of(const GroupConsumer& member) { return member.*kMember; }
-};
-template struct MemberAccess<&GroupConsumer::partitions_>;
-const auto& places_of(const GroupConsumer& member);
 
 }  // namespace
 
@@ -50,10 +43,6 @@ const TransactionCoordinator* BrokerView::transactions() const {
     if (shard.coordinator != nullptr) return shard.coordinator;
   }
   return nullptr;
-}
-
-bool has_partition(const GroupConsumer& member, const TopicPartition& partition) {
-  return places_of(member).contains(partition);
 }
 
 }  // namespace ottla::sim

@@ -1,4 +1,4 @@
-// Read-only access to the internals of a broker and of a group member, so that a lab can explain what they do and why.
+// Read-only access to the internals of a broker, so that a lab can explain what it does and why.
 //
 // All pointers are valid until the broker's next turn. They are null if this broker has no such thing in use.
 #pragma once
@@ -7,7 +7,6 @@
 #include <string_view>
 
 #include "core/broker/broker.h"
-#include "core/client/consumer/group_consumer.h"
 #include "core/coordinators/group/group_coordinator.h"
 #include "core/coordinators/transaction/transaction_coordinator.h"
 #include "core/replication/replica/replica.h"
@@ -29,8 +28,5 @@ class BrokerView {
  private:
   const Broker& broker_;
 };
-
-// Whether the member owns the partition at this moment.
-bool has_partition(const GroupConsumer& member, const TopicPartition& partition);
 
 }  // namespace ottla::sim

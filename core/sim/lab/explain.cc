@@ -161,7 +161,7 @@ std::string explain_member(LabWorld& world, const LabMember& member, const Group
   std::vector<TopicPartition> own;
   const std::vector<TopicPartition> all = group.partitions();
   std::ranges::copy_if(all, std::back_inserter(own),
-                       [&](const TopicPartition& partition) { return has_partition(*member.consumer(), partition); });
+                       [&](const TopicPartition& partition) { return member.consumer()->owns(partition); });
   if (own.empty()) {
     const size_t members = group.members().size();
     if (members > all.size()) {

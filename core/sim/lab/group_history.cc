@@ -25,7 +25,7 @@ const LabMember* GroupHistory::owner(const TopicPartition& partition) const {
   const LabMember* paused_owner = nullptr;
   for (const auto& member : members_) {
     if (member->membership().group != group_ || member->consumer() == nullptr) continue;
-    if (!has_partition(*member->consumer(), partition)) continue;
+    if (!member->consumer()->owns(partition)) continue;
     if (member->state() == LabMember::State::running) return member.get();
     paused_owner = member.get();
   }
@@ -41,11 +41,8 @@ std::vector<std::string> GroupHistory::members() const {
   std::vector<std::string> found;
   const GroupCoordinator* group = coordinator();
   if (group == nullptr) return found;
-  group->hard_state().consumers.members.for_each_from(MemberKeyView(group_, ""),
-                                                      [&](const MemberKey& key, const auto& member) {
-                                                        if (key.group == group_) found.push_back(member.client_id);
-                                                        return key.group == group_;
-                                                      });
+  for_each_member(group->hard_state().consumers.members, group_,
+                  [&](const std::string&, const ConsumerMember& member) { found.push_back(member.client_id); });
   const ClassicGroup* classic = group->classic_group(group_);
   if (classic == nullptr) return found;
   for (const auto& [id, member] : classic->members) found.push_back(member.client_id);

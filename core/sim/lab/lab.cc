@@ -46,9 +46,9 @@ std::span<const Lab::Entry<Lab::Command>> Lab::commands() {
       {"run", &Lab::run},
       {"kill", &Lab::kill},
       {"power-cut", &Lab::cut_power},
-      {"restart", &Lab::restart},
+      {"restart", &Lab::start},
       {"pause", &Lab::pause},
-      {"resume", &Lab::resume},
+      {"resume", &Lab::start},
       {"cut", &Lab::cut},
       {"heal", &Lab::heal},
       {"slow", &Lab::slow},
@@ -319,19 +319,16 @@ void Lab::create_coordinator_topics() {
           image != nullptr && image->partitions[0].isr().size() == image->partitions[0].replicas().size();
       if (*is_ready && is_fully_replicated) return true;
       if (std::exchange(*in_flight, true)) return false;
-      admin().client().admin().call<wire::FindCoordinatorRequest, wire::FindCoordinatorResponse>(
+      admin().call<wire::FindCoordinatorRequest, wire::FindCoordinatorResponse>(
           Duration::from_s(10),
-          [type](wire::FindCoordinatorRequest& request, wire::Arena& arena, wire::Version) {
-            const auto keys = arena.array<wire::String>(1);
-            keys[0] = "any";
-            request.coordinator_keys = keys;
+          [type](wire::FindCoordinatorRequest& request, wire::Arena& arena) {
+            request.coordinator_keys = arena.single<wire::String>("any");
             request.key_type = type;
           },
           [is_ready, in_flight](ErrorCode error, const wire::FindCoordinatorResponse& response) {
             *is_ready = error == ErrorCode::none && response.coordinators[0].error_code == 0;
             *in_flight = *is_ready;
           });
-      admin().wakeup();
       return false;
     });
   }
@@ -416,9 +413,6 @@ LabResult<std::string> Lab::change(Step& step, LabWorld::NodeState state) {
   sample_histories();
   return std::string();
 }
-
-LabResult<std::string> Lab::restart(Step& step) { return change(step, LabWorld::NodeState::running); }
-LabResult<std::string> Lab::resume(Step& step) { return change(step, LabWorld::NodeState::running); }
 
 LabResult<std::string> Lab::cut(Step& step, bool is_cut) {
   const auto [first, second] = link(step);

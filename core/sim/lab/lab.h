@@ -86,8 +86,7 @@ class Lab {
   LabResult<std::string> kill(Step& step) { return change(step, LabWorld::NodeState::killed); }
   LabResult<std::string> cut_power(Step& step) { return change(step, LabWorld::NodeState::lost_power); }
   LabResult<std::string> pause(Step& step) { return change(step, LabWorld::NodeState::paused); }
-  LabResult<std::string> restart(Step& step);
-  LabResult<std::string> resume(Step& step);
+  LabResult<std::string> start(Step& step) { return change(step, LabWorld::NodeState::running); }
   LabResult<std::string> cut(Step& step, bool is_cut);
   LabResult<std::string> cut(Step& step) { return cut(step, true); }
   LabResult<std::string> heal(Step& step) { return cut(step, false); }

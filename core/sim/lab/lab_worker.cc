@@ -124,7 +124,7 @@ void LabWorker::schedule(Process& process, Phase next) {
 
 void LabWorker::read(Process& process) {
   std::deque<ProcessedRecord>& waiting = process.waiting;
-  if (!waiting.empty() && !has_partition(*process.consumer, waiting.front().partition)) waiting.clear();
+  if (!waiting.empty() && !process.consumer->owns(waiting.front().partition)) waiting.clear();
   GroupConsumer::PollResult taken;
   while (waiting.empty()) {
     if (!process.consumer->poll(taken)) return;

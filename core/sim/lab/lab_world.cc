@@ -143,8 +143,7 @@ const ImagePtr& LabWorld::image() {
 }
 
 const Broker* LabWorld::leader_of(const TopicPartition& partition) {
-  const TopicImage* topic = image()->find_topic(partition.topic);
-  const PartitionImage* found = topic == nullptr ? nullptr : topic->find(partition.partition);
+  const PartitionImage* found = image()->find_partition(partition.topic, partition.partition);
   if (found == nullptr || found->leader == kNoBroker || !machine(found->leader).ready()) return nullptr;
   return &machine(found->leader).broker();
 }

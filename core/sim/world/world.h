@@ -33,6 +33,17 @@ class SimClient {
 
   Client& client() { return client_; }
   void wakeup();
+  // Sends a request as ClientAdmin::call() does, and wakes the client. build(request, arena) fills in the request.
+  template <class Request, class Response>
+  void call(Duration timeout, std::function<void(Request&, wire::Arena&)> build,
+            std::function<void(ErrorCode, const Response&)> done, wire::Version highest = wire::kVersionLast,
+            ClientTarget to = {}) {
+    client_.admin().call<Request, Response>(
+        timeout,
+        [build = std::move(build)](Request& request, wire::Arena& arena, wire::Version) { build(request, arena); },
+        std::move(done), highest, std::move(to));
+    wakeup();
+  }
   std::function<void()> on_turn;
   // Pauses the client: it reads nothing and sends nothing.
   void pause(Duration duration);

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/coordinators/group/state/group_records.h"
+#include "core/coordinators/group/state/wire_values.h"
 #include "core/foundation/model/limits.h"
 #include "core/protocol/wire/codec.h"
 #include "core/protocol/wire/internal_records.h"
@@ -32,9 +34,7 @@ Partitions partitions_of(const Topics& topics, const MetadataImage& image) {
     if (topic == nullptr) continue;
     for (const int32_t index : named.partitions) partitions.push_back({topic->id, PartitionIndex(index)});
   }
-  std::sort(partitions.begin(), partitions.end());
-  partitions.erase(std::unique(partitions.begin(), partitions.end()), partitions.end());
-  return partitions;
+  return as_set(std::move(partitions));
 }
 
 }  // namespace
@@ -45,10 +45,7 @@ std::optional<Subscription> read_subscription(std::string_view bytes, const Meta
   const auto version = read(bytes, arena, received);
   if (!version || received.topics.size() > limits::kMemberTopicsMax) return std::nullopt;
   Subscription subscription;
-  for (const wire::String& topic : received.topics) subscription.topics.emplace_back(topic.view());
-  std::sort(subscription.topics.begin(), subscription.topics.end());
-  subscription.topics.erase(std::unique(subscription.topics.begin(), subscription.topics.end()),
-                            subscription.topics.end());
+  subscription.topics = as_set(read_strings(received.topics));
   subscription.owned = partitions_of(received.owned_partitions, image);
   if (!received.rack_id.or_empty().empty()) subscription.rack = std::string(received.rack_id->view());
   subscription.version = *version;
@@ -88,9 +85,7 @@ std::string write_assignment(const Partitions& partitions, int16_t version, cons
   Message message;
   message.assigned_partitions = topics;
   BytesBuffer out;
-  wire::write_record_prefix(wire::message_of<Message>(), version, out);
-  const auto written = wire::encode(message, version, out);
-  OTTLA_ASSERT(written.ok());
+  append_record_part(message, version, out);
   return std::string(out.view().text());
 }
 

@@ -77,17 +77,13 @@ ErrorCode ConsumerGroups::apply_classic_join(const wire::JoinGroupRequest& reque
 // The member must have a protocol that every other classic member supports too.
 bool ConsumerGroups::supports_protocols(std::string_view group, const wire::JoinGroupRequest& request) const {
   if (request.protocol_type != "consumer") return false;
-  return std::any_of(request.protocols.begin(), request.protocols.end(), [&](const auto& offered) {
-    bool all = true;
-    state_.members.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& member) {
-      if (key.group != group) return false;
-      if (!member.classic || key.member == request.member_id.view()) return true;
-      const auto& protocols = member.classic->protocols;
-      all = std::any_of(protocols.begin(), protocols.end(),
-                        [&](const auto& protocol) { return protocol.name == offered.name.view(); });
-      return all;
-    });
-    return all;
+  return std::ranges::any_of(request.protocols, [&](const auto& offered) {
+    const auto lacks_it = [&](const std::string& id, const ConsumerMember& member) {
+      return member.classic && id != request.member_id.view() &&
+             std::ranges::count(member.classic->protocols, offered.name.view(),
+                                &ClassicMemberMetadata::Protocol::name) == 0;
+    };
+    return find_member_if(state_.members, group, lacks_it) == nullptr;
   });
 }
 

@@ -36,8 +36,7 @@ class AssignorInput {
         if (found != by_name_.end()) spec.topics.emplace_back(found->second);
       }
     }
-    std::sort(spec.topics.begin(), spec.topics.end());
-    spec.topics.erase(std::unique(spec.topics.begin(), spec.topics.end()), spec.topics.end());
+    spec.topics = as_set(std::move(spec.topics));
     for (const AssignedPartition& partition : owned) {
       const auto index = index_by_id_.find(partition.topic);
       if (index != index_by_id_.end()) spec.owned.push_back({assignor::TopicIndex(index->second), partition.partition});

@@ -163,9 +163,7 @@ void CommittedOffsets::fetch_all(std::string_view group, bool require_stable, bo
   std::vector<wire::OffsetFetchResponse::Partition> partitions;
   const auto end_topic = [&] {
     if (partitions.empty()) return;
-    const auto kept = arena.array<wire::OffsetFetchResponse::Partition>(partitions.size());
-    std::copy(partitions.begin(), partitions.end(), kept.begin());
-    topics.back().partitions = kept;
+    topics.back().partitions = arena.copy_array(partitions);
     partitions.clear();
   };
   std::set<OffsetKeyView, OffsetKeyLess> keys;
@@ -187,9 +185,7 @@ void CommittedOffsets::fetch_all(std::string_view group, bool require_stable, bo
     fetch_partition(key, require_stable, marks_copies, partitions.emplace_back());
   }
   end_topic();
-  const auto kept = arena.array<wire::OffsetFetchResponse::Topic>(topics.size());
-  std::copy(topics.begin(), topics.end(), kept.begin());
-  out.topics = kept;
+  out.topics = arena.copy_array(topics);
 }
 
 // --- Deletion: by OffsetDelete, by expiration, with the topic or with the group

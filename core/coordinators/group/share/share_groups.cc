@@ -77,7 +77,7 @@ std::span<Topic> ShareGroups::assignment_of(const MemberKeyView& key, wire::Aren
     if (image == nullptr) continue;
     Topic& topic = topics[count++];
     topic.topic_id = image->id;
-    fill_array(topic.partitions, partitions_of(key, *image), arena, [](int32_t& out, int32_t index) { out = index; });
+    topic.partitions = arena.copy_array(partitions_of(key, *image));
     if constexpr (requires { topic.topic_name; }) topic.topic_name = std::string_view(name);
   }
   return topics.first(count);

@@ -59,15 +59,10 @@ bool GroupState::replay(const ReplayedRecord& record, wire::Arena& arena) {
   arena.reset();
   const auto key = wire::parse_record_envelope(wire::RecordFamily::group_key, record.key);
   if (!key.ok()) return false;
-  if (const auto group = decode_as<wire::GroupMetadataKey>(*key, arena)) {
-    if (!record.value) {
-      classic.erase(group->group.view());
-      return true;
-    }
-    const auto value = decode_value<wire::GroupMetadataValue>(*record.value, arena);
-    if (value) classic.set(group->group.view(), group_of(*value));
-    return value.has_value();
-  }
+  const auto by_group = [](const wire::GroupMetadataKey& of) { return of.group.view(); };
+  if (const auto replayed = replay_kind<wire::GroupMetadataKey, wire::GroupMetadataValue>(*key, record, arena, classic,
+                                                                                          by_group, group_of))
+    return *replayed;
   const auto commit = decode_as<wire::OffsetCommitKey>(*key, arena);
   if (!commit) return shares.replay(*key, record, arena) || replay_reconciling(*key, record, arena);
   const OffsetKeyView at(commit->group, commit->topic, PartitionIndex(commit->partition));

@@ -86,9 +86,7 @@ auto input_lists(const Tasks& tasks, TaskRole role, const Topology& topology, co
       if (end != list.partitions.begin()) found.push_back({name, std::span(list.partitions.begin(), end)});
     }
   }
-  const auto lists = arena.array<Response::TopicPartition>(found.size());
-  std::ranges::copy(found, lists.begin());
-  return lists;
+  return arena.copy_array(found);
 }
 
 }  // namespace

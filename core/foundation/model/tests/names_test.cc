@@ -26,14 +26,6 @@ TEST(TopicName, follows_kafkas_rules) {
   EXPECT_EQ(topic_name_error_message(TopicNameError::too_long), "is longer than 249 characters");
 }
 
-TEST(TopicName, collides_with_names_that_give_metrics_the_same_name) {
-  EXPECT_TRUE(topic_names_collide("a.b", "a_b"));
-  EXPECT_TRUE(topic_names_collide("a_b.c", "a.b_c"));
-  EXPECT_FALSE(topic_names_collide("a.b", "a.b"));
-  EXPECT_FALSE(topic_names_collide("a.b", "a-b"));
-  EXPECT_FALSE(topic_names_collide("a.b", "a_b_"));
-}
-
 TEST(TopicName, internal_topics_are_known_by_name) {
   for (const char* name :
        {"__consumer_offsets", "__transaction_state", "__share_group_state", "__schemas", "__audit_log"}) {

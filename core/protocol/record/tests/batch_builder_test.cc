@@ -111,26 +111,6 @@ TEST(BatchBuilder, an_abandoned_batch_leaves_no_bytes) {
   }
 }
 
-TEST(BatchBuilder, estimates_the_size_from_earlier_batches) {
-  BatchBuilder builder;
-  const std::string value(1000, 'v');
-  size_t estimated = 0;
-  size_t written = 0;
-  for (int batch = 0; batch < 40; ++batch) {
-    BytesBuffer out;
-    builder.start({.compression = CompressionType::zstd}, out);
-    for (int i = 0; i < 100; ++i) builder.append({.timestamp = Timestamp::from_ms(i), .value = BytesView::of(value)});
-    estimated = builder.estimated_size();
-    EXPECT_GE(builder.uncompressed_size(), 100'000U);
-    written = builder.finish().size();
-    if (batch == 0) {
-      EXPECT_GE(estimated, 100'000U) << "nothing is known yet: as if nothing compressed";
-    }
-  }
-  EXPECT_GE(estimated, written);
-  EXPECT_LE(estimated, written + 2000);
-}
-
 TEST(BatchBuilder, bounds_the_size_of_a_record_before_it_is_appended) {
   Prng prng(23);
   BatchBuilder builder;

@@ -1,6 +1,5 @@
 // AlterConfigs: sets the settings that the request names, and returns all others of the resource to their defaults, but
 // for those that the whole cluster needs.
-#include <map>
 
 #include "core/replication/controller/config_changes.h"
 #include "core/replication/controller/operations/operations.h"
@@ -10,7 +9,6 @@ namespace ottla::operations {
 namespace {
 
 using AlterResource = wire::AlterConfigsRequest::Resource;
-using AlterResourceResult = wire::AlterConfigsResponse::Resource;
 
 ApiError replace_configs(Operation& operation, const AlterResource& requested) {
   ConfigChanges changes;
@@ -42,23 +40,7 @@ ApiError replace_configs(Operation& operation, const AlterResource& requested) {
 }  // namespace
 
 wire::AlterConfigsResponse alter_configs(Operation& operation, const wire::AlterConfigsRequest& request) {
-  std::map<std::pair<int8_t, std::string_view>, int> occurrences;
-  for (const AlterResource& requested : request.resources)
-    ++occurrences[{requested.resource_type, requested.resource_name}];
-  const std::span<AlterResourceResult> results = operation.arena.array<AlterResourceResult>(request.resources.size());
-  for (size_t index = 0; index < results.size(); ++index) {
-    const AlterResource& requested = request.resources[index];
-    results[index].resource_type = requested.resource_type;
-    results[index].resource_name = requested.resource_name;
-    const ApiError error = occurrences[{requested.resource_type, requested.resource_name}] > 1
-                               ? ApiError{ErrorCode::invalid_request, "The request names the resource more than once."}
-                               : replace_configs(operation, requested);
-    error.write_to(results[index], operation);
-  }
-  if (request.validate_only) operation.records.truncate(0);
-  wire::AlterConfigsResponse response;
-  response.responses = results;
-  return response;
+  return alter_each_resource<wire::AlterConfigsResponse>(operation, request, replace_configs);
 }
 
 }  // namespace ottla::operations

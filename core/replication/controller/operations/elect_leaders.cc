@@ -79,10 +79,8 @@ class Election {
     const std::span<ElectionResult> topics = operation_.arena.array<ElectionResult>(results_.size());
     size_t at = 0;
     for (const auto& [name, partitions] : results_) {
-      const auto stored = operation_.arena.array<PartitionResult>(partitions.size());
-      std::copy(partitions.begin(), partitions.end(), stored.begin());
       topics[at].topic = operation_.text(name);
-      topics[at++].partition_result = stored;
+      topics[at++].partition_result = operation_.arena.copy_array(partitions);
     }
     return topics;
   }

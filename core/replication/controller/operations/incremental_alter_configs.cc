@@ -12,7 +12,6 @@ namespace ottla::operations {
 namespace {
 
 using IncrementalResource = wire::IncrementalAlterConfigsRequest::Resource;
-using IncrementalResourceResult = wire::IncrementalAlterConfigsResponse::Resource;
 enum : int8_t { kSet = 0, kDelete = 1, kAppend = 2, kSubtract = 3 };
 
 std::vector<std::string> split_list(std::string_view list) {
@@ -91,24 +90,7 @@ ApiError alter_incrementally(Operation& operation, const IncrementalResource& re
 
 wire::IncrementalAlterConfigsResponse incremental_alter_configs(Operation& operation,
                                                                 const wire::IncrementalAlterConfigsRequest& request) {
-  std::map<std::pair<int8_t, std::string_view>, int> occurrences;
-  for (const IncrementalResource& requested : request.resources)
-    ++occurrences[{requested.resource_type, requested.resource_name}];
-  const std::span<IncrementalResourceResult> results =
-      operation.arena.array<IncrementalResourceResult>(request.resources.size());
-  for (size_t index = 0; index < results.size(); ++index) {
-    const IncrementalResource& requested = request.resources[index];
-    results[index].resource_type = requested.resource_type;
-    results[index].resource_name = requested.resource_name;
-    const ApiError error = occurrences[{requested.resource_type, requested.resource_name}] > 1
-                               ? ApiError{ErrorCode::invalid_request, "The request names the resource more than once."}
-                               : alter_incrementally(operation, requested);
-    error.write_to(results[index], operation);
-  }
-  if (request.validate_only) operation.records.truncate(0);
-  wire::IncrementalAlterConfigsResponse response;
-  response.responses = results;
-  return response;
+  return alter_each_resource<wire::IncrementalAlterConfigsResponse>(operation, request, alter_incrementally);
 }
 
 }  // namespace ottla::operations

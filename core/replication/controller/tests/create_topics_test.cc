@@ -150,6 +150,7 @@ TEST_F(CreateTopics, names_that_differ_only_in_case_collide_only_if_the_disk_ign
 }
 
 TEST_F(CreateTopics, finds_the_same_collisions_as_a_search_of_all_topics) {
+  const auto metric_letter = [](char c) { return c == '.' ? '_' : c; };
   Prng prng(11);
   std::vector<std::string> names;
   for (int number = 0; number < 300; ++number) {
@@ -158,7 +159,8 @@ TEST_F(CreateTopics, finds_the_same_collisions_as_a_search_of_all_topics) {
     if (name == "." || name == "..") continue;
     ErrorCode expected = ErrorCode::none;
     for (const std::string& other : names) {
-      if (topic_names_collide(name, other)) expected = ErrorCode::invalid_topic_exception;
+      if (std::ranges::equal(name, other, {}, metric_letter, metric_letter))
+        expected = ErrorCode::invalid_topic_exception;
     }
     if (std::find(names.begin(), names.end(), name) != names.end()) expected = ErrorCode::topic_already_exists;
     EXPECT_EQ(error_of(topic_of(name)), expected) << name;

@@ -11,9 +11,9 @@ namespace {
 // Returns whether the creation of the ACL was acknowledged.
 bool deny_reading(World& world, SimClient& client, const std::string& topic) {
   const auto result = std::make_shared<std::optional<bool>>();
-  client.client().admin().call<wire::CreateAclsRequest, wire::CreateAclsResponse>(
+  client.call<wire::CreateAclsRequest, wire::CreateAclsResponse>(
       Duration::from_s(5),
-      [topic](wire::CreateAclsRequest& request, wire::Arena& arena, wire::Version) {
+      [topic](wire::CreateAclsRequest& request, wire::Arena& arena) {
         const auto rules = arena.array<wire::CreateAclsRequest::Creation>(1);
         rules[0].resource_type = static_cast<int8_t>(ResourceType::topic);
         rules[0].resource_name = arena.copy(topic);
@@ -26,7 +26,6 @@ bool deny_reading(World& world, SimClient& client, const std::string& topic) {
       [result](ErrorCode error, const wire::CreateAclsResponse& response) {
         *result = error == ErrorCode::none && response.results[0].error_code == 0;
       });
-  client.wakeup();
   return world.run_until([&] { return result->has_value(); }, Duration::from_s(60)) && **result;
 }
 

@@ -132,12 +132,12 @@ TEST_F(ThreeNodes, add_and_remove_voters_on_request) {
     client.wakeup();  // it was idle, and its request gets a deadline by its own clock
     world_->run(Duration::from_ms(1));
     bool done = false;
-    client.client().admin().call<Describe, Described>(
+    client.call<Describe, Described>(
         Duration::from_s(10),
-        [](Describe& request, wire::Arena& arena, wire::Version) {
+        [](Describe& request, wire::Arena& arena) {
           const auto topics = arena.array<Describe::Topic>(1);
           topics[0].topic_name = "__cluster_metadata";
-          topics[0].partitions = std::span(arena.make<Describe::Partition>(), 1);
+          topics[0].partitions = arena.single<Describe::Partition>();
           request.topics = topics;
         },
         [&](ErrorCode error, const Described& response) {
@@ -156,14 +156,13 @@ TEST_F(ThreeNodes, add_and_remove_voters_on_request) {
             observers.push_back({BrokerId(observer.replica_id), observer.replica_directory_id});
           }
         });
-    client.wakeup();
     EXPECT_TRUE(until([&] { return done; }));
   };
   const auto send_request = [&]<class Request, class Response>(const Voter& voter, Request, Response) {
     std::optional<ErrorCode> result;
-    client.client().admin().call<Request, Response>(
+    client.call<Request, Response>(
         Duration::from_s(20),
-        [&](Request& request, wire::Arena&, wire::Version) {
+        [&](Request& request, wire::Arena&) {
           request.cluster_id = wire::null;
           request.voter_id = voter.id.value();
           request.voter_directory_id = voter.directory;
@@ -172,7 +171,6 @@ TEST_F(ThreeNodes, add_and_remove_voters_on_request) {
         [&](ErrorCode error, const Response& response) {
           result = error == ErrorCode::none ? error_from_wire(response.error_code) : error;
         });
-    client.wakeup();
     EXPECT_TRUE(until([&] { return result.has_value(); }, Duration::from_s(30)));
     return result.value_or(ErrorCode::timed_out);
   };

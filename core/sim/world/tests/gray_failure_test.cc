@@ -95,9 +95,9 @@ class GrayFailure : public Repair {
   ErrorCode list_offset_at(size_t node) {
     std::optional<ErrorCode> result;
     SimClient& client = world_->add_client("direct", {world_->addresses()[node]});
-    client.client().admin().call<wire::ListOffsetsRequest, wire::ListOffsetsResponse>(
+    client.call<wire::ListOffsetsRequest, wire::ListOffsetsResponse>(
         Duration::from_s(2),
-        [](wire::ListOffsetsRequest& request, wire::Arena& arena, wire::Version) {
+        [](wire::ListOffsetsRequest& request, wire::Arena& arena) {
           const auto topics = arena.array<wire::ListOffsetsRequest::Topic>(1);
           const auto partitions = arena.array<wire::ListOffsetsRequest::Partition>(1);
           partitions[0].timestamp = kOffsetEarliest.ms();
@@ -110,7 +110,6 @@ class GrayFailure : public Repair {
           result = error != ErrorCode::none ? error : error_from_wire(response.topics[0].partitions[0].error_code);
         },
         wire::kVersionLast, id_of(node));
-    client.wakeup();
     until([&] { return result.has_value(); });
     return result.value_or(ErrorCode::request_timed_out);
   }

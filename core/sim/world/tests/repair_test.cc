@@ -347,10 +347,8 @@ TEST_F(SeparateController, does_not_cap_the_replicas_of_internal_topics) {
   ASSERT_NO_FATAL_FAILURE(
       begin(1, {.node_count = 4, .controller_count = 1, .settings = {{"offsets.topic.num.partitions", "1"}}}));
   SimClient& client = world_->add_client();
-  client.client().admin().call<wire::FindCoordinatorRequest, wire::FindCoordinatorResponse>(
-      Duration::from_s(10), [](auto& request, wire::Arena&, wire::Version) { request.key = "g"; },
-      [](ErrorCode, const auto&) {}, 3);
-  client.wakeup();
+  client.call<wire::FindCoordinatorRequest, wire::FindCoordinatorResponse>(
+      Duration::from_s(10), [](auto& request, wire::Arena&) { request.key = "g"; }, [](ErrorCode, const auto&) {}, 3);
   ASSERT_TRUE(until([&] { return image().find_topic(kOffsetsTopic) != nullptr; }));
   EXPECT_EQ(image().find_topic(kOffsetsTopic)->partitions[0].isr().size(), 3U) << "it begins with too few replicas";
 }

@@ -46,9 +46,9 @@ class ThreeReplicas : public testing::Test {
     using Request = wire::IncrementalAlterConfigsRequest;
     std::optional<ErrorCode> result;
     SimClient& client = world_->add_client();
-    client.client().admin().call<Request, wire::IncrementalAlterConfigsResponse>(
+    client.call<Request, wire::IncrementalAlterConfigsResponse>(
         Duration::from_s(10),
-        [](Request& request, wire::Arena& arena, wire::Version) {
+        [](Request& request, wire::Arena& arena) {
           const auto resources = arena.array<Request::Resource>(1);
           const auto configs = arena.array<Request::Config>(1);
           configs[0].name = "ottla.durability";
@@ -61,7 +61,6 @@ class ThreeReplicas : public testing::Test {
         [&](ErrorCode error, const wire::IncrementalAlterConfigsResponse& response) {
           result = error != ErrorCode::none ? error : static_cast<ErrorCode>(response.responses[0].error_code);
         });
-    client.wakeup();
     ASSERT_TRUE(until([&] { return result.has_value(); }));
     ASSERT_EQ(result, ErrorCode::none);
   }
@@ -345,9 +344,9 @@ Offset produce_sequence(World& world, const TopicPartition& partition, int32_t s
   builder.finish();
   std::optional<Offset> offset;
   SimClient& client = world.add_client();
-  client.client().admin().call<Request, wire::ProduceResponse>(
+  client.call<Request, wire::ProduceResponse>(
       Duration::from_s(10),
-      [&](Request& request, wire::Arena& arena, wire::Version) {
+      [&](Request& request, wire::Arena& arena) {
         const auto topics = arena.array<Request::Topic>(1);
         const auto partitions = arena.array<Request::Partition>(1);
         partitions[0].index = partition.partition.value();
@@ -363,7 +362,6 @@ Offset produce_sequence(World& world, const TopicPartition& partition, int32_t s
         offset = Offset(is_stored ? response.responses[0].partition_responses[0].base_offset : -1);
       },
       kLastVersionWithNames, partition);
-  client.wakeup();
   EXPECT_TRUE(world.run_until([&] { return offset.has_value(); }, Duration::from_s(20)));
   return offset.value_or(Offset(-1));
 }
@@ -401,14 +399,13 @@ template <class Request, class Response>
 void send_to_coordinator(World& world, SimClient& client, const CoordinatorKey& key, wire::Version highest,
                          std::function<void(Request&, wire::Arena&)> build, std::function<void(const Response&)> read) {
   bool is_finished = false;
-  client.client().admin().call<Request, Response>(
-      Duration::from_s(10), [&](Request& request, wire::Arena& arena, wire::Version) { build(request, arena); },
+  client.call<Request, Response>(
+      Duration::from_s(10), build,
       [&](ErrorCode error, const Response& response) {
         if (error == ErrorCode::none) read(response);
         is_finished = true;
       },
       highest, key);
-  client.wakeup();
   EXPECT_TRUE(world.run_until([&] { return is_finished; }, Duration::from_s(20)));
 }
 

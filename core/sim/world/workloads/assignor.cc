@@ -37,10 +37,8 @@ std::span<Topic> topics_of(const PartitionSet& partitions, wire::Arena& arena) {
   const auto topics = arena.array<Topic>(partitions.size());
   size_t count = 0;
   for (const TopicPartition& partition : partitions) {
-    const auto index = arena.array<int32_t>(1);
-    index[0] = partition.partition.value();
     topics[count].topic = std::string_view(partition.topic);
-    topics[count++].partitions = index;
+    topics[count++].partitions = arena.single(partition.partition.value());
   }
   return topics;
 }

@@ -149,19 +149,10 @@ void ClassicMember::confirm() {
 
 // A member that had to revoke partitions rejoins afterwards, because only then may others get them.
 void ClassicMember::reconcile() {
-  const PartitionSet has = owned();
-  if (has == assignment_) {
-    assignment_generation_ = epoch_;
-    return;
-  }
-  PartitionSet lost;
-  std::set_difference(has.begin(), has.end(), assignment_.begin(), assignment_.end(), std::inserter(lost, lost.end()));
-  if (!revoke(lost)) return;
-  for (const TopicPartition& partition : assignment_) {
-    if (!has.contains(partition)) add_partition(partition);
-  }
+  const bool keeps_all = std::ranges::includes(assignment_, owned());
+  if (!take_assignment(assignment_)) return;
   assignment_generation_ = epoch_;
-  if (lost.empty()) return;
+  if (keeps_all) return;
   step_ = Step::joins;
   next_ = now();
 }

@@ -52,10 +52,8 @@ void ConsumerMember::send_heartbeat() {
         const auto topics = arena.array<HeartbeatRequest::TopicPartitions>(has.size());
         size_t count = 0;
         for (const TopicPartition& partition : has) {
-          const auto index = arena.array<int32_t>(1);
-          index[0] = partition.partition.value();
           topics[count].topic_id = client_.client().metadata().find(partition.topic)->id;
-          topics[count++].partitions = index;
+          topics[count++].partitions = arena.single(partition.partition.value());
         }
         request.topic_partitions = topics;
       },
@@ -119,14 +117,7 @@ void ConsumerMember::apply_assignment(const HeartbeatResponse::Assignment& assig
 
 // Revokes partitions that are no longer assigned to it, takes the new ones, and reports that at once.
 void ConsumerMember::reconcile() {
-  const PartitionSet has = owned();
-  if (has == assignment_) return;
-  PartitionSet lost;
-  std::set_difference(has.begin(), has.end(), assignment_.begin(), assignment_.end(), std::inserter(lost, lost.end()));
-  if (!revoke(lost)) return;
-  for (const TopicPartition& partition : assignment_) {
-    if (!has.contains(partition)) add_partition(partition);
-  }
+  if (owned() == assignment_ || !take_assignment(assignment_)) return;
   changed_ = true;
   next_ = now();
 }

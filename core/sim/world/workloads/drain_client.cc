@@ -96,9 +96,9 @@ void DrainClient::set_cordon(bool is_set) {
   using Request = wire::IncrementalAlterConfigsRequest;
   using Response = wire::IncrementalAlterConfigsResponse;
   in_flight_ = true;
-  client_.client().admin().call<Request, Response>(
+  client_.call<Request, Response>(
       kDrainRequestTimeout,
-      [is_set, name = std::to_string(node_.value())](Request& request, wire::Arena& arena, wire::Version) {
+      [is_set, name = std::to_string(node_.value())](Request& request, wire::Arena& arena) {
         const auto configs = arena.array<Request::Config>(1);
         configs[0].name = settings::kCordonedLogDirs.name;
         configs[0].config_operation = is_set ? 0 : 1;
@@ -113,7 +113,6 @@ void DrainClient::set_cordon(bool is_set) {
         client_.client().admin().refresh_metadata();  // the node may have been missing in it
       },
       wire::kVersionLast, node_);
-  client_.wakeup();
 }
 
 void DrainClient::reassign(Moves moves) {
@@ -121,9 +120,9 @@ void DrainClient::reassign(Moves moves) {
   using Response = wire::AlterPartitionReassignmentsResponse;
   if (moves.empty()) return;
   in_flight_ = true;
-  client_.client().admin().call<Request, Response>(
+  client_.call<Request, Response>(
       kDrainRequestTimeout,
-      [moves = std::move(moves)](Request& request, wire::Arena& arena, wire::Version) {
+      [moves = std::move(moves)](Request& request, wire::Arena& arena) {
         const auto topics = arena.array<Request::Topic>(moves.size());
         auto topic = topics.begin();
         for (const auto& [name, replicas] : moves) {
@@ -136,7 +135,6 @@ void DrainClient::reassign(Moves moves) {
         request.ottla_is_planned = true;
       },
       [this](ErrorCode, const Response&) { in_flight_ = false; });
-  client_.wakeup();
 }
 
 void DrainClient::check_stays_empty() {

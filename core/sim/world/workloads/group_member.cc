@@ -1,5 +1,8 @@
 #include "core/sim/world/workloads/group_member.h"
 
+#include <algorithm>
+#include <iterator>
+
 #include "core/broker/coordinators/coordinator_shards.h"
 #include "core/protocol/wire/messages/01_fetch.h"
 #include "core/sim/world/workloads/group_requests.h"
@@ -129,9 +132,17 @@ void GroupMember::extend_session(int16_t api_key, Instant sent) {
   groups_.extend_session(options_.group, owner(), sent + options_.session);
 }
 
-void GroupMember::add_partition(const TopicPartition& partition) {
-  groups_.assigned(options_.group, partition, owner(), now());
-  if (!progress_.contains(partition)) progress_[partition].assignment_id = ++last_assignment_id_;
+bool GroupMember::take_assignment(const PartitionSet& assignment) {
+  const PartitionSet has = owned();
+  PartitionSet lost;
+  std::ranges::set_difference(has, assignment, std::inserter(lost, lost.end()));
+  if (!revoke(lost)) return false;
+  for (const TopicPartition& partition : assignment) {
+    if (has.contains(partition)) continue;
+    groups_.assigned(options_.group, partition, owner(), now());
+    progress_[partition].assignment_id = ++last_assignment_id_;
+  }
+  return true;
 }
 
 bool GroupMember::revoke(const PartitionSet& partitions) {

@@ -58,7 +58,8 @@ class GroupMember {
   [[nodiscard]] MemberIdentity identity() const { return {options_.group, id_, epoch_, options_.instance}; }
   // The last request of this API, which was sent at `sent`, has succeeded.
   void extend_session(int16_t api_key, Instant sent);
-  void add_partition(const TopicPartition& partition);
+  // Revokes the partitions that are not in the assignment, and takes the new ones. Returns false as revoke() does.
+  bool take_assignment(const PartitionSet& assignment);
   // Returns false if that has to wait, because a commit is in flight.
   bool revoke(const PartitionSet& partitions);
   void lose_partitions();
@@ -122,9 +123,9 @@ void GroupMember::send_request_to(ClientTarget to, bool& busy, std::function<voi
                                   wire::Version highest) {
   busy = true;
   auto sent = std::make_shared<Instant>();
-  client_.client().admin().call<Request, Response>(
+  client_.call<Request, Response>(
       Duration::from_s(10),
-      [this, sent, build = std::move(build)](Request& request, wire::Arena& arena, wire::Version) {
+      [this, sent, build = std::move(build)](Request& request, wire::Arena& arena) {
         *sent = now();
         build(request, arena);
       },
@@ -135,7 +136,6 @@ void GroupMember::send_request_to(ClientTarget to, bool& busy, std::function<voi
         client_.wakeup();
       },
       highest, std::move(to));
-  client_.wakeup();
 }
 
 }  // namespace ottla::sim

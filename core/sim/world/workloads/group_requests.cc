@@ -19,9 +19,7 @@ void build_offset_commit(const MemberIdentity& as, const TopicPartition& partiti
 void build_offset_fetch(const std::string& group, const TopicPartition& partition, wire::OffsetFetchRequest& request,
                         wire::Arena& arena) {
   const auto topics = only_topic<wire::OffsetFetchRequest::Topic>(arena, partition.topic);
-  const auto indexes = arena.array<int32_t>(1);
-  indexes[0] = partition.partition.value();
-  topics[0].partition_indexes = indexes;
+  topics[0].partition_indexes = arena.single(partition.partition.value());
   const auto groups = arena.array<wire::OffsetFetchRequest::Group>(1);
   groups[0].group_id = arena.copy(group);
   groups[0].topics = topics;

@@ -1,11 +1,19 @@
-#include "core/sim/world/workloads/group_workload.h"
-
+// The group workload: members join, leave, crash and pause, while the broker that coordinates them is killed and
+// stopped. Some groups have members of the classic protocol, some of the consumer protocol (KIP-848), and some of both:
+// these change their protocol whenever the first member of the new one joins or the last one leaves. In the end all
+// members stay, and each partition has one owner.
 #include <algorithm>
 #include <charconv>
+#include <list>
+#include <memory>
 
 #include "core/foundation/model/topic_name.h"
 #include "core/sim/world/workloads/classic_member.h"
 #include "core/sim/world/workloads/consumer_member.h"
+#include "core/sim/world/workloads/group_client.h"
+#include "core/sim/world/workloads/group_member.h"
+#include "core/sim/world/workloads/offset_committers.h"
+#include "core/sim/world/workloads/simulation_run.h"
 
 namespace ottla::sim {
 
@@ -30,7 +38,38 @@ NodeSettings draw_group_settings(Prng& prng) {
   return settings;
 }
 
-}  // namespace
+class GroupWorkload : public SimulationRun {
+ public:
+  GroupWorkload(uint64_t seed, const RunOptions& options);
+
+ private:
+  static constexpr Duration kStabilizeTimeout = Duration::from_s(30);  // virtual; several sessions and many heartbeats
+
+  void begin() override;
+  [[nodiscard]] uint64_t operations() const override;
+  void quiesce() override;
+  void check() override;
+  void add_counts(RunOutcome& outcome) const override;
+
+  [[nodiscard]] Duration session() const;
+  void add_group(const std::string& name, size_t member_count);
+  void add_group_of_clients();
+  [[nodiscard]] bool all_records_processed();
+  // Why the group is not stable; empty if it is.
+  [[nodiscard]] std::string unstable_reason(const std::string& group) const;
+  void wait_until_stable();
+
+  GroupInvariants groups_;
+  std::vector<std::string> names_;  // of the groups
+  std::list<VerifiableProducer> producers_;
+  std::vector<std::unique_ptr<GroupMember>> members_;
+  std::optional<ProcessedRecords> handled_;  // by the members that use core/client
+  std::vector<std::unique_ptr<GroupClient>> clients_;
+  std::optional<ZombieCommitter> zombie_;
+  std::optional<StaleCoordinatorProbe> probe_;
+  std::optional<TxnOffsetCommitter> txn_committer_;
+  uint64_t compacted_ = 0;  // partitions of the coordinators' topics
+};
 
 GroupWorkload::GroupWorkload(uint64_t seed, const RunOptions& options)
     : SimulationRun(seed, options,
@@ -189,6 +228,8 @@ void GroupWorkload::add_counts(RunOutcome& outcome) const {
   if (probe_) outcome.done["commits fetched from other nodes"] = probe_->commit_count();
   if (txn_committer_) outcome.done["transactional offset commits"] = txn_committer_->operation_count();
 }
+
+}  // namespace
 
 RunOutcome run_group_workload(uint64_t seed, const RunOptions& options) { return GroupWorkload(seed, options).run(); }
 

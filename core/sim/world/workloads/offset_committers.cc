@@ -27,10 +27,10 @@ ZombieCommitter::ZombieCommitter(World& world, Invariants& invariants, const Gro
 void ZombieCommitter::act() {
   const auto as = groups_.pick_stale(prng_);
   if (!as) return;
-  client_.client().admin().call<wire::OffsetCommitRequest, wire::OffsetCommitResponse>(
+  client_.call<wire::OffsetCommitRequest, wire::OffsetCommitResponse>(
       kCommitterTimeout,
-      [this, as, partition = prng_.pick(std::span(partitions_))](wire::OffsetCommitRequest& request, wire::Arena& arena,
-                                                                 wire::Version) {
+      [this, as, partition = prng_.pick(std::span(partitions_))](wire::OffsetCommitRequest& request,
+                                                                 wire::Arena& arena) {
         MemberIdentity sent = *as;
         // The member may have got this epoch again while the request waited for a coordinator, and the commit would
         // count. So does one for a partition that it has kept.
@@ -50,7 +50,6 @@ void ZombieCommitter::act() {
                                      std::to_string(as->epoch));
       },
       kOffsetsByNameMaxVersion, CoordinatorKey::of_group(as->group));
-  client_.wakeup();
 }
 
 StaleCoordinatorProbe::StaleCoordinatorProbe(World& world, Invariants& invariants, TopicPartition partition)
@@ -65,9 +64,9 @@ StaleCoordinatorProbe::StaleCoordinatorProbe(World& world, Invariants& invariant
 void StaleCoordinatorProbe::act() {
   const MemberIdentity as{.group = "roaming-" + std::to_string(++group_count_), .member = {}, .epoch = -1};
   const BrokerId at(static_cast<int32_t>(prng_.between(1, node_count_)));
-  commit_client_.client().admin().call<wire::OffsetCommitRequest, wire::OffsetCommitResponse>(
+  commit_client_.call<wire::OffsetCommitRequest, wire::OffsetCommitResponse>(
       Duration::from_s(1),
-      [this, as](wire::OffsetCommitRequest& request, wire::Arena& arena, wire::Version) {
+      [this, as](wire::OffsetCommitRequest& request, wire::Arena& arena) {
         build_offset_commit(as, partition_, Offset(1), request, arena);
       },
       [this, as, at](ErrorCode error, const wire::OffsetCommitResponse& response) {
@@ -78,13 +77,12 @@ void StaleCoordinatorProbe::act() {
         }
       },
       kOffsetsByNameMaxVersion, at);
-  commit_client_.wakeup();
 }
 
 void StaleCoordinatorProbe::fetch_offset(const std::string& group, BrokerId at) {
-  fetch_client_.client().admin().call<wire::OffsetFetchRequest, wire::OffsetFetchResponse>(
+  fetch_client_.call<wire::OffsetFetchRequest, wire::OffsetFetchResponse>(
       Duration::from_s(1),
-      [this, group](wire::OffsetFetchRequest& request, wire::Arena& arena, wire::Version) {
+      [this, group](wire::OffsetFetchRequest& request, wire::Arena& arena) {
         build_offset_fetch(group, partition_, request, arena);
       },
       [this, group, at](ErrorCode error, const wire::OffsetFetchResponse& response) {
@@ -95,7 +93,6 @@ void StaleCoordinatorProbe::fetch_offset(const std::string& group, BrokerId at) 
                                      " at node " + std::to_string(at.value()));
       },
       kOffsetsByNameMaxVersion, at);
-  fetch_client_.wakeup();
 }
 
 TxnOffsetCommitter::TxnOffsetCommitter(World& world, Invariants& invariants, std::string name, TopicPartition partition)
@@ -110,15 +107,13 @@ template <class Request, class Response>
 void TxnOffsetCommitter::send_request(CoordinatorKey to, std::function<void(Request&, wire::Arena&)> build,
                                       std::function<void(ErrorCode, const Response&)> done, wire::Version highest) {
   in_flight_ = true;
-  client_.client().admin().call<Request, Response>(
-      kCommitterTimeout,
-      [build = std::move(build)](Request& request, wire::Arena& arena, wire::Version) { build(request, arena); },
+  client_.call<Request, Response>(
+      kCommitterTimeout, std::move(build),
       [this, done = std::move(done)](ErrorCode error, const Response& response) {
         in_flight_ = false;
         done(error, response);
       },
       highest, std::move(to));
-  client_.wakeup();
 }
 
 void TxnOffsetCommitter::act() {

@@ -69,18 +69,14 @@ void ReassignmentClient::act() {
       all.erase(all.begin() + static_cast<std::ptrdiff_t>(at));
     }
   }
-  client_.client().admin().call<Request, Response>(
+  client_.call<Request, Response>(
       Duration::from_s(20),
-      [partition, replicas](Request& request, wire::Arena& arena, wire::Version) {
+      [partition, replicas](Request& request, wire::Arena& arena) {
         const auto topics = arena.array<Request::Topic>(1);
         const auto partitions = arena.array<Request::Partition>(1);
         partitions[0].partition_index = partition.partition.value();
         partitions[0].replicas = wire::null;
-        if (!replicas.empty()) {
-          const auto ids = arena.array<int32_t>(replicas.size());
-          std::ranges::copy(replicas, ids.begin());
-          partitions[0].replicas = ids;
-        }
+        if (!replicas.empty()) partitions[0].replicas = arena.copy_array(replicas);
         topics[0].name = std::string_view(partition.topic);
         topics[0].partitions = partitions;
         request.topics = topics;
@@ -91,7 +87,6 @@ void ReassignmentClient::act() {
         if (error == ErrorCode::none) error = error_from_wire(response.responses[0].partitions[0].error_code);
         on_response(partition, replicas, error);
       });
-  client_.wakeup();
 }
 
 void ReassignmentClient::on_response(const TopicPartition& partition, const std::vector<int32_t>& replicas,

@@ -5,6 +5,7 @@
 #include "core/foundation/model/topic_name.h"
 #include "core/protocol/wire/messages/09_offset_fetch.h"
 #include "core/protocol/wire/messages/10_find_coordinator.h"
+#include "core/sim/world/workloads/group_requests.h"
 
 namespace ottla::sim {
 namespace {
@@ -131,23 +132,12 @@ void RawTransactionalProducer::fetch_input_offset() {
   send_request<wire::OffsetFetchRequest, wire::OffsetFetchResponse>(
       "OffsetFetch", CoordinatorKey::of_group(id_),
       [this](wire::OffsetFetchRequest& request, wire::Arena& arena) {
-        const auto group = arena.array<wire::OffsetFetchRequest::Group>(1);
-        const auto topic = arena.array<wire::OffsetFetchRequest::Topic>(1);
-        const auto index = arena.array<int32_t>(1);
-        index[0] = options_.input->partition.value();
-        topic[0].name = std::string_view(options_.input->topic);
-        topic[0].partition_indexes = index;
-        group[0].group_id = std::string_view(id_);
-        group[0].topics = wire::Array<wire::OffsetFetchRequest::Topic>(topic);
-        request.groups = group;
-        request.require_stable = true;
+        build_offset_fetch(id_, *options_.input, request, arena);
       },
       [this](const wire::OffsetFetchResponse& response) {
-        const auto& group = response.groups[0];
-        if (group.error_code != 0) return error_from_wire(group.error_code);
-        const auto& result = group.topics[0].partitions[0];
-        if (result.error_code == 0) input_ = Offset(std::max<int64_t>(result.committed_offset, 0));
-        return error_from_wire(result.error_code);
+        const auto [error, offset] = parse_offset_fetch(response);
+        if (error == ErrorCode::none) input_ = std::max(offset, Offset(0));
+        return error;
       },
       8,
       [this] {
@@ -364,11 +354,9 @@ void RawTransactionalProducer::send_as_zombie(const char* what, TransactionReque
   const std::string text = id_ + " as " + std::to_string(fields.producer.producer.value()) + " of epoch " +
                            std::to_string(fields.producer.epoch.value()) + " came too late with " + what;
   ClientTarget to = fields.target<Request>();
-  zombie_.client().admin().call<Request, Response>(
+  zombie_.call<Request, Response>(
       Duration::from_s(10),
-      [fields = std::move(fields)](Request& request, wire::Arena& arena, wire::Version) {
-        fields.fill(request, arena);
-      },
+      [fields = std::move(fields)](Request& request, wire::Arena& arena) { fields.fill(request, arena); },
       [this, text, may_succeed](ErrorCode error, const Response& response) {
         if (error != ErrorCode::none) return;  // the request or its response was lost
         ++zombie_responses_;
@@ -378,7 +366,6 @@ void RawTransactionalProducer::send_as_zombie(const char* what, TransactionReque
           invariants_.report_violation(text + ", and it was done");
       },
       highest, std::move(to));
-  zombie_.wakeup();
 }
 
 void RawTransactionalProducer::send_zombie_request() {

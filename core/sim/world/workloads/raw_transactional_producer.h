@@ -155,8 +155,8 @@ void RawTransactionalProducer::send_request(const char* what, const ClientTarget
                                             std::function<void(Request&, wire::Arena&)> build,
                                             std::function<ErrorCode(const Response&)> read, wire::Version highest,
                                             Callback then) {
-  client_.client().admin().call<Request, Response>(
-      Duration::from_s(10), [build](Request& request, wire::Arena& arena, wire::Version) { build(request, arena); },
+  client_.call<Request, Response>(
+      Duration::from_s(10), build,
       [=, this, process = process_count_](ErrorCode error, const Response& response) {
         if (process != process_count_) return error == ErrorCode::none ? on_late_response(response) : void();
         if (error == ErrorCode::none) error = read(response);
@@ -174,7 +174,6 @@ void RawTransactionalProducer::send_request(const char* what, const ClientTarget
         });
       },
       highest, to);
-  client_.wakeup();
 }
 
 template <class Request, class Response>

@@ -1,8 +1,11 @@
-#include "core/sim/world/workloads/record_workload.h"
-
+// The record workload: producers, consumers, and clients that create topics and delete records.
 #include <algorithm>
+#include <list>
+#include <optional>
 
 #include "core/sim/world/invariants/stored_replica.h"
+#include "core/sim/world/workloads/partition_clients.h"
+#include "core/sim/world/workloads/simulation_run.h"
 
 namespace ottla::sim {
 
@@ -12,7 +15,35 @@ constexpr const char* kPersisted = "persisted";
 constexpr const char* kReplicated = "replicated";
 constexpr const char* kRetentionCheck = "log.retention.check.interval.ms";
 
-}  // namespace
+class RecordWorkload : public SimulationRun {
+ public:
+  RecordWorkload(uint64_t seed, const RunOptions& options);
+
+ private:
+  [[nodiscard]] std::vector<PermanentTopic> permanent_topics();
+
+  void begin() override;
+  [[nodiscard]] uint64_t operations() const override;
+  void quiesce() override;
+  void check() override;
+  void add_counts(RunOutcome& outcome) const override;
+
+  // --- The final check
+  void check_partition(SimClient& client, const TopicPartition& partition);
+  void check_replicas(const TopicPartition& partition, Offset start, Offset end);
+  void check_topics(SimClient& client);
+
+  // Names of topics.
+  static constexpr const char* kCompacted = "compacted";
+  static constexpr const char* kExpiring = "expiring";
+
+  std::list<VerifiableProducer> producers_;
+  std::list<VerifiableConsumer> consumers_;
+  std::list<TopicLifecycleClient> topic_clients_;
+  std::list<DeleteRecordsClient> deleters_;
+  std::optional<ListOffsetsClient> list_offsets_client_;
+  bool log_cleanup_ = false;  // with retention, compaction and deletions of records
+};
 
 RecordWorkload::RecordWorkload(uint64_t seed, const RunOptions& options)
     : SimulationRun(seed, options, [](const FaultPlan&, Prng& prng) {
@@ -108,19 +139,14 @@ void RecordWorkload::quiesce() {
   for (VerifiableConsumer& consumer : consumers_) consumer.quiesce();
   for (TopicLifecycleClient& topic_client : topic_clients_) topic_client.quiesce();
   for (DeleteRecordsClient& deleter : deleters_) deleter.quiesce();
-  wait(
-      [&] {
-        const auto idle = [](const auto& each) { return each.idle(); };
-        return std::all_of(producers_.begin(), producers_.end(), idle) &&
-               std::all_of(topic_clients_.begin(), topic_clients_.end(), idle) &&
-               std::all_of(deleters_.begin(), deleters_.end(), idle);
-      },
-      "some requests get no response");
+  const auto are_idle = [](const auto& clients) {
+    return std::ranges::all_of(clients, [](const auto& each) { return each.idle(); });
+  };
+  wait([&] { return are_idle(producers_) && are_idle(topic_clients_) && are_idle(deleters_); },
+       "some requests get no response");
   // In some runs log cleanup finishes.
   if (log_cleanup_ && prng_.chance(1, 2) && !violated()) world_.run(Duration::from_ms(prng_.chance(1, 2) ? 6000 : 300));
 }
-
-RunOutcome run_record_workload(uint64_t seed, const RunOptions& options) { return RecordWorkload(seed, options).run(); }
 
 // --- The final check: reads everything, and compares it with what was acknowledged
 
@@ -177,13 +203,10 @@ void RecordWorkload::check_topics(SimClient& client) {
   for (const std::string& topic : deleted) metadata.add_topic(topic);
   client.wakeup();
   const auto known = [&](const std::string& topic) { return metadata.find(topic) != nullptr; };
-  if (!wait(
-          [&] {
-            return std::all_of(existing.begin(), existing.end(), known) &&
-                   std::all_of(deleted.begin(), deleted.end(), known);
-          },
-          "the metadata of some topics does not come"))
-    return;
+  const auto are_all_known = [&] {
+    return std::ranges::all_of(existing, known) && std::ranges::all_of(deleted, known);
+  };
+  if (!wait(are_all_known, "the metadata of some topics does not come")) return;
   for (const std::string& topic : existing) {
     if (metadata.find(topic)->error != ErrorCode::none)
       invariants_.report_violation("topic " + topic + " was created and is lost");
@@ -193,5 +216,9 @@ void RecordWorkload::check_topics(SimClient& client) {
       invariants_.report_violation("topic " + topic + " was deleted and still exists");
   }
 }
+
+}  // namespace
+
+RunOutcome run_record_workload(uint64_t seed, const RunOptions& options) { return RecordWorkload(seed, options).run(); }
 
 }  // namespace ottla::sim

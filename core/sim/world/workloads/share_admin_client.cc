@@ -38,8 +38,8 @@ void ShareAdminClient::act() {
 template <class Request, class Response, class Build, class Read>
 void ShareAdminClient::call(Build build, Read read) {
   in_flight_ = true;
-  client_.client().admin().call<Request, Response>(
-      Duration::from_s(1), [build](Request& request, wire::Arena& arena, wire::Version) { build(request, arena); },
+  client_.call<Request, Response>(
+      Duration::from_s(1), build,
       [this, read](ErrorCode failure, const Response& response) {
         in_flight_ = false;
         if (failure != ErrorCode::none) return;
@@ -49,7 +49,6 @@ void ShareAdminClient::call(Build build, Read read) {
         if (!is_retriable(error)) invariants_.report_violation("the operator got " + std::string(error_name(error)));
       },
       wire::kVersionLast, CoordinatorKey::of_group(group_));
-  client_.wakeup();
 }
 
 void ShareAdminClient::heartbeat(bool joins) {
@@ -58,7 +57,7 @@ void ShareAdminClient::heartbeat(bool joins) {
         request.group_id = arena.copy(group_);
         request.member_id = "operator";
         request.member_epoch = joins ? 0 : -1;
-        if (joins) request.subscribed_topic_names = std::span(arena.make(arena.copy(partitions_.front().topic)), 1);
+        if (joins) request.subscribed_topic_names = arena.single(arena.copy(partitions_.front().topic));
       },
       [this, joins](const auto& response) -> int16_t {
         const bool has_left = !joins && error_from_wire(response.error_code) == ErrorCode::unknown_member_id;
@@ -74,9 +73,9 @@ void ShareAdminClient::send_reset() {
   call<Request, wire::AlterShareGroupOffsetsResponse>(
       [this](Request& request, wire::Arena& arena) {
         const auto& [topic, index] = reset_->partition;
-        const std::span partitions(arena.make<Request::Partition>({index.value(), reset_->start.value()}), 1);
+        const auto partitions = arena.single<Request::Partition>({index.value(), reset_->start.value()});
         request.group_id = arena.copy(group_);
-        request.topics = std::span(arena.make<Request::Topic>({arena.copy(topic), partitions}), 1);
+        request.topics = arena.single<Request::Topic>({arena.copy(topic), partitions});
       },
       [this](const auto& response) -> int16_t {
         if (response.error_code != 0) return response.error_code;
@@ -92,7 +91,7 @@ void ShareAdminClient::look_up_lag() {
   using Request = wire::DescribeShareGroupOffsetsRequest;
   call<Request, wire::DescribeShareGroupOffsetsResponse>(
       [this](Request& request, wire::Arena& arena) {
-        request.groups = std::span(arena.make<Request::Group>({arena.copy(group_), wire::null}), 1);
+        request.groups = arena.single<Request::Group>({arena.copy(group_), wire::null});
       },
       [this, sent = clock_.now()](const auto& response) {
         if (!world_.machine().ready()) return response.groups[0].error_code;

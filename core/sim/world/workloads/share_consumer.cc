@@ -94,9 +94,8 @@ RawShareConsumer::HeldRecords RawShareConsumer::take_due(HeldRecords& held) {
 
 template <class Request, class Response>
 void RawShareConsumer::send(TopicId topic) {
-  client_.client().admin().call<Request, Response>(
-      kShareRetryPause,
-      [this, topic](Request& request, wire::Arena& arena, wire::Version) { fill(request, arena, topic); },
+  client_.call<Request, Response>(
+      kShareRetryPause, [this, topic](Request& request, wire::Arena& arena) { fill(request, arena, topic); },
       [this](ErrorCode error, const Response& response) {
         if (error == ErrorCode::none) error = error_from_wire(response.error_code);
         advance_session(error);
@@ -104,7 +103,6 @@ void RawShareConsumer::send(TopicId topic) {
         end_call(error);
       },
       wire::kVersionLast, ClientNetwork::on_channel(leader_, channel_));
-  client_.wakeup();
 }
 
 template <class Request>
@@ -119,7 +117,7 @@ void RawShareConsumer::fill(Request& request, wire::Arena& arena, TopicId topic)
   size_t at = 0;
   for (const auto& [index, records] : call_->partitions)
     partitions[at++] = {index, batches_of<typename Request::AcknowledgementBatch>(records, arena)};
-  request.topics = std::span(arena.make<typename Request::Topic>({topic, partitions}), 1);
+  request.topics = arena.single<typename Request::Topic>({topic, partitions});
   if constexpr (std::is_same_v<Request, wire::ShareFetchRequest>) fill_limits(request);
 }
 

@@ -161,7 +161,7 @@ void ShareWorkload::configure(Resource type, const char* name, const Settings& s
         const auto configs = arena.array<Request::Config>(settings.size());
         size_t at = 0;
         for (const auto& [key, value] : settings) configs[at++] = {.name = arena.copy(key), .value = arena.copy(value)};
-        request.resources = std::span(arena.make<Request::Resource>({static_cast<int8_t>(type), name, configs}), 1);
+        request.resources = arena.single<Request::Resource>({static_cast<int8_t>(type), name, configs});
       },
       [&](const wire::IncrementalAlterConfigsResponse& response) {
         const auto& result = response.responses[0];

@@ -116,9 +116,7 @@ void SimulationRun::create_coordinator_topics() {
     const bool found = request_until<wire::FindCoordinatorRequest, wire::FindCoordinatorResponse>(
         client,
         [type](wire::FindCoordinatorRequest& request, wire::Arena& arena) {
-          const auto keys = arena.array<wire::String>(1);
-          keys[0] = "any";
-          request.coordinator_keys = keys;
+          request.coordinator_keys = arena.single<wire::String>("any");
           request.key_type = type;
         },
         [](const wire::FindCoordinatorResponse& response) { return response.coordinators[0].error_code == 0; },

@@ -1,5 +1,5 @@
 // What all workloads share: a world of one machine or several, its faults, and the phases of a run. Each workload
-// (record_workload.h is one) derives from this class, adds its clients, and defines the final check.
+// (record_workload.cc is one) derives from this class, adds its clients, and defines the final check.
 #pragma once
 
 #include <functional>
@@ -109,15 +109,14 @@ bool SimulationRun::request_until(SimClient& client, const std::function<void(Re
   bool in_flight = false;
   const auto send_request = [&] {
     in_flight = true;
-    client.client().admin().call<Request, Response>(
-        kWaitMax, [&](Request& request, wire::Arena& arena, wire::Version) { build(request, arena); },
+    client.call<Request, Response>(
+        kWaitMax, build,
         [&](ErrorCode error, const Response& response) {
           in_flight = false;
           accepted = error == ErrorCode::none && accepts(response);
           if (!accepted) client.client().admin().refresh_metadata();
         },
         highest, to);
-    client.wakeup();
   };
   return wait(
       [&] {

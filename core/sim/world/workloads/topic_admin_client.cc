@@ -72,9 +72,9 @@ void TopicAdminClient::look_up() {
   using Request = wire::MetadataRequest;
   using Response = wire::MetadataResponse;
   in_flight_ = true;
-  client_.client().admin().call<Request, Response>(
+  client_.call<Request, Response>(
       kTopicAdminTimeout,
-      [this](Request& request, wire::Arena& arena, wire::Version) {
+      [this](Request& request, wire::Arena& arena) {
         const auto topics = arena.array<Request::Topic>(1);
         topics[0].name = std::string_view(topic_);
         request.topics = topics;
@@ -87,7 +87,6 @@ void TopicAdminClient::look_up() {
         invariants_.report_violation("topic " + topic_ + " is unknown to the node that has created it");
       },
       wire::kVersionLast, client_.requests(wire::message_of<wire::CreateTopicsRequest>().key).last);
-  client_.wakeup();
 }
 
 }  // namespace ottla::sim

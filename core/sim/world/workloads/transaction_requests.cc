@@ -17,10 +17,8 @@ void TransactionRequestFields::fill(wire::ProduceRequest& request, wire::Arena& 
 
 void TransactionRequestFields::fill(wire::AddPartitionsToTxnRequest& request, wire::Arena& arena) const {
   const auto topic = arena.array<wire::AddPartitionsToTxnRequest::Topic>(1);
-  const auto partitions = arena.array<int32_t>(1);
-  partitions[0] = partition.partition.value();
   topic[0].name = std::string_view(partition.topic);
-  topic[0].partitions = partitions;
+  topic[0].partitions = arena.single(partition.partition.value());
   request.v3_and_below_topics = topic;
   request.v3_and_below_transactional_id = std::string_view(id);
   request.v3_and_below_producer_id = producer.producer.value();

@@ -1,6 +1,7 @@
-#include "core/sim/world/workloads/transaction_workload.h"
-
+// The transaction workload: producers of both versions of the protocol, and consumers with read_uncommitted and
+// read_committed.
 #include <algorithm>
+#include <list>
 
 #include "core/broker/coordinators/coordinator_shards.h"
 #include "core/coordinators/transaction/transaction_records.h"
@@ -8,6 +9,9 @@
 #include "core/metadata/features.h"
 #include "core/protocol/wire/messages/22_init_producer_id.h"
 #include "core/protocol/wire/messages/57_update_features.h"
+#include "core/sim/world/workloads/raw_transactional_producer.h"
+#include "core/sim/world/workloads/simulation_run.h"
+#include "core/sim/world/workloads/transaction_client.h"
 
 namespace ottla::sim {
 namespace {
@@ -19,7 +23,30 @@ constexpr int32_t kInputCount = 2;
 constexpr uint32_t kProducerCount = 4;
 constexpr const char* kAdministrator = "__admin_client";  // the client id that may write to internal topics
 
-}  // namespace
+class TransactionWorkload : public SimulationRun {
+ public:
+  TransactionWorkload(uint64_t seed, const RunOptions& options);
+
+ private:
+  void begin() override;
+  [[nodiscard]] uint64_t operations() const override;
+  void quiesce() override;
+  void check() override;
+  void add_counts(RunOutcome& outcome) const override;
+
+  void choose_version(int16_t version);
+  void exhaust_epochs(const std::string& id);
+  void add_producers(bool v2);
+  void add_consumers();
+
+  SimClient& admin_;
+  TransactionInvariants transactions_;
+  std::list<VerifiableProducer> input_producers_;  // write what the producers read
+  std::list<RawTransactionalProducer> producers_;
+  std::list<TransactionClient> clients_;
+  std::list<VerifiableConsumer> consumers_;
+  uint64_t compacted_ = 0;  // partitions of the coordinators' topics
+};
 
 TransactionWorkload::TransactionWorkload(uint64_t seed, const RunOptions& options)
     : SimulationRun(seed, options,
@@ -156,14 +183,11 @@ void TransactionWorkload::quiesce() {
   for (VerifiableConsumer& consumer : consumers_) consumer.quiesce();
   for (RawTransactionalProducer& producer : producers_) producer.quiesce();
   for (TransactionClient& client : clients_) client.quiesce();
-  const auto idle = [](const auto& each) { return each.idle(); };
-  wait(
-      [&] {
-        return std::all_of(input_producers_.begin(), input_producers_.end(), idle) &&
-               std::all_of(producers_.begin(), producers_.end(), idle) &&
-               std::all_of(clients_.begin(), clients_.end(), idle);
-      },
-      "some transactions do not end");
+  const auto are_idle = [](const auto& clients) {
+    return std::ranges::all_of(clients, [](const auto& each) { return each.idle(); });
+  };
+  wait([&] { return are_idle(input_producers_) && are_idle(producers_) && are_idle(clients_); },
+       "some transactions do not end");
 }
 
 void TransactionWorkload::check() {
@@ -189,6 +213,8 @@ void TransactionWorkload::check() {
   }
   transactions_.check_output();
 }
+
+}  // namespace
 
 RunOutcome run_transaction_workload(uint64_t seed, const RunOptions& options) {
   return TransactionWorkload(seed, options).run();

@@ -38,12 +38,12 @@ void VoterAdminClient::describe_quorum(const std::function<void()>& then) {
   using Request = wire::DescribeQuorumRequest;
   using Response = wire::DescribeQuorumResponse;
   in_flight_ = true;
-  client_.client().admin().call<Request, Response>(
+  client_.call<Request, Response>(
       kVoterAdminTimeout,
-      [](Request& request, wire::Arena& arena, wire::Version) {
+      [](Request& request, wire::Arena& arena) {
         const auto topics = arena.array<Request::Topic>(1);
         topics[0].topic_name = std::string_view(kMetadataTopic);
-        topics[0].partitions = std::span(arena.make<Request::Partition>(), 1);
+        topics[0].partitions = arena.single<Request::Partition>();
         request.topics = topics;
       },
       [this, then](ErrorCode error, const Response& response) {
@@ -62,13 +62,12 @@ void VoterAdminClient::describe_quorum(const std::function<void()>& then) {
         std::erase_if(observers_, [&](const Voter& node) { return !world_.is_controller(World::index_of(node.id)); });
         then();
       });
-  client_.wakeup();
 }
 
 void VoterAdminClient::change(const Voter& voter, bool adds) {
   in_flight_ = true;
   acknowledged_.erase(voter.id);
-  const auto build = [voter](auto& request, wire::Arena&, wire::Version) {
+  const auto build = [voter](auto& request, wire::Arena&) {
     request.cluster_id = wire::null;
     request.voter_id = voter.id.value();
     request.voter_directory_id = voter.directory;
@@ -77,19 +76,17 @@ void VoterAdminClient::change(const Voter& voter, bool adds) {
     in_flight_ = false;
     on_response(voter, adds, error == ErrorCode::none ? error_from_wire(response.error_code) : error);
   };
-  ClientAdmin& admin = client_.client().admin();
   if (adds) {
-    admin.call<wire::AddRaftVoterRequest, wire::AddRaftVoterResponse>(
+    client_.call<wire::AddRaftVoterRequest, wire::AddRaftVoterResponse>(
         kVoterAdminTimeout,
-        [build](wire::AddRaftVoterRequest& request, wire::Arena& arena, wire::Version version) {
-          build(request, arena, version);
+        [build](wire::AddRaftVoterRequest& request, wire::Arena& arena) {
+          build(request, arena);
           request.timeout_ms = static_cast<int32_t>(kVoterAdminTimeout.ms());
         },
         done);
   } else {
-    admin.call<wire::RemoveRaftVoterRequest, wire::RemoveRaftVoterResponse>(kVoterAdminTimeout, build, done);
+    client_.call<wire::RemoveRaftVoterRequest, wire::RemoveRaftVoterResponse>(kVoterAdminTimeout, build, done);
   }
-  client_.wakeup();
 }
 
 void VoterAdminClient::on_response(const Voter& voter, bool adds, ErrorCode error) {
