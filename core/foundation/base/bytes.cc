@@ -57,29 +57,4 @@ Bytes BytesBuffer::freeze() {
   return Bytes::adopt(std::exchange(block_, nullptr), std::exchange(size_, 0));
 }
 
-void BytesQueue::consume(size_t size) {
-  OTTLA_ASSERT(size <= size_, size, size_);
-  size_ -= size;
-  while (size > 0) {
-    Bytes& front = slices_.front();
-    if (size < front.size()) {
-      front = front.slice(size, front.size() - size);
-      return;
-    }
-    size -= front.size();
-    slices_.pop_front();
-  }
-}
-
-bool BytesQueue::peek(std::span<uint8_t> out) const {
-  if (out.size() > size_) return false;
-  size_t done = 0;
-  for (size_t i = 0; done < out.size(); ++i) {
-    const size_t part = std::min(out.size() - done, slices_[i].size());
-    std::memcpy(out.data() + done, slices_[i].data(), part);
-    done += part;
-  }
-  return true;
-}
-
 }  // namespace ottla

@@ -5,8 +5,7 @@
 //   BytesBuffer     a block with one owner that may be written and grown, until freeze() makes it Bytes
 //
 // The reference count is atomic, because slices are the one thing that crosses threads (jobs, sockets). The bytes of a
-// block never change once a Bytes refers to it. BytesQueue strings slices together without copying them, for gathered
-// writes.
+// block never change once a Bytes refers to it.
 #pragma once
 
 #include <atomic>
@@ -197,43 +196,6 @@ class BytesBuffer {
   void grow(size_t at_least);
 
   BytesBlock* block_ = nullptr;
-  size_t size_ = 0;
-};
-
-// Slices in order, consumed from the front: output that is still to be sent, or input that is still to be read.
-class BytesQueue {
- public:
-  BytesQueue() = default;
-  BytesQueue(const BytesQueue&) = default;
-  BytesQueue& operator=(const BytesQueue&) = default;
-  BytesQueue(BytesQueue&& other) noexcept
-      : slices_(std::exchange(other.slices_, {})), size_(std::exchange(other.size_, 0)) {}
-  BytesQueue& operator=(BytesQueue&& other) noexcept {
-    slices_ = std::exchange(other.slices_, {});
-    size_ = std::exchange(other.size_, 0);
-    return *this;
-  }
-  ~BytesQueue() = default;
-
-  void push(Bytes bytes) {
-    if (bytes.empty()) return;
-    size_ += bytes.size();
-    slices_.push_back(std::move(bytes));
-  }
-  [[nodiscard]] size_t size() const { return size_; }
-  [[nodiscard]] bool empty() const { return size_ == 0; }
-  [[nodiscard]] size_t slice_count() const { return slices_.size(); }
-  [[nodiscard]] const Bytes& slice_at(size_t index) const {
-    OTTLA_ASSERT(index < slices_.size(), index);
-    return slices_[index];
-  }
-  // Drops the first `size` bytes. Slices that are used up release their block.
-  void consume(size_t size);
-  // Copies the first `out.size()` bytes without consuming them. False if there are fewer.
-  [[nodiscard]] bool peek(std::span<uint8_t> out) const;
-
- private:
-  std::deque<Bytes> slices_;
   size_t size_ = 0;
 };
 

@@ -2,7 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include <array>
 #include <atomic>
 #include <string>
 #include <thread>
@@ -168,57 +167,6 @@ TEST(BytesBuffer, keeps_its_bytes_while_it_grows) {
     expected += part;
   }
   EXPECT_EQ(buffer.view().text(), expected);
-}
-
-TEST(BytesQueue, consumes_across_slices) {
-  BytesQueue queue;
-  queue.push(Bytes::copy_of(BytesView::of("abc")));
-  queue.push(Bytes());
-  queue.push(Bytes::copy_of(BytesView::of("defg")));
-  EXPECT_EQ(queue.size(), 7U);
-  EXPECT_EQ(queue.slice_count(), 2U);
-
-  std::array<uint8_t, 5> head{};
-  ASSERT_TRUE(queue.peek(head));
-  EXPECT_EQ(BytesView(head).text(), "abcde");
-
-  queue.consume(4);
-  EXPECT_EQ(queue.slice_at(0).view().text(), "efg");
-  std::array<uint8_t, 4> too_many{};
-  EXPECT_FALSE(queue.peek(too_many));
-  queue.consume(3);
-  EXPECT_TRUE(queue.empty());
-}
-
-TEST(BytesQueue, a_moved_from_queue_is_empty_and_usable) {
-  BytesQueue from;
-  from.push(Bytes::copy_of(BytesView::of("abc")));
-  BytesQueue to = std::move(from);
-  EXPECT_EQ(to.size(), 3U);
-  EXPECT_EQ(from.size(), 0U);  // NOLINT(bugprone-use-after-move,clang-analyzer-cplusplus.Move): that is guaranteed
-  std::array<uint8_t, 1> head{};
-  EXPECT_FALSE(from.peek(head));
-  from.push(Bytes::copy_of(BytesView::of("x")));
-  to = std::move(from);
-  EXPECT_EQ(to.slice_at(0).view().text(), "x");
-  EXPECT_TRUE(from.empty());  // NOLINT(bugprone-use-after-move)
-}
-
-TEST(BytesQueue, releases_blocks_as_they_are_consumed) {
-  int releases = 0;
-  WatchedBlock block(releases);
-  BytesQueue queue;
-  queue.push(Bytes::adopt(&block, 16));
-  queue.consume(15);
-  EXPECT_EQ(releases, 0);
-  queue.consume(1);
-  EXPECT_EQ(releases, 1);
-}
-
-TEST(BytesQueueDeathTest, consuming_more_than_there_is_asserts) {
-  BytesQueue queue;
-  EXPECT_DEATH(queue.consume(1), "size=1 size_=0");
-  EXPECT_DEATH((void)queue.slice_at(0), "index=0");
 }
 
 TEST(BytesDeathTest, a_slice_past_the_end_asserts) {
