@@ -143,4 +143,4 @@ def test_port_names_the_port_for_clients_and_the_next_one_for_nodes(start):
         with start("--port", "0", "--data", "second", "--join", f"127.0.0.1:{port + 1}") as (line, _, _):
             assert "node 2 listens" in line
     with start("--port", "0", "--set", "listeners=PLAINTEXT://127.0.0.1:0") as (line, _, log):
-        assert line == "" and "specify only one of the two" in log
+        assert line == "" and "use only one of the two" in log

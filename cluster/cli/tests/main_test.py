@@ -46,7 +46,7 @@ def test_a_wrong_command_line_gets_a_list_of_commands(words, message):
         ("group --group g --reset-offsets", "use `ottla group reset`"),
         ("version", "did you mean `ottla --version`?"),
         ("-b a:1 -C -t t", "use `ottla consume`"),
-        ("-b a:1 topic list", "options after the command topic"),
+        ("-b a:1 topic list", "put options after the command topic"),
         ("consume t --form-beginning", "did you mean --from-beginning?"),
         ("consume -topic t", "did you mean --topic?"),
         ("topic list --bootstrap-servers=a:1", "did you mean --bootstrap-server?"),

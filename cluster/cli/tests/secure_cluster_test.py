@@ -206,7 +206,7 @@ def test_foreign_nodes_get_no_link(cluster):
         check=True,
     )
     own.write_text(forged.stdout + own.read_text().split("-----END CERTIFICATE-----\n")[1])
-    cluster.expect_refusal(second, "waits")
+    cluster.expect_refusal(second, "waiting")
     shutil.copy(cluster.first_node.admin_config.parent / "address", second.admin_config.parent)
     assert "TLS: " in ottla("invite", "--data", second.data).stderr
 

@@ -5,13 +5,13 @@ package io.github.ottla.junit;
 /** Which requests to hit, and how: {@code new Injection().api("Produce").error("NOT_ENOUGH_REPLICAS").times(2)}. */
 public final class Injection {
   final java.util.Map<String, Object> arguments = new java.util.HashMap<>();
-  /** Answers with this error, such as NOT_LEADER_OR_FOLLOWER, or 503 for the API SchemaRegistry. */
+  /** Responds with this error, such as NOT_LEADER_OR_FOLLOWER, or 503 for the SchemaRegistry API. */
   public Injection error(String value) { arguments.put("error", value); return this; }
   /** Holds each request for this long. */
   public Injection delay(java.time.Duration value) { arguments.put("delayMs", value); return this; }
   /** Throttles the client for this long, as a quota does. */
   public Injection throttle(java.time.Duration value) { arguments.put("throttleMs", value); return this; }
-  /** Loses the request or the response. The connection closes after the delay, or 1 s. */
+  /** Drops the request or the response. The connection closes after the delay, or 1 s. */
   public Injection drop(String value) { arguments.put("drop", value); return this; }
   /** Closes the connection. */
   public Injection disconnect(boolean value) { arguments.put("disconnect", value); return this; }
