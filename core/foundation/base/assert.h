@@ -21,8 +21,8 @@ struct CrashReport {
   std::string_view context;  // "first=3 last=2", empty when nothing was named
 };
 
-// Runs once, on the first thread that fails an assertion. When it returns, the process aborts. The node's hook flushes
-// the log, the simulator's prints the seed.
+// Runs once, on the first thread that fails an assertion. When it returns, the process aborts. The hooks of the seeded
+// tests print the seed.
 //
 // A second failure while the hook runs reports to stderr and aborts at once. It may come from the hook itself or from
 // another thread; core has no threads, so it cannot tell which, and cannot wait. A host with threads therefore keeps

@@ -336,15 +336,6 @@ void ProducerState::forget_below(Offset end, size_t count_max) {
   while (count() > count_max && can_forget_below(end)) forget_oldest();
 }
 
-std::vector<ProducerView> ProducerState::late_transactions(Timestamp now, Duration timeout_max) const {
-  std::vector<ProducerView> late;
-  for (const OpenTransaction& open : open_) {
-    const Producer& producer = *producers_.find(open.producer_id);
-    if (now - producer.last_timestamp > timeout_max) late.push_back(view(open.producer_id, producer));
-  }
-  return late;
-}
-
 void ProducerState::truncate_start(Offset log_start) {
   remove_replicated_transactions(log_start);
   map_end_ = std::max(map_end_, log_start);

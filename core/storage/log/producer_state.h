@@ -155,9 +155,6 @@ class ProducerState {
   [[nodiscard]] bool can_forget_below(Offset end) const;
   // Forgets such producers until `count_max` are left.
   void forget_below(Offset end, size_t count_max);
-  // Hanging transactions: they are open, and their last batch is older than `timeout_max`, the longest that a
-  // coordinator allows.
-  [[nodiscard]] std::vector<ProducerView> late_transactions(Timestamp now, Duration timeout_max) const;
   // The log start rose: transactions that ended below it are forgotten. Producers stay, and so do open transactions,
   // which may then begin below the log start.
   void truncate_start(Offset log_start);

@@ -255,23 +255,6 @@ TEST(ProducerState, forgets_producers_that_have_sent_nothing_for_long) {
   EXPECT_TRUE(p.state.empty());
 }
 
-TEST(ProducerState, lists_transactions_that_hang) {
-  Partition p;
-  p.now = 1000;
-  p.send(2, 0, 0, 1, true);
-  p.send(1, 0, 0, 1, true);
-  p.now = 2000;
-  p.send(2, 0, 1, 1, true);
-  const auto late = [&](int64_t now) {
-    return p.state.late_transactions(Timestamp::from_ms(now), Duration::from_ms(500));
-  };
-  EXPECT_TRUE(late(1500).empty());
-  ASSERT_EQ(late(1501).size(), 1u);
-  EXPECT_EQ(late(1501)[0].producer_id, ProducerId(1));
-  EXPECT_EQ(late(1501)[0].transaction_first_offset, Offset(1));
-  EXPECT_EQ(late(2501).size(), 2u);
-}
-
 TEST(ProducerState, keeps_producers_when_the_log_start_rises) {
   Partition p;
   p.send(1, 0, 0, 2, true);
