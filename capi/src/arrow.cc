@@ -2,11 +2,8 @@
 #include <cerrno>
 #include <cstring>
 #include <memory>
-#include <optional>
 #include <string>
-#include <string_view>
 #include <utility>
-#include <vector>
 
 #include "capi/src/reader.h"
 #include "capi/src/record_arrays.h"

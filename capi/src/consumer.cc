@@ -1,6 +1,5 @@
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "capi/src/batch.h"
 #include "capi/src/client.h"

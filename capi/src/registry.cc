@@ -1,6 +1,5 @@
 #include "capi/src/registry.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "capi/src/client.h"

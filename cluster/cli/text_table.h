@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "cluster/clients/admin/text.h"
-#include "core/foundation/base/ascii.h"
 
 namespace ottla::admin {
 struct Diagnosis;

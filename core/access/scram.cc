@@ -1,6 +1,5 @@
 #include "core/access/scram.h"
 
-#include <algorithm>
 #include <charconv>
 #include <utility>
 

@@ -4,14 +4,12 @@
 #include "core/broker/audit/audit_log.h"
 #include "core/broker/confirmation_wait.h"
 #include "core/broker/connection/password_verifier.h"
-#include "core/broker/coordinators/group_coordinators.h"
 #include "core/broker/coordinators/markers.h"
 #include "core/broker/coordinators/producer_ids.h"
 #include "core/broker/coordinators/transaction_check.h"
 #include "core/broker/coordinators/transaction_coordinators.h"
 #include "core/broker/fetch/cold_reads.h"
 #include "core/broker/fetch/fetch_read.h"
-#include "core/broker/fetch/fetch_sessions.h"
 #include "core/broker/health/clock_check.h"
 #include "core/broker/health/directory_health.h"
 #include "core/broker/health/foreign_nodes.h"
@@ -30,8 +28,6 @@
 #include "core/broker/runtime/metrics.h"
 #include "core/broker/runtime/topic_log_config.h"
 #include "core/broker/share/share_manager.h"
-#include "core/replication/replica/data_directories.h"
-#include "core/replication/replica/replica_manager.h"
 #include "core/storage/log/marks.h"
 
 namespace ottla {

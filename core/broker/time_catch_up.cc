@@ -5,7 +5,6 @@
 #include "core/broker/coordinators/group_coordinators.h"
 #include "core/broker/coordinators/transaction_coordinators.h"
 #include "core/broker/produce/rejected_batches.h"
-#include "core/replication/replica/replica_manager.h"
 
 namespace ottla {
 

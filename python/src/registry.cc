@@ -7,7 +7,6 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "python/src/client.h"
 #include "python/src/gil_release.h"

@@ -1,11 +1,9 @@
 #include "python/src/table.h"
 
-#include <cstring>
 #include <memory>
 #include <span>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "python/src/arrow_buffers.h"
 

@@ -2,7 +2,6 @@
 
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "python/src/client.h"
 #include "python/src/gil_release.h"

@@ -2,7 +2,6 @@
 
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
-#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <utility>
@@ -11,7 +10,6 @@
 #include "cluster/server/node/config/references.h"
 #include "cluster/server/node/security/secrets_directory.h"
 #include "cluster/transport/http/token_client.h"
-#include "core/foundation/base/json_writer.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/settings/rules.h"
 #include "core/foundation/os/named_file.h"

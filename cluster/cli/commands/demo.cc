@@ -19,7 +19,6 @@
 #include "cluster/cli/progress_bar.h"
 #include "cluster/server/embedded/embedded_cluster.h"
 #include "cluster/transport/net/client_host.h"
-#include "core/foundation/model/settings.h"
 #include "core/foundation/os/posix_clock.h"
 
 namespace ottla::cli {

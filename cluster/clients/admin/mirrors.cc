@@ -4,9 +4,7 @@
 #include <map>
 
 #include "cluster/clients/admin/settings.h"
-#include "cluster/clients/admin/text.h"
 #include "cluster/clients/admin/topics.h"
-#include "core/foundation/model/limits.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/protocol/wire/messages/1000_mirror_append.h"
 

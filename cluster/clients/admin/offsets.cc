@@ -1,6 +1,5 @@
 // Fetches offsets of many partitions with one request for each node.
 #include <algorithm>
-#include <tuple>
 
 #include "cluster/clients/admin/topics.h"
 #include "core/protocol/wire/messages/02_list_offsets.h"

@@ -1,7 +1,5 @@
 #include "cluster/clients/mirror/calls.h"
 
-#include <tuple>
-
 #include "core/client/consumer/fetcher.h"
 #include "core/metadata/mirror_topics.h"
 

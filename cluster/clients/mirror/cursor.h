@@ -8,7 +8,6 @@
 #include "cluster/clients/mirror/calls.h"
 #include "cluster/clients/mirror/catalog.h"
 #include "core/protocol/record/batch_view.h"
-#include "core/protocol/record/record_iterator.h"
 
 namespace ottla::mirror {
 

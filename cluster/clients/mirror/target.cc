@@ -1,7 +1,5 @@
 #include "cluster/clients/mirror/target.h"
 
-#include <algorithm>
-
 #include "cluster/clients/admin/access.h"
 #include "cluster/clients/admin/groups.h"
 #include "cluster/clients/admin/share_offsets.h"

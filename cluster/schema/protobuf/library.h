@@ -9,7 +9,6 @@
 #include "cluster/schema/protobuf/versions.h"
 #include "core/coordinators/registry/schema_budget.h"
 #include "core/foundation/base/result.h"
-#include "core/foundation/model/limits.h"
 
 namespace ottla::protobuf {
 

@@ -8,7 +8,6 @@
 #include <string>
 #include <type_traits>
 
-#include "cluster/clients/admin/text.h"
 #include "cluster/server/faults/control.h"
 #include "cluster/server/faults/operations.h"
 

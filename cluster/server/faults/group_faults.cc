@@ -1,6 +1,5 @@
 // What coordinators do to their clients: rebalances, evictions, and the fencing of producers.
 #include <algorithm>
-#include <vector>
 
 #include "cluster/clients/admin/groups.h"
 #include "cluster/clients/admin/transactions.h"

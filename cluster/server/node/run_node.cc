@@ -19,7 +19,6 @@
 #include "cluster/transport/net/job_threads.h"
 #include "cluster/transport/net/loop.h"
 #include "cluster/transport/net/service_notifier.h"
-#include "cluster/transport/net/socket.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/settings_load.h"
 #include "core/foundation/os/posix_clock.h"

@@ -2,7 +2,6 @@
 
 #include <llhttp.h>
 
-#include <algorithm>
 #include <utility>
 
 #include "core/foundation/base/ascii.h"

@@ -26,7 +26,6 @@
 
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/request_steps.h"
-#include "core/broker/auth/request_authorizer.h"
 #include "core/broker/services.h"
 #include "core/foundation/base/hash_map.h"
 #include "core/foundation/io/job.h"

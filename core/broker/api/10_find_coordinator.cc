@@ -12,7 +12,6 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/internal_topics.h"
 #include "core/broker/api/request_steps.h"
-#include "core/broker/coordinators/group_coordinators.h"
 #include "core/foundation/model/topic_name.h"
 
 namespace ottla::api::find_coordinator {

@@ -15,7 +15,6 @@
 
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/request_steps.h"
-#include "core/broker/auth/request_authorizer.h"
 #include "core/broker/confirmation_wait.h"
 #include "core/broker/runtime/topic_log_config.h"
 #include "core/broker/services.h"

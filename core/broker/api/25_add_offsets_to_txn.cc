@@ -4,7 +4,6 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/internal_topics.h"
 #include "core/broker/api/transaction_requests.h"
-#include "core/broker/coordinators/group_coordinators.h"
 #include "core/foundation/model/topic_name.h"
 
 namespace ottla::api::add_offsets_to_txn {

@@ -14,7 +14,6 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/request_steps.h"
 #include "core/broker/auth/request_authorizer.h"
-#include "core/broker/runtime/limit_monitor.h"
 #include "core/foundation/base/parse_integer.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/foundation/model/limits.h"

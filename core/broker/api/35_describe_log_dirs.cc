@@ -13,7 +13,6 @@
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/request_steps.h"
-#include "core/broker/coordinators/group_coordinators.h"
 #include "core/broker/health/clock_check.h"
 #include "core/broker/health/directory_health.h"
 #include "core/broker/health/foreign_nodes.h"
@@ -22,7 +21,6 @@
 #include "core/foundation/model/topic_name.h"
 #include "core/protocol/wire/messages/35_describe_log_dirs.h"
 #include "core/replication/controller/replica_placer.h"
-#include "core/replication/replica/replica_manager.h"
 
 namespace ottla::api::describe_log_dirs {
 namespace {

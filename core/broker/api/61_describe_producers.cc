@@ -7,7 +7,6 @@
 
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/request_steps.h"
-#include "core/broker/auth/request_authorizer.h"
 #include "core/broker/services.h"
 #include "core/protocol/wire/messages/61_describe_producers.h"
 

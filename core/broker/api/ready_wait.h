@@ -10,7 +10,6 @@
 #include "core/broker/coordinators/coordinator_shards.h"
 #include "core/broker/runtime/purgatory.h"
 #include "core/broker/services.h"
-#include "core/replication/replica/replica_manager.h"
 
 namespace ottla {
 

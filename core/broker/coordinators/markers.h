@@ -13,7 +13,6 @@
 #include "core/coordinators/transaction/marker_channel.h"
 #include "core/protocol/record/control_records.h"
 #include "core/replication/replica/replica.h"
-#include "core/storage/log/log.h"
 
 namespace ottla {
 

@@ -20,8 +20,6 @@
 #include "core/broker/runtime/broker_state.h"
 #include "core/foundation/model/errors.h"
 #include "core/foundation/model/ids.h"
-#include "core/protocol/wire/versions.h"
-#include "core/replication/state_machine/coordinator_shard.h"
 #include "core/storage/log/producer_state.h"
 
 namespace ottla {

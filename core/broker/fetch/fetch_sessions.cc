@@ -1,9 +1,7 @@
 #include "core/broker/fetch/fetch_sessions.h"
 
-#include <algorithm>
 #include <utility>
 
-#include "core/foundation/base/assert.h"
 #include "core/foundation/base/endian.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/foundation/model/limits.h"

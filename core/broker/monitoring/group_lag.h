@@ -18,7 +18,6 @@
 #include "core/broker/peers/end_offsets_messages.h"
 #include "core/broker/runtime/broker_state.h"
 #include "core/coordinators/group/state/group_state.h"
-#include "core/foundation/base/turn_budget.h"
 
 namespace ottla {
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "core/foundation/model/limit_report.h"
-#include "core/foundation/model/limits.h"
 
 namespace ottla {
 namespace {

@@ -6,11 +6,9 @@
 #include <array>
 #include <cstdint>
 #include <string>
-#include <string_view>
 
 #include "core/broker/api/served.h"
 #include "core/broker/tests/broker_testing.h"
-#include "core/foundation/base/endian.h"
 #include "core/protocol/wire/messages/60_describe_cluster.h"
 
 namespace ottla {

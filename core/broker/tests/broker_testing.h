@@ -17,7 +17,6 @@
 #include <vector>
 
 #include "core/broker/broker.h"
-#include "core/protocol/record/batch_builder.h"
 #include "core/protocol/wire/frame.h"
 #include "core/protocol/wire/messages/00_produce.h"
 #include "core/protocol/wire/messages/01_fetch.h"

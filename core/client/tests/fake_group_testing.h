@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "core/foundation/base/bytes.h"
-#include "core/foundation/base/uuid.h"
 #include "core/foundation/model/ids.h"
 #include "core/protocol/wire/frame.h"
 

@@ -1,5 +1,4 @@
 // The routes that delete. A soft delete hides a version, whose id still answers. A hard delete must follow a soft one.
-#include <algorithm>
 
 #include "core/coordinators/registry/operation.h"
 #include "core/coordinators/registry/records.h"

@@ -1,7 +1,5 @@
 #include "core/coordinators/registry/registry.h"
 
-#include <algorithm>
-
 #include "core/coordinators/registry/guid.h"
 #include "core/coordinators/registry/operation.h"
 #include "core/coordinators/registry/subject.h"

@@ -7,13 +7,10 @@
 #include <string>
 #include <vector>
 
-#include "core/coordinators/registry/schema.h"
 #include "core/coordinators/registry/state.h"
-#include "core/foundation/base/uuid.h"
 #include "core/foundation/http/message.h"
 #include "core/foundation/model/resource_pattern.h"
 #include "core/replication/state_machine/coordinator_shard.h"
-#include "core/replication/state_machine/timeline.h"
 
 namespace ottla::registry {
 

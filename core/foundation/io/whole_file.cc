@@ -1,7 +1,6 @@
 #include "core/foundation/io/whole_file.h"
 
 #include <string>
-#include <utility>
 
 namespace ottla {
 

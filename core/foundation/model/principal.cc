@@ -1,7 +1,5 @@
 #include "core/foundation/model/principal.h"
 
-#include <algorithm>
-
 #include "core/foundation/base/split.h"
 #include "core/foundation/model/limits.h"
 

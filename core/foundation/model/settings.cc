@@ -1,6 +1,5 @@
 #include "core/foundation/model/settings.h"
 
-#include <algorithm>
 #include <charconv>
 #include <cmath>
 

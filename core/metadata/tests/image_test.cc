@@ -10,7 +10,6 @@
 #include "core/metadata/delta.h"
 #include "core/metadata/snapshot.h"
 #include "core/metadata/tests/image_testing.h"
-#include "core/protocol/wire/records/metadata_log.h"
 
 namespace ottla {
 namespace {

@@ -22,7 +22,6 @@
 #include <vector>
 
 #include "core/foundation/base/strong_id.h"
-#include "core/foundation/base/uuid.h"
 #include "core/foundation/model/ids.h"
 
 namespace ottla::assignor {

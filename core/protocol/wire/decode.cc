@@ -1,7 +1,6 @@
 // The half of the interpreter that reads.
 #include <algorithm>
 
-#include "core/foundation/base/endian.h"
 #include "core/foundation/model/limits.h"
 #include "core/protocol/wire/reading.h"
 

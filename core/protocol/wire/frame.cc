@@ -1,7 +1,6 @@
 #include "core/protocol/wire/frame.h"
 
 #include "core/foundation/base/endian.h"
-#include "core/foundation/model/limits.h"
 
 namespace ottla::wire {
 

@@ -1,7 +1,6 @@
 #include "core/replication/replica/log_maintenance.h"
 
 #include <algorithm>
-#include <span>
 #include <utility>
 
 #include "core/foundation/model/settings_handles.h"

@@ -25,7 +25,6 @@
 #include <vector>
 
 #include "core/foundation/model/errors.h"
-#include "core/metadata/image.h"
 #include "core/replication/replica/leader_tail.h"
 #include "core/replication/replica/node_health.h"
 #include "core/replication/replica/partition_follower.h"

@@ -22,7 +22,6 @@
 #include <vector>
 
 #include "core/foundation/base/bytes.h"
-#include "core/foundation/base/uuid.h"
 #include "core/replication/replica/replication_rules.h"
 
 namespace ottla {

@@ -2,7 +2,6 @@
 
 #include <array>
 #include <optional>
-#include <utility>
 
 #include "core/foundation/base/crc32c.h"
 #include "core/foundation/base/endian.h"

@@ -1,7 +1,6 @@
 #include "core/storage/cleanup/batch_filter.h"
 
 #include <algorithm>
-#include <array>
 
 #include "core/foundation/base/crc32c.h"
 #include "core/foundation/base/endian.h"

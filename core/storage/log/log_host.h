@@ -11,7 +11,6 @@
 #include "core/foundation/base/time.h"
 #include "core/foundation/io/disk.h"
 #include "core/foundation/io/job.h"
-#include "core/foundation/model/ids.h"
 #include "core/foundation/model/time_advances.h"
 #include "core/storage/log/journal/journal.h"
 #include "core/storage/log/log_number.h"

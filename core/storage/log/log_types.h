@@ -14,7 +14,6 @@
 #include "core/foundation/base/time.h"
 #include "core/foundation/io/file.h"
 #include "core/protocol/record/batch_format.h"
-#include "core/protocol/record/batch_view.h"
 #include "core/storage/log/files/checkpoints.h"
 #include "core/storage/log/log_error.h"
 #include "core/storage/log/log_host.h"

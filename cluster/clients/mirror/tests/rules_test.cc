@@ -2,7 +2,6 @@
 #include <gmock/gmock.h>
 
 #include "cluster/clients/admin/groups.h"
-#include "cluster/clients/admin/settings.h"
 #include "cluster/clients/admin/topics.h"
 #include "cluster/clients/mirror/archive/archive_writer.h"
 #include "cluster/clients/mirror/backup.h"

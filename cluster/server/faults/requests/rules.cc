@@ -1,7 +1,6 @@
 #include "cluster/server/faults/requests/rules.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "cluster/server/faults/requests/injected_errors.h"
 #include "core/protocol/wire/throttle_time.h"

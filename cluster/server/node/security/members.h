@@ -8,7 +8,6 @@
 #include <string>
 
 #include "cluster/transport/rpc/peer_authenticator.h"
-#include "core/metadata/image.h"
 
 namespace ottla {
 

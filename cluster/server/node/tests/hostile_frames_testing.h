@@ -8,7 +8,6 @@
 #include "core/foundation/base/endian.h"
 #include "core/foundation/base/prng.h"
 #include "core/protocol/wire/frame.h"
-#include "core/protocol/wire/header.h"
 #include "core/protocol/wire/registry.h"
 
 namespace ottla {

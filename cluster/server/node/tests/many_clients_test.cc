@@ -12,7 +12,6 @@
 
 #include "cluster/server/node/tests/hostile_frames_testing.h"
 #include "cluster/server/node/tests/node_process_testing.h"
-#include "cluster/transport/net/socket.h"
 #include "cluster/transport/net/tests/test_client_testing.h"
 #include "core/foundation/base/tests/sanitizer_testing.h"
 #include "core/foundation/model/limits.h"

@@ -2,8 +2,6 @@
 
 #include <gmock/gmock.h>
 
-#include <algorithm>
-
 #include "cluster/transport/net/client_host.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/foundation/os/posix_clock.h"

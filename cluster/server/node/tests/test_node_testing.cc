@@ -1,7 +1,6 @@
 #include "cluster/server/node/tests/test_node_testing.h"
 
 #include "cluster/server/node/config/load_settings.h"
-#include "core/foundation/base/assert.h"
 #include "core/foundation/os/posix_entropy.h"
 
 namespace ottla {

@@ -8,7 +8,6 @@
 #include <fstream>
 #include <thread>
 
-#include "cluster/transport/net/socket.h"
 #include "cluster/transport/net/tests/test_client_testing.h"
 #include "core/foundation/os/posix_clock.h"
 #include "core/foundation/os/posix_disk.h"

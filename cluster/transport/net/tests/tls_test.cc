@@ -3,9 +3,7 @@
 
 #include <gtest/gtest.h>
 #include <sys/resource.h>
-#include <deque>
 #include "core/foundation/base/prng.h"
-#include "core/foundation/model/limits.h"
 
 #include <fstream>
 #include <sstream>

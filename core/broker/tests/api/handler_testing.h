@@ -22,7 +22,6 @@
 #include "core/broker/coordinators/producer_ids.h"
 #include "core/broker/coordinators/transaction_coordinators.h"
 #include "core/broker/peers/node_liveness.h"
-#include "core/broker/runtime/purgatory.h"
 #include "core/broker/runtime/topic_log_config.h"
 #include "core/broker/services.h"
 #include "core/metadata/records.h"

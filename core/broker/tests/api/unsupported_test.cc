@@ -4,7 +4,6 @@
 #include "core/broker/tests/api/handler_testing.h"
 #include "core/broker/tests/broker_testing.h"
 #include "core/protocol/wire/messages/10_find_coordinator.h"
-#include "core/protocol/wire/messages/16_list_groups.h"
 #include "core/protocol/wire/messages/17_sasl_handshake.h"
 #include "core/protocol/wire/messages/29_describe_acls.h"
 #include "core/protocol/wire/messages/30_create_acls.h"

@@ -3,11 +3,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <map>
 #include <numeric>
 
 #include "core/broker/tests/connection/connection_testing.h"
-#include "core/foundation/base/endian.h"
 #include "core/foundation/base/prng.h"
 #include "core/foundation/model/limits.h"
 

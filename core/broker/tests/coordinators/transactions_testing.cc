@@ -1,6 +1,5 @@
 #include "core/broker/tests/coordinators/transactions_testing.h"
 
-#include <algorithm>
 #include <set>
 
 #include <gtest/gtest.h>

@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include "core/broker/tests/broker_testing.h"
-#include "core/foundation/base/endian.h"
 #include "core/foundation/model/limits.h"
 #include "core/protocol/record/batch_view.h"
 #include "core/protocol/wire/messages/02_list_offsets.h"

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "core/foundation/model/limits.h"
-#include "core/protocol/wire/internal_records.h"
 #include "core/protocol/wire/records/consumer_protocol.h"
 
 namespace ottla {

@@ -6,7 +6,6 @@
 #include "core/coordinators/group/state/wire_values.h"
 #include "core/foundation/model/limits.h"
 #include "core/protocol/wire/codec.h"
-#include "core/protocol/wire/internal_records.h"
 #include "core/protocol/wire/records/consumer_protocol.h"
 
 namespace ottla {

@@ -1,13 +1,11 @@
 #include "core/coordinators/group/state/group_state.h"
 
-#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
 
 #include "core/coordinators/group/state/membership_records.h"
 #include "core/coordinators/group/state/record_replay.h"
-#include "core/protocol/wire/codec.h"
 #include "core/protocol/wire/internal_records.h"
 #include "core/protocol/wire/records/classic_group.h"
 #include "core/protocol/wire/records/group_offsets.h"

@@ -16,7 +16,6 @@
 #include <vector>
 
 #include "core/coordinators/group/group_coordinator.h"
-#include "core/foundation/base/prng.h"
 #include "core/metadata/tests/image_testing.h"
 #include "core/replication/state_machine/tests/coordinator_fixture_testing.h"
 #include "core/sim/seeded_entropy.h"

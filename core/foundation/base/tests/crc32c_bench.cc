@@ -1,6 +1,5 @@
 // Prints the GB/s of every way to compute CRC32C on this CPU, for the sizes of a header, a small batch, a batch and a
 // segment.
-#include <algorithm>
 #include <cstdio>
 #include <vector>
 

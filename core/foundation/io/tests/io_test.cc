@@ -1,7 +1,6 @@
 #include <gtest/gtest.h>
 
 #include <set>
-#include <string>
 
 #include "core/foundation/io/disk.h"
 #include "core/foundation/io/job.h"

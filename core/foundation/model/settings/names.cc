@@ -1,9 +1,6 @@
 // Resolves names of settings as people write them: with a prefix, misspelt, from another scope or an older Kafka.
 #include <algorithm>
-#include <array>
-#include <span>
 
-#include "core/foundation/base/assert.h"
 #include "core/foundation/base/split.h"
 #include "core/foundation/model/edit_distance.h"
 #include "core/foundation/model/limits.h"

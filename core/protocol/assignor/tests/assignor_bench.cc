@@ -4,7 +4,6 @@
 #include <cstdio>
 #include <ctime>
 #include <string>
-#include <vector>
 
 #include "core/foundation/base/prng.h"
 #include "core/protocol/assignor/tests/group_testing.h"

@@ -8,8 +8,6 @@
 #include <string>
 #include <vector>
 
-#include "core/foundation/base/endian.h"
-#include "core/foundation/model/limits.h"
 #include "core/protocol/record/tests/record_testing.h"
 
 namespace ottla {

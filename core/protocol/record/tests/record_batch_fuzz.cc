@@ -2,7 +2,6 @@
 // checks say, and builds it again if they accept it. The checksum is corrected first, because almost nothing would get
 // past it; every third input keeps its own.
 #include <cstdint>
-#include <cstring>
 
 #include "core/foundation/base/crc32c.h"
 #include "core/foundation/base/endian.h"

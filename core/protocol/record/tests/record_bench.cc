@@ -4,7 +4,6 @@
 #include <chrono>
 #include <cstdio>
 #include <string>
-#include <vector>
 
 #include "core/foundation/base/crc32c.h"
 #include "core/foundation/base/prng.h"

@@ -1,5 +1,4 @@
 // CreateAcls and DeleteAcls. To create an ACL that exists is no error, and changes nothing.
-#include <algorithm>
 #include <map>
 #include <set>
 

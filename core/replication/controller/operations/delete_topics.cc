@@ -1,7 +1,6 @@
 // DeleteTopics: deletes topics by name or by id. Brokers delete the files when they see the records.
 #include <algorithm>
 #include <map>
-#include <set>
 
 #include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/topic_name.h"

@@ -1,7 +1,6 @@
 // Makes the cluster secure, or gives the admin of a secure one another password. The records are in the cluster's first
 // batch if it is new, so there is no moment in which it exists without security.
 #include "core/metadata/features.h"
-#include "core/protocol/wire/records/metadata_security.h"
 #include "core/protocol/wire/records/metadata_settings.h"
 #include "core/replication/controller/operations/operations.h"
 

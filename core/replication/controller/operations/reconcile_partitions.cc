@@ -12,7 +12,6 @@
 //   leader balance      the preferred replicas lead again once they are in the ISR
 #include <algorithm>
 
-#include "core/foundation/model/limits.h"
 #include "core/replication/controller/operations/operations.h"
 #include "core/replication/controller/partition_walk.h"
 #include "core/replication/controller/reassignment.h"

@@ -1,7 +1,6 @@
 #include "core/replication/raft/tests/model_check_testing.h"
 
 #include <algorithm>
-#include <array>
 #include <cstdio>
 #include <utility>
 

@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include "core/foundation/io/whole_file.h"
-#include "core/foundation/model/topic_name.h"
 #include "core/replication/raft/tests/quorum_testing.h"
 
 namespace ottla {

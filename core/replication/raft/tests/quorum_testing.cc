@@ -1,8 +1,5 @@
 #include "core/replication/raft/tests/quorum_testing.h"
 
-#include <algorithm>
-
-#include "core/foundation/model/topic_name.h"
 #include "core/protocol/record/record_iterator.h"
 
 namespace ottla::raft_testing {

@@ -5,7 +5,6 @@
 
 #include <algorithm>
 
-#include "core/protocol/record/control_records.h"
 #include "core/replication/replica/tests/replica_testing.h"
 
 namespace ottla {

@@ -4,7 +4,6 @@
 
 #include "core/metadata/snapshot.h"
 #include "core/metadata/tests/image_testing.h"
-#include "core/protocol/record/record_iterator.h"
 #include "core/protocol/wire/records/metadata_settings.h"
 #include "core/protocol/wire/records/metadata_topics.h"
 

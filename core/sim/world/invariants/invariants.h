@@ -32,7 +32,6 @@
 
 #include "core/client/consumer/fetcher.h"
 #include "core/client/producer/producer.h"
-#include "core/foundation/base/time.h"
 #include "core/foundation/model/ids.h"
 #include "core/protocol/record/batch_builder.h"
 #include "core/sim/world/invariants/exemption.h"

@@ -3,8 +3,6 @@
 // the number of partitions.
 #include <gtest/gtest.h>
 
-#include <list>
-
 #include "core/foundation/model/limits.h"
 #include "core/protocol/wire/messages/44_incremental_alter_configs.h"
 #include "core/sim/world/invariants/cluster_monitor.h"

@@ -12,7 +12,6 @@
 #include "core/sim/world/tests/seeds_testing.h"
 #include "core/sim/world/workloads/record_clients.h"
 #include "core/sim/world/world.h"
-#include "core/storage/log/files/checkpoints.h"
 #include "core/storage/log/journal/journal_recovery.h"
 #include "core/storage/log/salvage.h"
 

@@ -2,7 +2,6 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <set>
 
 #include "core/broker/runtime/metrics.h"
 #include "core/protocol/record/batch_builder.h"

@@ -3,8 +3,6 @@
 
 #include <gtest/gtest.h>
 
-#include <array>
-
 #include "core/sim/world/workloads/record_clients.h"
 
 namespace ottla::sim {

@@ -1,7 +1,5 @@
 #include "core/sim/world/workloads/consumer_member.h"
 
-#include <algorithm>
-
 namespace ottla::sim {
 
 namespace {

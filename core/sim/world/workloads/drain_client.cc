@@ -1,7 +1,5 @@
 #include "core/sim/world/workloads/drain_client.h"
 
-#include <algorithm>
-
 #include "core/foundation/model/settings_handles.h"
 #include "core/protocol/wire/messages/44_incremental_alter_configs.h"
 #include "core/protocol/wire/messages/45_alter_partition_reassignments.h"

@@ -1,6 +1,5 @@
 #include "core/sim/world/workloads/partition_clients.h"
 
-#include <algorithm>
 #include <numeric>
 
 #include "core/protocol/wire/messages/45_alter_partition_reassignments.h"

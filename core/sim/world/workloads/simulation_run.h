@@ -12,7 +12,6 @@
 #include "core/sim/world/invariants/replica_invariants.h"
 #include "core/sim/world/workloads/drain_client.h"
 #include "core/sim/world/workloads/partition_clients.h"
-#include "core/sim/world/workloads/record_clients.h"
 #include "core/sim/world/workloads/voter_admin_client.h"
 #include "core/sim/world/workloads/workloads.h"
 

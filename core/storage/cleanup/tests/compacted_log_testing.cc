@@ -4,8 +4,6 @@
 
 #include <set>
 
-#include "core/protocol/record/control_records.h"
-
 namespace ottla::log_testing {
 
 void CompactedLog::send(int64_t id, const std::vector<std::string>& values, bool transactional) {

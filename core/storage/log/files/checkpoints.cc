@@ -1,7 +1,5 @@
 #include "core/storage/log/files/checkpoints.h"
 
-#include <algorithm>
-
 #include "core/foundation/base/crc32c.h"
 #include "core/foundation/base/hash_map.h"
 #include "core/foundation/model/limits.h"

@@ -16,7 +16,6 @@
 
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/base/time.h"
-#include "core/foundation/base/uuid.h"
 #include "core/foundation/model/ids.h"
 #include "core/storage/log/log_error.h"
 

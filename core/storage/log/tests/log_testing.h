@@ -18,7 +18,6 @@
 #include <utility>
 #include <vector>
 
-#include "core/foundation/base/prng.h"
 #include "core/protocol/record/batch_builder.h"
 #include "core/sim/seeded_entropy.h"
 #include "core/sim/sim_disk.h"

@@ -5,7 +5,6 @@
 #include <string>
 #include <vector>
 
-#include "core/storage/log/files/checksums.h"
 #include "core/storage/log/files/segment_files.h"
 #include "core/storage/log/sync/unsynced_batches.h"
 #include "core/storage/log/tests/log_testing.h"

@@ -1,5 +1,4 @@
 #include <charconv>
-#include <optional>
 
 #include "core/foundation/base/hex.h"
 #include "core/protocol/record/batch_builder.h"

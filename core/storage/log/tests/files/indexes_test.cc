@@ -2,8 +2,6 @@
 #include <gtest/gtest.h>
 #include <rapidcheck.h>
 
-#include <algorithm>
-
 #include "core/foundation/model/limits.h"
 #include "core/storage/log/files/offset_index.h"
 #include "core/storage/log/files/time_index.h"
