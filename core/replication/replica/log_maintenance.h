@@ -64,6 +64,7 @@ class LogMaintenance {
   static constexpr size_t kLoadingMax = 4;             // the logs that a round may load at once
 
   struct DirtyLog {
+    bool is_overdue = false;
     double ratio = 0;
     int64_t size = 0;
     LogNumber number;
