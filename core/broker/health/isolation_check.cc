@@ -21,8 +21,8 @@ IsolationCheck::IsolationCheck(const BrokerState& broker, PeerRequests& requests
       requests_(requests),
       session_timeout_(Duration::from_ms(broker.settings->get(settings::kBrokerSessionTimeoutMs))) {
   requests.serve<FencingRequest>([this](const Requester& sender, const FencingRequest& request) {
-    const BrokerImage* broker = broker_.image->find_broker(sender.node);
-    const bool is_fenced = broker_.image->end() > request.metadata_end && (broker == nullptr || broker->fenced);
+    const BrokerImage* other = broker_.image->find_broker(sender.node);
+    const bool is_fenced = broker_.image->end() > request.metadata_end && (other == nullptr || other->fenced);
     requests_.respond(sender, FencingResponse{is_fenced});
   });
 }
