@@ -85,52 +85,37 @@ struct RecordStream {
   SharedRecords fetched{};  // null once all of them are exported
   size_t next_index = 0;    // into them
   std::string error{};
+
+  [[nodiscard]] ArrowSchema schema() const { return ottla::capi::schema_of_records(keys.schema(), values.schema()); }
+  int next(ArrowArray& batch);
 };
 
-int get_record_schema(ArrowArrayStream* stream, ArrowSchema* schema) {
-  const auto& state = *static_cast<RecordStream*>(stream->private_data);
-  *schema = ottla::capi::schema_of_records(state.keys.schema(), state.values.schema());
-  return 0;
-}
-
-int get_next_records(ArrowArrayStream* stream, ArrowArray* array) {
-  auto& state = *static_cast<RecordStream*>(stream->private_data);
-  *array = ArrowArray{};
-  if (!state.error.empty()) return EINVAL;
-  while (!state.fetched) {
+int RecordStream::next(ArrowArray& batch) {
+  if (!error.empty()) return EINVAL;
+  while (!fetched) {
     const auto records = std::make_shared<RecordColumns>();
-    RecordReader& reader = state.reader->reader;
-    auto outcome = await_records(reader, ottla::capi::wait_duration(-1), [&] { return reader.poll(*records); });
+    RecordReader& source = reader->reader;
+    auto outcome = await_records(source, ottla::capi::wait_duration(-1), [&] { return source.poll(*records); });
     if (!outcome.ok()) {
-      state.error = outcome.error().text;
+      error = outcome.error().text;
       return EIO;
     }
     if (*outcome == ottla::PollOutcome::end) return 0;
-    if (*outcome == ottla::PollOutcome::records) state.fetched = records;
-    state.next_index = 0;
+    if (*outcome == ottla::PollOutcome::records) fetched = records;
+    next_index = 0;
   }
-  SharedRecords records = state.fetched;
-  const size_t first = state.next_index;
-  size_t& end = state.next_index;
-  state.keys.begin_batch();
-  state.values.begin_batch();
-  for (; end < records->size() && !state.keys.is_full() && !state.values.is_full(); ++end) {
-    if (!state.keys.add(*records, end, state.error) || !state.values.add(*records, end, state.error)) return EINVAL;
+  SharedRecords records = fetched;
+  const size_t first = next_index;
+  size_t& end = next_index;
+  keys.begin_batch();
+  values.begin_batch();
+  for (; end < records->size() && !keys.is_full() && !values.is_full(); ++end) {
+    if (!keys.add(*records, end, error) || !values.add(*records, end, error)) return EINVAL;
   }
-  if (end == records->size()) state.fetched = nullptr;
+  if (end == records->size()) fetched = nullptr;
   if (end - first < records->size()) records = ottla::capi::copy_records(*records, first, end);
-  *array = ottla::capi::array_of_records(records, state.keys.take(records), state.values.take(records));
+  batch = ottla::capi::array_of_records(records, keys.take(records), values.take(records));
   return 0;
-}
-
-const char* get_record_stream_error(ArrowArrayStream* stream) {
-  const std::string& error = static_cast<RecordStream*>(stream->private_data)->error;
-  return error.empty() ? nullptr : error.c_str();
-}
-
-void release_record_stream(ArrowArrayStream* stream) {
-  delete static_cast<RecordStream*>(stream->private_data);
-  stream->release = nullptr;
 }
 
 ottla_error* export_records(const char* function, ottla_reader* reader, RecordStream state, ArrowArrayStream* stream) {
@@ -140,11 +125,7 @@ ottla_error* export_records(const char* function, ottla_reader* reader, RecordSt
                 std::string(function) + ": a reader with follow=true has no end, so it cannot be read as a table");
   }
   state.reader.reset(reader);
-  stream->get_schema = get_record_schema;
-  stream->get_next = get_next_records;
-  stream->get_last_error = get_record_stream_error;
-  stream->release = release_record_stream;
-  stream->private_data = new RecordStream(std::move(state));
+  *stream = ottla::capi::make_stream(std::move(state));
   return nullptr;
 }
 

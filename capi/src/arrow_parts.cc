@@ -14,20 +14,14 @@ struct SchemaParts {
   std::vector<ArrowSchema*> pointers;
 };
 
-void release_schema(ArrowSchema* schema) {
-  for (int64_t i = 0; i < schema->n_children; ++i) {
-    if (schema->children[i]->release != nullptr) schema->children[i]->release(schema->children[i]);
+// Releases a schema or an array, with the children that the consumer has not taken out of it.
+template <class Parts, class Arrow>
+void release_with_children(Arrow* parent) {
+  for (int64_t i = 0; i < parent->n_children; ++i) {
+    if (parent->children[i]->release != nullptr) parent->children[i]->release(parent->children[i]);
   }
-  delete static_cast<SchemaParts*>(schema->private_data);
-  schema->release = nullptr;
-}
-
-void release_array(ArrowArray* array) {
-  for (int64_t i = 0; i < array->n_children; ++i) {
-    if (array->children[i]->release != nullptr) array->children[i]->release(array->children[i]);
-  }
-  delete static_cast<ArrayParts*>(array->private_data);
-  array->release = nullptr;
+  delete static_cast<Parts*>(parent->private_data);
+  parent->release = nullptr;
 }
 
 }  // namespace
@@ -45,7 +39,7 @@ ArrowSchema make_schema(std::string_view name, std::string_view format, std::vec
   result.flags = nullable ? ARROW_FLAG_NULLABLE : 0;
   result.n_children = static_cast<int64_t>(parts->children.size());
   result.children = parts->pointers.data();
-  result.release = release_schema;
+  result.release = release_with_children<SchemaParts>;
   result.private_data = parts.release();
   return result;
 }
@@ -59,7 +53,7 @@ ArrowArray make_array(size_t length, int64_t null_count, std::unique_ptr<ArrayPa
   result.n_children = static_cast<int64_t>(parts->children.size());
   result.buffers = parts->buffers.data();
   result.children = parts->pointers.data();
-  result.release = release_array;
+  result.release = release_with_children<ArrayParts>;
   result.private_data = parts.release();
   return result;
 }

@@ -67,34 +67,26 @@ struct PolledStream {
   PolledTable table;
   size_t next_index = 0;
 
-  static int get_schema(ArrowArrayStream* stream, ArrowSchema* schema) {
+  [[nodiscard]] ArrowSchema schema() const {
     using ottla::capi::kArrowBytes;
     std::vector<ArrowSchema> more;
-    if (const auto& decoded = static_cast<PolledStream*>(stream->private_data)->table.decoded) {
-      for (const ArrowSchema& column : decoded->columns) more.push_back(copy_of(column));
+    if (table.decoded) {
+      for (const ArrowSchema& column : table.decoded->columns) more.push_back(copy_of(column));
     }
-    *schema = ottla::capi::schema_of_records(make_schema("key", kArrowBytes, {}, true),
-                                             make_schema("value", kArrowBytes, {}, true), more);
-    return 0;
+    return ottla::capi::schema_of_records(make_schema("key", kArrowBytes, {}, true),
+                                          make_schema("value", kArrowBytes, {}, true), more);
   }
-  static int get_next(ArrowArrayStream* stream, ArrowArray* array) {
+  int next(ArrowArray& batch) {
     using ottla::capi::array_of_bytes;
-    auto& state = *static_cast<PolledStream*>(stream->private_data);
-    *array = ArrowArray{};
-    if (state.next_index == state.table.chunks.size()) return 0;
-    const auto& [records, decoded] = state.table.chunks[state.next_index++];
+    if (next_index == table.chunks.size()) return 0;
+    const auto& [records, decoded] = table.chunks[next_index++];
     std::vector<ArrowArray> more;
     if (decoded) {
       for (const ArrowArray& column : decoded->columns) more.push_back(view_of(column, decoded));
     }
-    *array = ottla::capi::array_of_records(records, array_of_bytes(records, records->keys),
-                                           array_of_bytes(records, records->values), more);
+    batch = ottla::capi::array_of_records(records, array_of_bytes(records, records->keys),
+                                          array_of_bytes(records, records->values), more);
     return 0;
-  }
-  static const char* get_last_error(ArrowArrayStream*) { return nullptr; }
-  static void release(ArrowArrayStream* stream) {
-    delete static_cast<PolledStream*>(stream->private_data);
-    stream->release = nullptr;
   }
 };
 
@@ -207,8 +199,7 @@ ottla_error* ottla_batches_export(const ottla_batches* batches, const char* topi
   if (ottla_error* error = clear_output(stream, __func__, "the stream")) return error;
   if (ottla_error* error = check(batches, __func__)) return error;
   if (topic == nullptr) return null_argument_error(__func__, "the topic");
-  *stream = {PolledStream::get_schema, PolledStream::get_next, PolledStream::get_last_error, PolledStream::release,
-             new PolledStream{batches->table(topic)}};
+  *stream = ottla::capi::make_stream(PolledStream{batches->table(topic)});
   return nullptr;
 }
 

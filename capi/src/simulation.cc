@@ -34,11 +34,6 @@ namespace {
 
 // --- A table as a stream with one batch
 
-struct Stream {
-  std::shared_ptr<const Table> table;
-  bool is_read = false;
-};
-
 const char* format_of(Table::Kind kind) {
   switch (kind) {
     case Table::Kind::integer: return "l";
@@ -69,32 +64,26 @@ ArrowArray array_of(const std::shared_ptr<const Table>& table, const Table::Colu
   return make_array(table->size(), null_count, std::move(parts));
 }
 
-int get_schema(ArrowArrayStream* stream, ArrowSchema* schema) {
-  std::vector<ArrowSchema> columns;
-  for (const Table::Column& column : static_cast<Stream*>(stream->private_data)->table->columns()) {
-    columns.push_back(make_schema(column.name, format_of(column.kind), {}, true));
+struct TableStream {
+  std::shared_ptr<const Table> table;
+  bool is_read = false;
+
+  [[nodiscard]] ArrowSchema schema() const {
+    std::vector<ArrowSchema> columns;
+    for (const Table::Column& column : table->columns()) {
+      columns.push_back(make_schema(column.name, format_of(column.kind), {}, true));
+    }
+    return make_schema("", "+s", std::move(columns));
   }
-  *schema = make_schema("", "+s", std::move(columns));
-  return 0;
-}
-
-int get_next(ArrowArrayStream* stream, ArrowArray* array) {
-  auto& state = *static_cast<Stream*>(stream->private_data);
-  *array = ArrowArray{};
-  if (std::exchange(state.is_read, true)) return 0;
-  auto parts = std::make_unique<ArrayParts>();
-  parts->buffers = {nullptr};
-  for (const Table::Column& column : state.table->columns()) parts->children.push_back(array_of(state.table, column));
-  *array = make_array(state.table->size(), 0, std::move(parts));
-  return 0;
-}
-
-const char* get_last_error(ArrowArrayStream*) { return nullptr; }
-
-void release_stream(ArrowArrayStream* stream) {
-  delete static_cast<Stream*>(stream->private_data);
-  stream->release = nullptr;
-}
+  int next(ArrowArray& batch) {
+    if (std::exchange(is_read, true)) return 0;
+    auto parts = std::make_unique<ArrayParts>();
+    parts->buffers = {nullptr};
+    for (const Table::Column& column : table->columns()) parts->children.push_back(array_of(table, column));
+    batch = make_array(table->size(), 0, std::move(parts));
+    return 0;
+  }
+};
 
 }  // namespace
 
@@ -132,11 +121,7 @@ ottla_error* ottla_simulation_export(ottla_simulation* simulation, const char* l
   const std::lock_guard lock(simulation->mutex);
   auto table = simulation->lab->table(line);
   if (!table.ok()) return fail(table.error());
-  stream->get_schema = get_schema;
-  stream->get_next = get_next;
-  stream->get_last_error = get_last_error;
-  stream->release = release_stream;
-  stream->private_data = new Stream{.table = std::make_shared<const Table>(std::move(table).value())};
+  *stream = ottla::capi::make_stream(TableStream{std::make_shared<const Table>(std::move(table).value())});
   return nullptr;
 }
 
