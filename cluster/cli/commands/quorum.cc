@@ -19,7 +19,7 @@
 #include "cluster/cli/text_table.h"
 #include "cluster/clients/admin/diagnosis.h"
 #include "cluster/server/node/security/secrets_directory.h"
-#include "cluster/transport/net/tcp_probe.h"
+#include "cluster/transport/net/socket.h"
 #include "core/broker/quorum_recovery.h"
 #include "core/foundation/os/posix_clock.h"
 #include "core/foundation/os/posix_disk.h"

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "cluster/transport/net/poll_clients.h"
 #include "core/foundation/os/posix_clock.h"
 
 namespace ottla::mirror {

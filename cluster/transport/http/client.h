@@ -13,7 +13,6 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "core/foundation/base/result.h"
 #include "core/foundation/base/time.h"

@@ -2,8 +2,6 @@
 #pragma once
 
 #include <algorithm>
-#include <memory>
-#include <string>
 #include <utility>
 
 #include "cluster/transport/http/server.h"

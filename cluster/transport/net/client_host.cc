@@ -146,7 +146,7 @@ bool ClientHost::continue_handshake(ClientConnectionId id, Socket& socket) {
   const Outcome outcome = socket.tls->continue_handshake();
   if (outcome == Outcome::done) return true;
   socket.wants_writable = outcome == Outcome::wants_write;
-  if (outcome != Outcome::wants_read && outcome != Outcome::wants_write) {
+  if (!TlsSession::is_blocked(outcome)) {
     std::string why = "TLS: " + socket.tls->error();
     if (why.ends_with("local issuer certificate"))
       why += "; ssl.truststore.location must name its CA, which a secure node keeps in ottla.secure/trust.pem";
@@ -187,9 +187,7 @@ int64_t ClientHost::receive(Socket& socket) {
     const TlsSession::Transfer transfer = socket.tls->read(std::span(buffer_).subspan(size));
     size += transfer.size;
     if (transfer.outcome == TlsSession::Outcome::done) continue;
-    const bool waits =
-        transfer.outcome == TlsSession::Outcome::wants_read || transfer.outcome == TlsSession::Outcome::wants_write;
-    if (size == 0 && waits) {
+    if (size == 0 && TlsSession::is_blocked(transfer.outcome)) {
       errno = EAGAIN;
       return -1;
     }
@@ -236,6 +234,15 @@ void ClientHost::fail_to_connect(ClientConnectionId id, const ClientEndpoint& en
   connect_errors_[endpoint] = why;
   connect_error_ = std::move(why);
   close_connection(id);
+}
+
+bool poll_clients(std::span<ClientHost* const> hosts, int wakeup, int ms) {
+  std::vector<pollfd> polled{{wakeup, POLLIN, 0}};
+  std::vector<size_t> firsts;
+  for (ClientHost* host : hosts) firsts.push_back(polled.size()), host->add_sockets(polled);
+  if (::poll(polled.data(), static_cast<nfds_t>(polled.size()), ms) <= 0) return false;
+  for (size_t at = 0; at < hosts.size(); ++at) hosts[at]->handle_sockets(std::span(polled).subspan(firsts[at]));
+  return polled[0].revents != 0;
 }
 
 }  // namespace ottla

@@ -91,4 +91,8 @@ class ClientHost {
   LockHooks* const lock_hooks_;
 };
 
+// Sleeps until a socket of a host or the descriptor `wakeup` is ready, but at most for `ms`, and lets the hosts handle
+// their sockets. Returns whether `wakeup` is ready.
+bool poll_clients(std::span<ClientHost* const> hosts, int wakeup, int ms);
+
 }  // namespace ottla

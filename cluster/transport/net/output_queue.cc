@@ -95,8 +95,7 @@ OutputQueue::Sent OutputQueue::send(TlsSession& tls, size_t size_max) {
       return Sent{State::broken, total};
     }
     const TlsSession::Transfer transfer = tls.write(bytes, bytes.size() < size_);
-    if (transfer.outcome == TlsSession::Outcome::wants_read || transfer.outcome == TlsSession::Outcome::wants_write)
-      return {State::blocked, total};
+    if (TlsSession::is_blocked(transfer.outcome)) return {State::blocked, total};
     if (transfer.outcome != TlsSession::Outcome::done) {
       errno = EPIPE;
       return Sent{State::broken, total};

@@ -4,6 +4,7 @@
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/socket.h>
 
 #include <cerrno>
@@ -12,7 +13,6 @@
 #include <vector>
 
 #include "cluster/transport/net/socket_calls.h"
-#include "cluster/transport/net/tcp_probe.h"
 #include "core/foundation/base/assert.h"
 #include "core/foundation/os/system.h"
 
@@ -38,6 +38,20 @@ Failure<NetError> failed(const char* what, const std::string& host, uint16_t por
   const int code = errno;
   return Failure(NetError{std::string("cannot ") + what + " " + address_text(host, port) + ": " + std::strerror(code),
                           code_of(code)});
+}
+
+using AddressList = std::unique_ptr<addrinfo, void (*)(addrinfo*)>;
+
+// With the flag AI_PASSIVE, an empty host means every address of the machine.
+Result<AddressList, NetError> resolve_host(const std::string& host, uint16_t port, int flags) {
+  addrinfo hints{};
+  hints.ai_socktype = SOCK_STREAM;
+  hints.ai_flags = flags | AI_NUMERICSERV;
+  const char* name = host.empty() && (flags & AI_PASSIVE) != 0 ? nullptr : host.c_str();
+  addrinfo* found = nullptr;
+  const int code = ::getaddrinfo(name, std::to_string(port).c_str(), &hints, &found);
+  if (code == 0) return AddressList(found, ::freeaddrinfo);
+  return Failure(NetError{"cannot resolve " + host + ": " + ::gai_strerror(code), ErrorCode::bad_setting});
 }
 
 Result<FileDescriptor, NetError> bind_to(const addrinfo& address, const std::string& host, uint16_t port,
@@ -68,16 +82,7 @@ Result<FileDescriptor, NetError> listen_at(const std::string& host, uint16_t por
     errno = EADDRINUSE;
     return failed("bind", host, port);
   }
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  hints.ai_flags = AI_PASSIVE | AI_NUMERICSERV;
-  addrinfo* found = nullptr;
-  const std::string service = std::to_string(port);
-  const int code = ::getaddrinfo(host.empty() ? nullptr : host.c_str(), service.c_str(), &hints, &found);
-  if (code != 0) {
-    return Failure(NetError{"cannot resolve " + host + ": " + ::gai_strerror(code), ErrorCode::bad_setting});
-  }
-  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> addresses(found, ::freeaddrinfo);
+  OTTLA_TRY(const AddressList addresses, resolve_host(host, port, AI_PASSIVE));
   // A name is bound at its IPv4 address if it has one, as Java does. An empty host means IPv4 and IPv6, which one IPv6
   // socket serves; on machines without IPv6 it is an IPv4 socket.
   const int first_family = host.empty() ? AF_INET6 : AF_INET;
@@ -134,14 +139,8 @@ Result<AcceptedSocket, AcceptError> accept_from(const FileDescriptor& listening,
   FileDescriptor socket = os::accept_socket(listening.number(), reinterpret_cast<sockaddr*>(&from), &size);
   const int number = socket.number();
   if (number < 0) {
-    switch (errno) {
-      case EAGAIN: return Failure(AcceptError::none_waiting);
-      case EMFILE:
-      case ENFILE:
-      case ENOBUFS:
-      case ENOMEM: return Failure(AcceptError::no_resources);
-      default: return Failure(AcceptError::gone);
-    }
+    if (errno == EAGAIN) return Failure(AcceptError::none_waiting);
+    return Failure(code_of(errno) == ErrorCode::out_of_resources ? AcceptError::no_resources : AcceptError::gone);
   }
   AcceptedSocket accepted{std::move(socket), address_of(from)};
   os::set_socket_option(number, IPPROTO_TCP, TCP_NODELAY, kOn);
@@ -164,15 +163,8 @@ std::string subnet_of(const std::string& address) {
 }
 
 Result<SocketAddress, NetError> look_up(const std::string& host, uint16_t port) {
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  hints.ai_flags = AI_NUMERICSERV;
-  addrinfo* found = nullptr;
-  const int code = ::getaddrinfo(host.c_str(), std::to_string(port).c_str(), &hints, &found);
-  if (code != 0) {
-    return Failure(NetError{"cannot resolve " + host + ": " + ::gai_strerror(code), ErrorCode::bad_setting});
-  }
-  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> addresses(found, ::freeaddrinfo);
+  OTTLA_TRY(const AddressList addresses, resolve_host(host, port, 0));
+  const addrinfo* const found = addresses.get();
   OTTLA_ASSERT(found != nullptr);
   // The IPv4 address if there is one, because listen_at() prefers that too.
   const addrinfo* best = found;
@@ -191,6 +183,16 @@ Result<FileDescriptor, int> connect_to(const SocketAddress& to, Duration timeout
   const auto* address = reinterpret_cast<const sockaddr*>(&to.address);
   if (::connect(socket.number(), address, to.size) != 0 && errno != EINPROGRESS) return Failure(errno);
   return socket;
+}
+
+bool accepts_connections(const std::string& host, uint16_t port) {
+  constexpr Duration kTcpProbeTimeout = Duration::from_s(1);
+  const auto address = look_up(host, port);
+  if (!address.ok()) return false;
+  const auto socket = connect_to(*address, kTcpProbeTimeout);
+  if (!socket.ok()) return false;
+  pollfd polled{socket->number(), POLLOUT, 0};
+  return ::poll(&polled, 1, static_cast<int>(kTcpProbeTimeout.ms())) == 1 && polled.revents == POLLOUT;
 }
 
 }  // namespace ottla

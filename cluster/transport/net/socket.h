@@ -4,9 +4,7 @@
 #include <sys/socket.h>
 
 #include <cstdint>
-#include <optional>
 #include <string>
-#include <string_view>
 
 #include "core/foundation/base/result.h"
 #include "core/foundation/base/time.h"
@@ -62,5 +60,7 @@ Result<SocketAddress, NetError> look_up(const std::string& host, uint16_t port);
 // fails. It also breaks when the other machine is unresponsive for `timeout`. That is a whole number of seconds.
 // Returns errno if it cannot even begin.
 Result<FileDescriptor, int> connect_to(const SocketAddress& to, Duration timeout);
+// Whether something listens at this address. Blocks for the lookup of the name, and then for at most a second.
+bool accepts_connections(const std::string& host, uint16_t port);
 
 }  // namespace ottla

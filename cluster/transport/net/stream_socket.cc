@@ -23,7 +23,7 @@ StreamSocket::Handshake StreamSocket::continue_handshake() {
   using Outcome = TlsSession::Outcome;
   const Outcome outcome = tls_->continue_handshake();
   if (outcome == Outcome::done) return Handshake::done;
-  if (outcome != Outcome::wants_read && outcome != Outcome::wants_write) return Handshake::failed;
+  if (!TlsSession::is_blocked(outcome)) return Handshake::failed;
   outcome == Outcome::wants_read ? wait_until_readable() : wait_until_writable();
   return Handshake::waits;
 }
@@ -39,8 +39,7 @@ StreamSocket::Read StreamSocket::receive_encrypted(std::span<uint8_t> into) {
     readable_ = false;
     wait_until_writable();
   }
-  return {0, transfer.outcome != Outcome::wants_read && transfer.outcome != Outcome::wants_write,
-          tls_->last_read_cost()};
+  return {0, !TlsSession::is_blocked(transfer.outcome), tls_->last_read_cost()};
 }
 
 StreamSocket::Read StreamSocket::receive(std::span<uint8_t> into, int flags) {

@@ -221,9 +221,8 @@ struct SocketBio {
 // --- The server
 
 Result<std::shared_ptr<TlsServer>, std::string> TlsServer::make(const Options& options) {
-  const auto loaded = OpenSsl::load();
-  if (!loaded.ok()) return Failure(std::string(loaded.error()));
-  const OpenSsl& ssl = **loaded;
+  OTTLA_TRY_DONE(OpenSsl::load());
+  const OpenSsl& ssl = OpenSsl::get();
   SSL_CTX* context = ssl.SSL_CTX_new(ssl.TLS_server_method());
   OTTLA_ASSERT(context != nullptr);
   const std::shared_ptr<TlsServer> server(new TlsServer(context));
@@ -263,9 +262,8 @@ TlsServer::~TlsServer() { OpenSsl::get().SSL_CTX_free(context_); }
 // --- The client
 
 Result<std::shared_ptr<TlsClient>, std::string> TlsClient::make(const Options& options) {
-  const auto loaded = OpenSsl::load();
-  if (!loaded.ok()) return Failure(std::string(loaded.error()));
-  const OpenSsl& ssl = **loaded;
+  OTTLA_TRY_DONE(OpenSsl::load());
+  const OpenSsl& ssl = OpenSsl::get();
   SSL_CTX* context = ssl.SSL_CTX_new(ssl.TLS_client_method());
   OTTLA_ASSERT(context != nullptr);
   std::shared_ptr<TlsClient> client(new TlsClient(context, options.verify_hostname));

@@ -8,7 +8,6 @@
 #include <optional>
 #include <span>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "core/foundation/base/bytes.h"
@@ -23,6 +22,8 @@ namespace ottla {
 class TlsSession {
  public:
   enum class Outcome : uint8_t { done, wants_read, wants_write, ended, failed };
+  // Whether the call must be repeated when the socket is ready.
+  static bool is_blocked(Outcome outcome) { return outcome == Outcome::wants_read || outcome == Outcome::wants_write; }
   struct Transfer {
     Outcome outcome;
     size_t size = 0;  // with `done`
