@@ -155,6 +155,13 @@ Result<int64_t, std::string> read_time(const DataType& type, const JsonValue& va
   return result;
 }
 
+std::optional<double> read_non_finite(std::string_view text) {
+  if (text == "NaN") return std::numeric_limits<double>::quiet_NaN();
+  if (text == "Infinity") return std::numeric_limits<double>::infinity();
+  if (text == "-Infinity") return -std::numeric_limits<double>::infinity();
+  return std::nullopt;
+}
+
 bool is_rounded_integer(std::string_view digits, double nearest) {
   if (std::abs(nearest) < 0x1p53 || digits.find_first_not_of("-0123456789") != std::string_view::npos) return false;
   char exact[std::numeric_limits<double>::max_exponent10 + 2];

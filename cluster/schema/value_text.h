@@ -1,6 +1,7 @@
 // Dates, times, timestamps and decimals as plain JSON has them (data_type.h).
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "cluster/schema/data_type.h"
@@ -20,6 +21,8 @@ struct SplitTime {
 };
 Result<SplitTime, std::string> read_split_time(const DataType& type, const JsonValue& value);
 
+// Reads "NaN", "Infinity" or "-Infinity", the strings that stand for the numbers that JSON lacks.
+std::optional<double> read_non_finite(std::string_view text);
 // Whether a JSON number is written as an integer, and its nearest double is another one.
 bool is_rounded_integer(std::string_view digits, double nearest);
 

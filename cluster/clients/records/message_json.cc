@@ -4,9 +4,9 @@
 #include <limits>
 #include <nlohmann/json.hpp>
 
+#include "cluster/schema/value_text.h"
 #include "core/foundation/base/base64.h"
 #include "core/foundation/base/uuid.h"
-#include "core/foundation/model/limits.h"
 
 namespace ottla {
 namespace {
@@ -51,19 +51,10 @@ void read_json_integer(const json& value, const JsonPath& at, void* to) {
 }
 
 void read_double(const json& value, const JsonPath& at, void* to) {
-  double number = 0;
-  if (value.is_number()) {
-    number = value.get<double>();
-  } else if (value == "NaN") {
-    number = std::numeric_limits<double>::quiet_NaN();
-  } else if (value == "Infinity") {
-    number = std::numeric_limits<double>::infinity();
-  } else if (value == "-Infinity") {
-    number = -std::numeric_limits<double>::infinity();
-  } else {
-    refuse_type(at, "a number", value);
-  }
-  wire::set_value(to, number);
+  if (value.is_number()) return wire::set_value(to, value.get<double>());
+  const auto number = value.is_string() ? read_non_finite(value.get_ref<const std::string&>()) : std::nullopt;
+  if (!number) refuse_type(at, "a number", value);
+  wire::set_value(to, *number);
 }
 
 View copy_bytes(BytesView bytes, Arena& arena) {

@@ -133,14 +133,10 @@ bool Encoder::write_integer(const Type& type, const JsonValue& value) {
 }
 
 bool Encoder::write_real(const Type& type, const JsonValue& value) {
-  constexpr double kInfinity = std::numeric_limits<double>::infinity();
   const std::string& text = value.text();
-  if (!value.is_number() && text != "NaN" && text != "Infinity" && text != "-Infinity")
-    return refuse(value, "a number");
+  if (!value.is_number() && !read_non_finite(text)) return refuse(value, "a number");
   if (input_ == Input::default_to_check) return true;
-  const double number = value.real().value_or(text == "NaN"        ? std::nan("")
-                                              : text == "Infinity" ? kInfinity
-                                                                   : -kInfinity);
+  const double number = value.is_number() ? *value.real() : *read_non_finite(text);
   if (type.kind == Kind::float64) {
     if (input_ == Input::plain && is_rounded_integer(text, number)) {
       return refuse(value, "an integer that a double holds exactly, or a number with a decimal point");

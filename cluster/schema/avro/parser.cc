@@ -5,6 +5,7 @@
 
 #include "cluster/schema/avro/encoder.h"
 #include "cluster/schema/avro/printer.h"
+#include "core/foundation/base/ascii.h"
 
 namespace ottla::avro {
 
@@ -372,9 +373,7 @@ class Parser {
   bool parse_order(Field& field) {
     const JsonValue* order = field.json->find("order");
     if (order == nullptr) return true;
-    const auto is = [&](std::string_view word) {
-      return std::ranges::equal(order->text(), word, [](char a, char b) { return a == b || a == b - 'a' + 'A'; });
-    };
+    const auto is = [&](std::string_view word) { return equals_ignore_case(order->text(), word); };
     field.order = is("descending") ? "descending" : is("ignore") ? "ignore" : "";
     return !field.order.empty() || is("ascending") ||
            fail("has an invalid \"order\"; expects ascending, descending or ignore");

@@ -1,6 +1,5 @@
 #include <algorithm>
 #include <cmath>
-#include <limits>
 
 #include "cluster/schema/protobuf/payload.h"
 #include "cluster/schema/value_text.h"
@@ -27,10 +26,7 @@ std::optional<Integer> json_integer(const JsonValue& value) {
 }
 
 uint64_t json_real_bits(FieldType type, const JsonValue& value, std::string_view name) {
-  using Limits = std::numeric_limits<double>;
-  if (value.text() == "NaN") return real_bits(type, Limits::quiet_NaN());
-  if (value.text() == "Infinity") return real_bits(type, Limits::infinity());
-  if (value.text() == "-Infinity") return real_bits(type, -Limits::infinity());
+  if (const auto non_finite = read_non_finite(value.text())) return real_bits(type, *non_finite);
   const std::optional<double> number = value.real();
   if (!number.has_value()) refuse_value(name, value, "a number");
   if (type == FieldType::TYPE_DOUBLE && is_rounded_integer(value.text(), *number)) {

@@ -1,4 +1,5 @@
 #include "cluster/schema/protobuf/link_input.h"
+#include "core/foundation/base/ascii.h"
 
 #include <map>
 #include <set>
@@ -14,10 +15,8 @@ constexpr char kOldJsonRulesOfEnum[] = "\x30\x01";
 
 // In lower case, and without underscores.
 std::string folded(std::string_view name) {
-  std::string letters;
-  for (const char letter : name) {
-    if (letter != '_') letters += letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter + 32) : letter;
-  }
+  std::string letters = lower_case(name);
+  std::erase(letters, '_');
   return letters;
 }
 

@@ -11,6 +11,7 @@
 #include "cluster/schema/protobuf/imports.h"
 #include "cluster/schema/protobuf/source.h"
 #include "cluster/schema/protobuf/wire.h"
+#include "core/foundation/base/ascii.h"
 #include "core/foundation/base/real_chars.h"
 
 namespace ottla::protobuf {
@@ -265,9 +266,7 @@ class OptionEncoder {
   const pb::FieldDescriptor& member(const pb::Descriptor& message, const std::string& name, bool is_option) {
     const pb::FieldDescriptor* field = message.FindFieldByName(name);
     if (field == nullptr) {  // a group goes by the name of its type
-      std::string lower = name;
-      for (char& letter : lower) letter = letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter + 32) : letter;
-      field = message.FindFieldByName(lower);
+      field = message.FindFieldByName(lower_case(name));
       if (field != nullptr && field->type() != FieldType::TYPE_GROUP) field = nullptr;
     }
     if (field != nullptr && !(is_option && field->number() == kUninterpretedNumber)) return *field;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "cluster/schema/protobuf/options.h"
+#include "core/foundation/base/ascii.h"
 #include "core/foundation/base/utf8.h"
 
 namespace ottla::protobuf {
@@ -38,8 +39,7 @@ std::string quoted_text(std::string_view text) {
 std::string default_json_name(const std::string& name) {
   std::string json;
   for (size_t at = 0; at < name.size(); ++at) {
-    const bool is_raised = at > 0 && name[at - 1] == '_' && name[at] >= 'a' && name[at] <= 'z';
-    if (name[at] != '_') json += is_raised ? static_cast<char>(name[at] - 32) : name[at];
+    if (name[at] != '_') json += at > 0 && name[at - 1] == '_' ? to_upper(name[at]) : name[at];
   }
   return json;
 }
@@ -79,10 +79,7 @@ class NestedMessages {
         found != places_.end() && (field.type_name() == name || field.type_name() == "." + qualified(scope, name));
     const bool is_group = field.type() == FieldProto::TYPE_GROUP;
     if (!is_group && !(is_here && messages_[found->second].options().map_entry())) return;
-    const auto is_lower = [](char lower, char letter) {
-      return lower == (letter >= 'A' && letter <= 'Z' ? letter + 32 : letter);
-    };
-    if (!is_here || is_implied_[found->second] || (is_group && !std::ranges::equal(field.name(), name, is_lower)) ||
+    if (!is_here || is_implied_[found->second] || (is_group && field.name() != lower_case(name)) ||
         (is_group ? messages_[found->second].options().map_entry() : field.has_extendee())) {
       refuse({qualified(scope, field.name()), " is a group or a map, and expects a nested type of its own"});
     }
