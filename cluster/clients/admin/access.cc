@@ -279,16 +279,13 @@ Future<Permissions> fetch_permissions(Admin admin, std::string topic, std::strin
       });
   const auto of_group =
       fetch_group_operations<Consumer, wire::ConsumerGroupDescribeResponse>(admin, group, &Consumer::group_ids)
-          .then([admin, group](Operations found) -> Future<Operations> {
-            if (found) return found;
+          .or_else([=] {
             return fetch_group_operations<Classic, wire::DescribeGroupsResponse>(admin, group, &Classic::groups);
           })
-          .then([admin, group](Operations found) -> Future<Operations> {
-            if (found) return found;
+          .or_else([=] {
             return fetch_group_operations<Share, wire::ShareGroupDescribeResponse>(admin, group, &Share::group_ids);
           })
-          .then([admin, group](Operations found) -> Future<Operations> {
-            if (found) return found;
+          .or_else([=] {
             return fetch_group_operations<Streams, wire::StreamsGroupDescribeResponse>(admin, group,
                                                                                        &Streams::group_ids);
           });
@@ -323,7 +320,7 @@ SaltedPassword salt_password(ScramMechanism mechanism, const std::string& passwo
 
 Future<Done> set_password(Admin admin, std::string user, std::string password) {
   if (password.empty()) throw Error(ErrorCode::invalid_argument, "password: must not be empty");
-  return change_credentials(admin, user, password).then([](bool) { return Done(); });
+  return change_credentials(admin, user, password).discard_value();
 }
 
 Future<Done> delete_user(Admin admin, std::string user) {

@@ -39,10 +39,7 @@ Future<NodeActivity> fetch_node_activity(Admin admin, int32_t node) {
     return found;
   };
   return admin.send<wire::DescribeClusterRequest, wire::DescribeClusterResponse>({.to = BrokerId(node)}, build, read)
-      .recover([](const Error& error) {
-        if (!should_retry(error)) throw Error(error);
-        return NodeActivity();
-      });
+      .ignore_error(should_retry);
 }
 
 // All nodes see the same events, but one that was fenced has learned of them late, and a young one has missed some.

@@ -249,8 +249,8 @@ Future<ClusterDescription> fetch_min_isr(Admin admin, ClusterDescription cluster
   for (const PartitionInfo& partition : cluster.partitions) {
     if ((topics.empty() || topics.back() != partition.topic) && is_needed(partition)) topics.push_back(partition.topic);
   }
-  return fetch_topic_settings(admin, std::move(topics), {"min.insync.replicas"})
-      .recover([](const Error&) { return std::vector<SettingInfo>(); })
+  return fetch_topic_settings(admin, topics, {"min.insync.replicas"})
+      .ignore_errors()
       .then([cluster = std::move(cluster)](const std::vector<SettingInfo>& settings) mutable {
         for (const SettingInfo& setting : settings) {
           const auto count = static_cast<size_t>(read_integer(setting.value.value_or("")).value_or(0));
@@ -393,44 +393,44 @@ Future<std::vector<LogDirectory>> describe_log_directories(Admin admin, int32_t 
     for (const auto& [name, indexes] : *partitions) topics[count++] = {std::string_view(name), std::span(indexes)};
     request.topics = topics;
   };
-  return admin.send<Request, wire::DescribeLogDirsResponse>(
-      {.to = BrokerId(node)}, build, [node](const wire::DescribeLogDirsResponse& response) {
-        check_code(response.error_code, "node " + std::to_string(node));
-        std::vector<LogDirectory> directories;
-        for (const auto& result : response.results) {
-          directories.push_back({node, std::string(result.log_dir.view()), error_from_wire(result.error_code),
-                                 result.total_bytes, result.usable_bytes});
-          directories.back().is_cordoned = result.is_cordoned;
-          directories.back().is_full = result.ottla_is_full;
-          directories.back().is_stalled = result.ottla_is_stalled;
-          directories.back().is_restored = result.ottla_is_restored;
-          directories.back().sync_age_ms = result.ottla_sync_age_ms;
-          directories.back().slow_sync_ms = result.ottla_slow_sync_ms;
-          directories.back().is_isolated = response.ottla_is_isolated;
-          directories.back().has_clock_jumped = response.ottla_has_clock_jumped;
-          directories.back().clock_skew_ms = response.ottla_clock_skew_ms;
-          directories.back().broker_epoch = response.ottla_broker_epoch;
-          directories.back().scrub_left_count = static_cast<size_t>(result.ottla_scrub_left);
-          for (const auto& found : response.ottla_shortages) {
-            directories.back().shortages.push_back({std::string(found.what.view()), std::string(found.user.view()),
-                                                    found.percent, found.failover_percent});
-          }
-          for (const auto& found : response.ottla_foreign_nodes)
-            directories.back().foreign_nodes.emplace_back(found.view());
-          for (const auto& folder : result.ottla_strays) directories.back().strays.emplace_back(folder.view());
-          for (const auto& found : result.ottla_damage) {
-            directories.back().damage.push_back({node, std::string(found.partition.view()),
-                                                 std::string(found.state.view()), std::string(found.reason.view())});
-          }
-          for (const auto& topic : result.topics) {
-            for (const auto& replica : topic.partitions) {
-              const TopicPartition name{std::string(topic.name.view()), PartitionIndex(replica.partition_index)};
-              directories.back().replica_sizes[name] = replica.partition_size;
-            }
-          }
+  const auto read = [node](const wire::DescribeLogDirsResponse& response) {
+    check_code(response.error_code, "node " + std::to_string(node));
+    std::vector<LogDirectory> directories;
+    for (const auto& result : response.results) {
+      LogDirectory& directory = directories.emplace_back(LogDirectory{node, std::string(result.log_dir.view()),
+                                                                      error_from_wire(result.error_code),
+                                                                      result.total_bytes, result.usable_bytes});
+      directory.is_cordoned = result.is_cordoned;
+      directory.is_full = result.ottla_is_full;
+      directory.is_stalled = result.ottla_is_stalled;
+      directory.is_restored = result.ottla_is_restored;
+      directory.sync_age_ms = result.ottla_sync_age_ms;
+      directory.slow_sync_ms = result.ottla_slow_sync_ms;
+      directory.is_isolated = response.ottla_is_isolated;
+      directory.has_clock_jumped = response.ottla_has_clock_jumped;
+      directory.clock_skew_ms = response.ottla_clock_skew_ms;
+      directory.broker_epoch = response.ottla_broker_epoch;
+      directory.scrub_left_count = static_cast<size_t>(result.ottla_scrub_left);
+      for (const auto& found : response.ottla_shortages) {
+        directory.shortages.push_back(
+            {std::string(found.what.view()), std::string(found.user.view()), found.percent, found.failover_percent});
+      }
+      for (const auto& found : response.ottla_foreign_nodes) directory.foreign_nodes.emplace_back(found.view());
+      for (const auto& folder : result.ottla_strays) directory.strays.emplace_back(folder.view());
+      for (const auto& found : result.ottla_damage) {
+        directory.damage.push_back({node, std::string(found.partition.view()), std::string(found.state.view()),
+                                    std::string(found.reason.view())});
+      }
+      for (const auto& topic : result.topics) {
+        for (const auto& replica : topic.partitions) {
+          const TopicPartition name{std::string(topic.name.view()), PartitionIndex(replica.partition_index)};
+          directory.replica_sizes[name] = replica.partition_size;
         }
-        return directories;
-      });
+      }
+    }
+    return directories;
+  };
+  return admin.send<Request, wire::DescribeLogDirsResponse>({.to = BrokerId(node)}, build, read);
 }
 
 Fields NodeInfo::fields() const {

@@ -4,6 +4,7 @@
 
 #include "cluster/clients/admin/moves.h"
 #include "cluster/clients/admin/upgrade.h"
+#include "core/foundation/base/ascii.h"
 #include "core/foundation/model/topic_name.h"
 
 namespace ottla::admin {
@@ -12,11 +13,6 @@ namespace {
 constexpr const char* kMetadataUnavailable = "nothing can be created or changed";
 constexpr size_t kNamesMax = 3;
 constexpr size_t kGroupsMax = 3;  // of partitions that have the same problem because of different nodes
-
-std::string capital(std::string text) {
-  text[0] = static_cast<char>(text[0] - 'a' + 'A');
-  return text;
-}
 
 // "Partition orders-2", "3 partitions (orders-0, orders-1, orders-2)". It names those of internal topics last.
 std::string partitions_text(std::vector<const PartitionInfo*> partitions) {
@@ -92,22 +88,21 @@ void find_down(const ClusterDescription& cluster, const ByNodes& offline, std::v
         !(cluster.quorum.has_value() && has_new_disk(*cluster.quorum, id)))
       down.insert(id);
   }
+  const auto offline_text = [](const Nodes& nodes, const std::vector<const PartitionInfo*>& partitions) {
+    return partitions_text(partitions) + (partitions.size() == 1 ? " is" : " are") + " offline, because only " +
+           nodes_text(nodes) + (nodes.size() == 1 ? " has" : " have") + " the records.";
+  };
   if (down.empty()) {
     for (const auto& [nodes, partitions] : offline) {
-      found.push_back({partitions_text(partitions) + (partitions.size() == 1 ? " is" : " are") +
-                           " offline, because only " + nodes_text(nodes) + (nodes.size() == 1 ? " has" : " have") +
-                           " the records.",
+      found.push_back({offline_text(nodes, partitions),
                        "They come back online when the controller hears from " + nodes_text(nodes) + " again."});
     }
     return;
   }
   const bool is_single = down.size() == 1;
-  std::string what = capital(nodes_text(down)) + (is_single ? " is" : " are") +
+  std::string what = capitalized(nodes_text(down)) + (is_single ? " is" : " are") +
                      " down: the controller gets no heartbeats from " + (is_single ? "it." : "them.");
-  for (const auto& [nodes, partitions] : offline) {
-    what += " " + partitions_text(partitions) + (partitions.size() == 1 ? " is" : " are") + " offline, because only " +
-            nodes_text(nodes) + (nodes.size() == 1 ? " has" : " have") + " the records.";
-  }
+  for (const auto& [nodes, partitions] : offline) what += " " + offline_text(nodes, partitions);
   const int32_t first = *down.begin();
   const std::string gone = cluster.brokers.at(first).replica_count > 0
                                ? replacement_text(first)
@@ -175,7 +170,7 @@ void find_under_replicated(const ClusterDescription& cluster, std::vector<Diagno
   for (const auto& [nodes, partitions] : refusing) {
     found.push_back({partitions_text(partitions) + (partitions.size() == 1 ? " refuses" : " refuse") +
                          " writes with acks=all, because the ISR is smaller than min.insync.replicas. " +
-                         capital(nodes_text(nodes)) + (nodes.size() == 1 ? " is" : " are") + " out of sync.",
+                         capitalized(nodes_text(nodes)) + (nodes.size() == 1 ? " is" : " are") + " out of sync.",
                      remedy(nodes)});
   }
   for (const auto& [nodes, partitions] : writable) {
@@ -201,7 +196,7 @@ void find_cordoned(const ClusterDescription& cluster, std::vector<Diagnosis>& fo
     if (directory.is_cordoned) cordoned.insert(directory.node);
   }
   if (cordoned.empty()) return;
-  found.push_back({capital(nodes_text(cordoned)) +
+  found.push_back({capitalized(nodes_text(cordoned)) +
                        (cordoned.size() == 1 ? " is cordoned, and gets" : " are cordoned, and get") +
                        " no new replicas.",
                    "`ottla cluster drain " + std::to_string(*cordoned.begin()) + " --cancel` undoes that."});
@@ -224,8 +219,8 @@ void find_unresponsive_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& 
   if (unreachable.empty()) return;
   const bool is_single = unreachable.size() == 1;
   const size_t spare = (voter_count - 1) / 2 - std::min(unreachable.size(), (voter_count - 1) / 2);
-  found.push_back({capital(nodes_text(unreachable)) + (is_single ? " is a voter, and does" : " are voters, and do") +
-                       " not fetch from the leader. " +
+  found.push_back({capitalized(nodes_text(unreachable)) +
+                       (is_single ? " is a voter, and does" : " are voters, and do") + " not fetch from the leader. " +
                        (spare == 0 ? "If one more voter stops, " + std::string(kMetadataUnavailable) + "."
                                    : "One more voter can stop safely."),
                    "Restart " + nodes_text(unreachable) + ". If " + (is_single ? "it is" : "one is") +
@@ -294,14 +289,14 @@ void find_unknown_names(const ClusterDescription& cluster, std::vector<Diagnosis
   if (by_host.size() > kGroupsMax) {
     Nodes all;
     for (const auto& [host, nodes] : by_host) all.insert(nodes.begin(), nodes.end());
-    found.push_back({capital(nodes_text(all)) + " advertise hosts such as " + by_host.begin()->first +
+    found.push_back({capitalized(nodes_text(all)) + " advertise hosts such as " + by_host.begin()->first +
                          ", and this machine cannot resolve their names.",
                      remedy});
     return;
   }
   for (const auto& [host, nodes] : by_host) {
-    found.push_back({capital(nodes_text(nodes)) + (nodes.size() == 1 ? " advertises" : " advertise") + " the host " +
-                         host + ", and this machine cannot resolve that name.",
+    found.push_back({capitalized(nodes_text(nodes)) + (nodes.size() == 1 ? " advertises" : " advertise") +
+                         " the host " + host + ", and this machine cannot resolve that name.",
                      remedy});
   }
 }
@@ -313,7 +308,7 @@ void find_unresponsive(const ClusterDescription& cluster, std::vector<Diagnosis>
     if (!cluster.unresolved_hosts.contains(cluster.brokers.at(id).endpoint.host)) nodes.insert(id);
   }
   if (nodes.empty()) return;
-  found.push_back({capital(nodes_text(nodes)) + (nodes.size() == 1 ? " is" : " are") +
+  found.push_back({capitalized(nodes_text(nodes)) + (nodes.size() == 1 ? " is" : " are") +
                        " up according to the controller, but cannot be reached from this machine.",
                    "Clients on this machine cannot use the partitions led there. Unless a node has just stopped, check "
                    "advertised.listeners, the network and the firewalls."});
@@ -332,7 +327,7 @@ void find_foreign_clusters(const ClusterDescription& cluster, std::vector<Diagno
     for (const std::string& other : directory.foreign_nodes) refused[other].insert(directory.node);
   }
   for (const auto& [other, nodes] : refused) {
-    found.push_back({capital(other) + " belongs to a different cluster than " + nodes_text(nodes) +
+    found.push_back({capitalized(other) + " belongs to a different cluster than " + nodes_text(nodes) +
                          ". The two clusters were created separately, and reject each other.",
                      "One side probably started without its volume. Stop that node, and start it with its volume. If "
                      "the disk is lost, move its new directory away, and start it with --join and its node.id."});
@@ -410,7 +405,7 @@ void find_bad_disks(const ClusterDescription& cluster, std::vector<Diagnosis>& f
     }
     for (const ReplicaDamage& damage : directory.damage) by_state[damage.state].push_back(&damage);
     if (directory.strays.empty()) continue;
-    found.push_back({capital(nodes_text({directory.node})) + " has set aside records that no client can read: " +
+    found.push_back({capitalized(nodes_text({directory.node})) + " has set aside records that no client can read: " +
                          directory.path + "/" + directory.strays.front() +
                          (directory.strays.size() > 1 ? ", and other folders that end in -stray." : "."),
                      "The node's log says why. This happens when a topic is deleted or moved while the node is down. "
@@ -439,10 +434,10 @@ void find_bad_disks(const ClusterDescription& cluster, std::vector<Diagnosis>& f
 Diagnosis describe_shortage(const std::string& node, const MemoryShortage& shortage) {
   const std::string percent = std::to_string(shortage.percent) + " %";
   if (shortage.what == "producers") {
-    return {
-        capital(node) + " is at " + percent + " of its limit for producer state. At 100 %, new producers have to wait.",
-        "Have applications reuse their producers instead of creating one per task, or raise "
-        "ottla.memory.budget.bytes."};
+    return {capitalized(node) + " is at " + percent +
+                " of its limit for producer state. At 100 %, new producers have to wait.",
+            "Have applications reuse their producers instead of creating one per task, or raise "
+            "ottla.memory.budget.bytes."};
   }
   const bool are_groups = shortage.what == "groups";
   const std::string after =
@@ -465,7 +460,7 @@ void find_sick_nodes(const ClusterDescription& cluster, std::vector<Diagnosis>& 
     const auto hangs = [&](const LogDirectory& other) { return other.node == directory.node && other.is_stalled; };
     if (directory.is_isolated && std::ranges::none_of(cluster.directories, hangs)) {
       found.push_back(
-          {capital(node) + " is running, but is cut off from the other nodes. It redirects its clients to them.",
+          {capitalized(node) + " is running, but is cut off from the other nodes. It redirects its clients to them.",
            "Check the network and the firewalls between the nodes, in both directions. It rejoins automatically."});
     }
     for (const MemoryShortage& shortage : directory.shortages) found.push_back(describe_shortage(node, shortage));
@@ -485,9 +480,10 @@ void find_sick_nodes(const ClusterDescription& cluster, std::vector<Diagnosis>& 
 void find_restored(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
   for (const LogDirectory& directory : cluster.directories) {
     if (!directory.is_restored) continue;
-    found.push_back({capital(nodes_text({directory.node})) + " started from an older copy of " + directory.path + ".",
-                     "Its replicas count again once they have caught up from the other nodes. A partition that has no "
-                     "other replica lacks the newer records. This notice clears when the node restarts."});
+    found.push_back(
+        {capitalized(nodes_text({directory.node})) + " started from an older copy of " + directory.path + ".",
+         "Its replicas count again once they have caught up from the other nodes. A partition that has no "
+         "other replica lacks the newer records. This notice clears when the node restarts."});
   }
 }
 
@@ -639,7 +635,7 @@ std::vector<Diagnosis> diagnose_partitions(const ClusterDescription& cluster) {
          "A majority of the voters must be running and able to reach each other. " +
              (cluster.unreachable.empty()
                   ? "The nodes' logs show the cause."
-                  : capital(nodes_text(cluster.unreachable)) + " cannot be reached from here.")});
+                  : capitalized(nodes_text(cluster.unreachable)) + " cannot be reached from here.")});
     return found;  // the metadata of nodes and partitions is stale, and advice from it could do harm
   }
   ByNodes by_down;

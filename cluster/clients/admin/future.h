@@ -9,6 +9,7 @@
 // inside Scheduler::tick(). So it must own what it captures.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -88,6 +89,24 @@ class [[nodiscard]] Future {
       return Future((*static_cast<Step*>(kept))(error)).state();
     }));
   }
+  // These three replace an error by T(): any error, one with this code, or one that `is_expected` accepts.
+  Future ignore_errors() const {
+    return recover([](const Error&) { return T(); });
+  }
+  Future ignore_error(ErrorCode code) const {
+    return recover([code](const Error& error) { return error.code == code ? T() : throw Error(error); });
+  }
+  Future ignore_error(bool (*is_expected)(const Error&)) const {
+    return recover([is_expected](const Error& error) { return is_expected(error) ? T() : throw Error(error); });
+  }
+  // For an optional value: if it is empty, the future that fallback() returns takes its place.
+  template <class Fallback>
+  Future or_else(Fallback fallback) const {
+    return then([fallback](T found) { return found ? Future(std::move(found)) : fallback(); });
+  }
+  Future<Done> discard_value() const {
+    return then([](const T&) { return Done(); });
+  }
   // Ends a chain: calls `done` with the value or the error. It must not throw.
   void finally(std::function<void(Result<T, Error>)> done) const {
     state_->on_ready([done = std::move(done)](FutureState& outcome) {
@@ -114,6 +133,30 @@ Future<std::vector<T>> when_all(const std::vector<Future<T>>& futures) {
     });
   }
   return all;
+}
+
+// Calls step(element) for all, and has at most `at_once` of their futures in progress.
+template <class T, class Step>
+Future<Done> for_each_in_turn(std::vector<T> elements, size_t at_once, const Step& step) {
+  const auto all = std::make_shared<const std::vector<T>>(std::move(elements));
+  Future<Done> previous = Done();
+  for (size_t first = 0; first < all->size(); first += at_once) {
+    previous = previous.then([all, first, at_once, step](Done) {
+      std::vector<Future<Done>> running;
+      for (size_t at = first; at < std::min(first + at_once, all->size()); ++at) running.push_back(step((*all)[at]));
+      return when_all(running).discard_value();
+    });
+  }
+  return previous;
+}
+
+// Splits a list for requests of bounded size.
+template <class T>
+std::vector<std::vector<T>> in_chunks(const std::vector<T>& all, size_t size_max) {
+  std::vector<std::vector<T>> chunks;
+  for (size_t at = 0; at < all.size(); at += size_max)
+    chunks.emplace_back(all.begin() + at, all.begin() + std::min(at + size_max, all.size()));
+  return chunks;
 }
 
 }  // namespace ottla::admin

@@ -107,10 +107,7 @@ Future<FoundGroup> fetch_group_of_type(Admin admin, const std::string& name, con
     return info;
   };
   return admin.send<Request, Response>({.to = CoordinatorKey::of_group(name)}, build, read)
-      .recover([](const Error& error) {
-        if (!is_missing_group(error)) throw Error(error);
-        return FoundGroup();
-      });
+      .ignore_error(is_missing_group);
 }
 
 Future<FoundGroup> fetch_classic_group(Admin admin, const std::string& name) {
@@ -388,17 +385,12 @@ Future<FoundGroup> fetch_members(Admin admin, std::string group) {
   // No request tells the type of one group, so each type is tried.
   return fetch_group_of_type<wire::ConsumerGroupDescribeRequest, wire::ConsumerGroupDescribeResponse>(admin, group,
                                                                                                       "consumer")
-      .then([admin, group](FoundGroup found) -> Future<FoundGroup> {
-        if (found) return found;
-        return fetch_classic_group(admin, group);
-      })
-      .then([admin, group](FoundGroup found) -> Future<FoundGroup> {
-        if (found) return found;
+      .or_else([=] { return fetch_classic_group(admin, group); })
+      .or_else([=] {
         return fetch_group_of_type<wire::ShareGroupDescribeRequest, wire::ShareGroupDescribeResponse>(admin, group,
                                                                                                       "share");
       })
-      .then([admin, group](FoundGroup found) -> Future<FoundGroup> {
-        if (found) return found;
+      .or_else([=] {
         return fetch_group_of_type<wire::StreamsGroupDescribeRequest, StreamsDescription>(admin, group, "streams")
             .then([admin](FoundGroup streams) { return remove_missing_inputs(admin, std::move(streams)); });
       });

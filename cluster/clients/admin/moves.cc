@@ -39,17 +39,6 @@ auto* find_partition(Partitions& partitions, const TopicPartition& wanted) {
   return at != partitions.end() && key(*at) == value ? &*at : nullptr;
 }
 
-// Calls `send` for some of the moves at a time.
-Future<Done> in_parts(const Moves& moves, const std::function<Future<Done>(Moves)>& send) {
-  Future<Done> previous = Done();
-  for (std::span rest(moves); !rest.empty();) {
-    const auto some = rest.first(std::min(rest.size(), kMovesPerRequestMax));
-    rest = rest.subspan(some.size());
-    previous = previous.then([send, part = Moves(some.begin(), some.end())](Done) { return send(part); });
-  }
-  return previous;
-}
-
 // Calls add(topic, its moves) for each topic of a request.
 template <class Topic, class Add>
 wire::Array<Topic> by_topic(const Moves& moves, wire::Arena& arena, Add add) {
@@ -84,7 +73,7 @@ Future<Done> alter_reassignments(Admin admin, const Moves& all, bool cancels, bo
     if (*started > 0) refusal->caveat = "The cluster has accepted " + count_text(*started, "other partition");
     throw Error(*refusal);
   };
-  return in_parts(all, [=](Moves moves) {
+  return for_each_in_turn(in_chunks(all, kMovesPerRequestMax), 1, [=](Moves moves) {
     const auto build = [moves = std::move(moves), cancels, is_planned](Request& request, wire::Arena& arena) {
       request.ottla_is_planned = is_planned;
       request.timeout_ms = kControllerTimeoutMs;
@@ -106,7 +95,7 @@ Future<Done> alter_reassignments(Admin admin, const Moves& all, bool cancels, bo
 // it can.
 Future<Done> elect_preferred_leaders(Admin admin, const Moves& all, bool must_succeed) {
   using Request = wire::ElectLeadersRequest;
-  return in_parts(all, [admin, must_succeed](Moves moves) {
+  return for_each_in_turn(in_chunks(all, kMovesPerRequestMax), 1, [admin, must_succeed](Moves moves) {
     const auto build = [moves = std::move(moves)](Request& request, wire::Arena& arena) {
       request.timeout_ms = kControllerTimeoutMs;
       request.topic_partitions = by_topic<Request::TopicPartitions>(moves, arena, [&](auto& topic, auto own) {
@@ -134,11 +123,8 @@ Future<Done> set_cordon(Admin admin, int32_t node, bool is_cordoned) {
   const SettingChange change(settings::kCordonedLogDirs.name,
                              is_cordoned ? std::optional<std::string>("*") : std::nullopt);
   return change_settings(admin, {"node", std::to_string(node)}, {change})
-      .then([](const auto&) { return Done(); })
-      .recover([](const Error& error) {
-        if (error.code != ErrorCode::invalid_config) throw Error(error);  // Apache Kafka before 4.3
-        return Done();
-      });
+      .discard_value()
+      .ignore_error(ErrorCode::invalid_config);  // Apache Kafka before 4.3
 }
 
 // What a plan is made from. The partitions have the replicas that their running moves will leave.
@@ -184,10 +170,7 @@ Future<Done> add_node_state(Admin admin, const std::shared_ptr<ClusterState>& st
           if (found.front().value == "*") state->cordoned.insert(node);
           return Done();
         })
-        .recover([](const Error& error) {
-          if (error.code != ErrorCode::unknown_setting) throw Error(error);
-          return Done();
-        });
+        .ignore_error(ErrorCode::unknown_setting);
   });
 }
 
@@ -443,7 +426,7 @@ Future<Moves> fetch_moves(Admin admin) {
 Future<ClusterDescription> mark_moves(Admin admin, ClusterDescription cluster) {
   if (!cluster.quorum || std::ranges::none_of(cluster.partitions, &PartitionInfo::is_under_replicated)) return cluster;
   return fetch_moves(admin.once())
-      .recover([](const Error&) { return Moves(); })  // they count as under-replicated then
+      .ignore_errors()  // they count as under-replicated then
       .then([cluster = std::move(cluster)](const Moves& moves) mutable {
         for (const ReplicaMove& move : moves) {
           PartitionInfo* partition = find_partition(cluster.partitions, move.partition);
@@ -550,7 +533,7 @@ Future<std::vector<Election>> elect_leaders(Admin admin, std::string topic, std:
 
 Future<Done> set_automatic_moves(Admin admin, bool is_on) {
   const SettingChange change(settings::kBalanceAuto.name, is_on ? "true" : "false");
-  return change_settings(admin, {"node", "all"}, {change}).then([](const auto&) { return Done(); });
+  return change_settings(admin, {"node", "all"}, {change}).discard_value();
 }
 
 Future<Done> add_partitions(Admin admin, std::string topic, int32_t count, bool only_checks) {
@@ -575,7 +558,7 @@ Future<Done> add_partitions(Admin admin, std::string topic, int32_t count, bool 
           return admin.within(Admin::kRetryTimeout)
               .retry<Metadata>([topic](Admin once) { return fetch_metadata(once, {topic}); }, has_all);
         })
-        .then([](const Metadata&) { return Done(); });
+        .discard_value();
   });
 }
 

@@ -123,7 +123,7 @@ Future<std::vector<Done>> ask_replicas(Admin admin, const std::shared_ptr<FoundO
     const auto keep = [node = id](PartitionInfo& partition, Offset end) { partition.log_ends[node] = end.value(); };
     asked.push_back(list_offsets(admin, {.to = BrokerId(id)},
                                  {found, std::move(partitions), kDebuggingReplicaId, false, kOffsetLatest, keep})
-                        .recover([](const Error&) { return Done(); }));
+                        .ignore_errors());
   }
   return when_all(asked);
 }
@@ -143,6 +143,16 @@ Future<Metadata> fetch_offsets(Admin admin, OffsetQuery query) {
         if (found.error && !is_lenient) throw Error(*found.error);
         return std::move(found.metadata);
       });
+}
+
+Future<std::map<TopicPartition, Offset>> fetch_nonempty_ends(Admin admin, std::vector<std::string> topics) {
+  return fetch_offsets(admin, {std::move(topics), {kOffsetEarliest, kOffsetLatest}}).then([](const Metadata& found) {
+    std::map<TopicPartition, Offset> ends;
+    for (const PartitionInfo& partition : found.partitions) {
+      if (partition.offsets[0] < partition.offsets[1]) ends.emplace(partition.id(), *partition.offsets[1]);
+    }
+    return ends;
+  });
 }
 
 Future<Metadata> add_offsets(Admin admin, Metadata metadata, OffsetQuery query) {

@@ -34,9 +34,7 @@ Future<Done> change_what_differs(Admin admin, const SettingsOwner& owner, const 
                                  const WantedSettings& wanted, bool is_dry_run = false) {
   std::vector<SettingChange> changes = missing_settings(shown, wanted);
   if (changes.empty()) return Done();
-  return change_settings(admin, owner, std::move(changes), is_dry_run).then([](const ShownSettings&) {
-    return Done();
-  });
+  return change_settings(admin, owner, std::move(changes), is_dry_run).discard_value();
 }
 
 // Fails with a retriable error if a broker does not show the settings.
@@ -55,7 +53,7 @@ Future<Done> check_every_broker(Admin admin, const SettingsOwner& owner, const W
                                               "; another worker may have set a different value");
       }));
     }
-    return when_all(checks).then([](const std::vector<Done>&) { return Done(); });
+    return when_all(checks).discard_value();
   });
 }
 
@@ -71,7 +69,7 @@ Future<Done> check_dead_letter_name(Admin admin, const std::string& topic) {
   const std::string setting = "errors.deadletterqueue.topic.name.prefix";
   return find_freshest_broker(admin)
       .then([=](BrokerId node) { return fetch_settings(admin, {"node", std::to_string(node.value())}, {setting}); })
-      .recover([](const Error&) { return ShownSettings(); })
+      .ignore_errors()
       .then([=](const ShownSettings& shown) {
         const std::string prefix = shown.empty() ? "" : shown[0].value.value_or("");
         if (topic.starts_with(prefix)) return Done();
@@ -89,7 +87,7 @@ Future<Done> prepare_dead_letter_topic(Admin admin, const std::string& topic) {
       .then([=](const ShownSettings& shown) { return change_what_differs(admin, owner, shown, wanted); })
       .recover([=](const Error& error) {
         if (error.unknown_topic.empty()) throw Error(error);
-        return create_topic(admin, {topic, -1, -1, wanted}, true).then([](const ChangedTopic&) { return Done(); });
+        return create_topic(admin, {topic, -1, -1, wanted}, true).discard_value();
       });
 }
 
@@ -145,7 +143,7 @@ Future<std::string> warn_of_other_defaults(Admin admin, const SettingsOwner& own
                         : "it has " + used + " by default, unlike this client; choose with `ottla config set " +
                               owner.text() + "`";
   };
-  return fetch_settings(admin, owner, {}).then(compare).recover([](const Error&) { return std::string(); });
+  return fetch_settings(admin, owner, {}).then(compare).ignore_errors();
 }
 
 }  // namespace

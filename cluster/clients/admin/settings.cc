@@ -103,7 +103,7 @@ Future<SettingInfos> fetch_settings(Admin admin, SettingsOwner owner, std::vecto
       {.to = resource.to}, describe_configs(resource.type, {resource.name}, std::move(names)), read);
 }
 
-Future<SettingInfos> fetch_topic_settings(Admin admin, std::vector<std::string> topics,
+Future<SettingInfos> fetch_topic_settings(Admin admin, const std::vector<std::string>& topics,
                                           std::vector<std::string> names) {
   const auto list = std::make_shared<SettingInfos>();
   const auto read = [list](const wire::DescribeConfigsResponse& response) {
@@ -112,16 +112,13 @@ Future<SettingInfos> fetch_topic_settings(Admin admin, std::vector<std::string> 
     }
     return Done();
   };
-  Future<Done> previous = Done();
-  for (auto rest = std::span(topics); !rest.empty();) {
-    const auto some = rest.first(std::min(rest.size(), limits::kConfigResourcesDescribedMax));
-    rest = rest.subspan(some.size());
-    previous =
-        previous.then([admin, read, build = describe_configs(kTopicResource, {some.begin(), some.end()}, names)](Done) {
-          return admin.send<wire::DescribeConfigsRequest, wire::DescribeConfigsResponse>({}, build, read);
-        });
-  }
-  return previous.then([list](Done) { return std::move(*list); });
+  const auto describe = [admin, read, names = std::move(names)](const std::vector<std::string>& some) {
+    return admin.send<wire::DescribeConfigsRequest, wire::DescribeConfigsResponse>(
+        {}, describe_configs(kTopicResource, some, names), read);
+  };
+  return for_each_in_turn(in_chunks(topics, limits::kConfigResourcesDescribedMax), 1, describe).then([list](Done) {
+    return std::move(*list);
+  });
 }
 
 wire::Array<wire::IncrementalAlterConfigsRequest::Config> configs_of(const std::vector<SettingChange>& changes,

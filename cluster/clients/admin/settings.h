@@ -37,7 +37,7 @@ struct SettingInfo {
 // change_settings() throw an Error at once if the owner is malformed.
 Future<std::vector<SettingInfo>> fetch_settings(Admin admin, SettingsOwner owner, std::vector<std::string> names);
 // The same for many topics. Those that are gone or that the user may not describe are left out.
-Future<std::vector<SettingInfo>> fetch_topic_settings(Admin admin, std::vector<std::string> topics,
+Future<std::vector<SettingInfo>> fetch_topic_settings(Admin admin, const std::vector<std::string>& topics,
                                                       std::vector<std::string> names);
 
 // Without a value, the setting returns to its default.

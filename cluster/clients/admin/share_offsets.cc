@@ -40,10 +40,7 @@ Future<ShareOffsets> fetch_share_offsets(Admin admin, std::string group) {
     return offsets;
   };
   return admin.send<Request, Response>({.to = CoordinatorKey::of_group(group)}, build, read)
-      .recover([](const Error& error) {
-        if (!is_missing_group(error)) throw Error(error);
-        return ShareOffsets();
-      });
+      .ignore_error(is_missing_group);
 }
 
 Future<Done> alter_share_offsets(Admin admin, std::string group, std::map<TopicPartition, Offset> offsets,

@@ -1,6 +1,5 @@
 #include "cluster/clients/admin/text.h"
 
-#include <cctype>
 #include <ctime>
 
 namespace ottla::admin {

@@ -86,7 +86,7 @@ Future<ChangedTopic> await_metadata(Admin admin, const std::string& topic, bool 
   return admin
       .retry<Metadata>([topic](Admin attempt) { return fetch_metadata_with_errors(attempt, {topic}); },
                        [exists](const Metadata& metadata) { return lacks_topic(metadata) != exists; })
-      .recover([](const Error&) { return Metadata(); })
+      .ignore_errors()
       .then([topic](const Metadata&) { return ChangedTopic{topic}; });
 }
 

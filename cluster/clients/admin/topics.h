@@ -108,6 +108,8 @@ Future<Metadata> fetch_offsets(Admin admin, OffsetQuery query);
 // The same for the partitions that `metadata` has, with one attempt. None is required, and the query's topics are ignored.
 Future<Metadata> add_offsets(Admin admin, Metadata metadata, OffsetQuery query);
 
+// Returns the last stable offset of each partition of these topics that has records to read.
+Future<std::map<TopicPartition, Offset>> fetch_nonempty_ends(Admin admin, std::vector<std::string> topics);
 // Adds the log end offsets of the replicas on those `nodes` that respond. The partitions are in the order of Metadata.
 Future<std::vector<PartitionInfo>> fetch_log_ends(Admin admin, std::map<int32_t, ClientEndpoint> nodes,
                                                   std::vector<PartitionInfo> partitions);

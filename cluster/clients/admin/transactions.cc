@@ -244,7 +244,7 @@ Future<Done> abort_hanging_in(Admin admin, std::string partition) {
     for (const OpenProducer& producer : hanging) {
       if (producer.partition.text() == partition) aborts.push_back(abort_hanging(admin, producer));
     }
-    if (!aborts.empty()) return when_all(aborts).then([](const std::vector<Done>&) { return Done(); });
+    if (!aborts.empty()) return when_all(aborts).discard_value();
     throw Error(
         ErrorCode::invalid_txn_state,
         "partition " + partition +

@@ -50,10 +50,7 @@ Future<UpgradeStatus> ask_all_nodes(Admin admin, const UpgradeStatus& first, con
         if (said.level() > status->level()) status->finalized = std::move(said.finalized);
         return Done();
       };
-      asked.push_back(
-          ask_for_features(admin.once(), BrokerId(status->nodes[i].id)).then(keep).recover([](const Error&) {
-            return Done();
-          }));
+      asked.push_back(ask_for_features(admin.once(), BrokerId(status->nodes[i].id)).then(keep).ignore_errors());
     }
     return when_all(asked).then([status](const std::vector<Done>&) { return std::move(*status); });
   });
@@ -159,7 +156,7 @@ Future<int16_t> find_finalizable_level(Admin admin, const ClusterDescription& cl
           return is_ready ? status.common_level() : int16_t{0};
         });
       })
-      .recover([](const Error&) { return int16_t{0}; });
+      .ignore_errors();
 }
 
 Future<Finalization> finalize_upgrade(Admin admin, std::optional<int16_t> level, bool is_dry_run) {

@@ -487,9 +487,8 @@ class BackupPass {
     if (!schemas.empty())
       state_.schema_id_floor =
           host_.await(host_.offload<int32_t>([source = source_] { return fetch_id_floor(source); }));
-    const bool is_same =
-        schemas_ && schemas_->size == std::ssize(schemas) &&
-        host_.await(archive_.get(*schemas_).recover([](const Error&) { return std::string(); })) == schemas;
+    const bool is_same = schemas_ && schemas_->size == std::ssize(schemas) &&
+                         host_.await(archive_.get(*schemas_).ignore_errors()) == schemas;
     // A registry that was not named this time must not take the schemas from the older records.
     if (!is_same && !schemas.empty()) schemas_ = archive_.store("schemas", std::move(schemas));
   }

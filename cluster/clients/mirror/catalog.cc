@@ -259,7 +259,7 @@ Future<AccessRules> fetch_access_rules(const Cluster& cluster, bool requires_acl
       })
       .then([=](Quotas quotas) {
         rules->quotas = std::move(quotas);
-        return admin::fetch_users(cluster.admin(Duration::from_s(5))).recover([](const Error&) { return Users(); });
+        return admin::fetch_users(cluster.admin(Duration::from_s(5))).ignore_errors();
       })
       .then([rules](const Users& users) {
         for (const admin::UserInfo& user : users) rules->users.push_back(user.name);

@@ -18,7 +18,9 @@ namespace ottla::mirror {
 
 using admin::Done;
 using admin::Error;
+using admin::for_each_in_turn;
 using admin::Future;
+using admin::in_chunks;
 
 // The user wants the operation to end. It is no Error, so nothing retries it.
 struct Interrupted {};
@@ -98,29 +100,5 @@ class Host {
     return Future<T>(result);
   }
 };
-
-// Calls step(element) for all, and has at most `at_once` of their futures in progress.
-template <class T, class Step>
-Future<Done> for_each_in_turn(std::vector<T> elements, size_t at_once, const Step& step) {
-  const auto all = std::make_shared<const std::vector<T>>(std::move(elements));
-  Future<Done> previous = Done();
-  for (size_t first = 0; first < all->size(); first += at_once) {
-    previous = previous.then([all, first, at_once, step](Done) {
-      std::vector<Future<Done>> running;
-      for (size_t at = first; at < std::min(first + at_once, all->size()); ++at) running.push_back(step((*all)[at]));
-      return admin::when_all(running).then([](const std::vector<Done>&) { return Done(); });
-    });
-  }
-  return previous;
-}
-
-// Splits a list for requests of bounded size.
-template <class T>
-std::vector<std::vector<T>> in_chunks(const std::vector<T>& all, size_t size_max) {
-  std::vector<std::vector<T>> chunks;
-  for (size_t at = 0; at < all.size(); at += size_max)
-    chunks.emplace_back(all.begin() + at, all.begin() + std::min(at + size_max, all.size()));
-  return chunks;
-}
 
 }  // namespace ottla::mirror

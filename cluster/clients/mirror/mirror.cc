@@ -426,11 +426,8 @@ void Copier::copy_access_rules() {
   for (const StandardAcl& acl : rules.acls) kept.insert(acl.text());
   std::vector<StandardAcl> revoked = copied_acls_;
   std::erase_if(revoked, [&](const StandardAcl& acl) { return kept.contains(acl.text()); });
-  if (!revoked.empty()) {
-    await(admin::remove_acl(target_.admin(), std::move(revoked)).recover([](const Error& error) {
-      return error.code == ErrorCode::resource_not_found ? Done() : throw Error(error);
-    }));
-  }
+  if (!revoked.empty())
+    await(admin::remove_acl(target_.admin(), std::move(revoked)).ignore_error(ErrorCode::resource_not_found));
   copied_acls_ = rules.acls;
 }
 

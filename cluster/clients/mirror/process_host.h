@@ -3,7 +3,6 @@
 
 #include <atomic>
 #include <list>
-#include <memory>
 
 #include "cluster/clients/mirror/host.h"
 #include "cluster/transport/http/token_client.h"

@@ -1,7 +1,6 @@
 // Decides what a restore consists of, and reads the records of that from the archive.
 #pragma once
 
-#include <functional>
 #include <map>
 #include <memory>
 

@@ -126,9 +126,7 @@ Future<Done> create_mirror_topic(const Cluster& target, const SourceTopic& topic
   NewTopic created{topic.name, topic.partition_count, replication_factor, topic.settings};
   created.settings[std::string(settings::kMirrorSource.name)] = token.text();
   if (!bootstrap.empty()) created.settings[std::string(settings::kMirrorBootstrapServers.name)] = bootstrap;
-  return admin::create_topic(target.admin(), std::move(created), true).then([](const admin::ChangedTopic&) {
-    return Done();
-  });
+  return admin::create_topic(target.admin(), std::move(created), true).discard_value();
 }
 
 Future<Done> update_mirror_topic(const Cluster& target, const SourceTopic& present, const SourceTopic& wanted) {
@@ -162,7 +160,7 @@ Future<StoredGroups> store_groups(const Cluster& target, const Groups& groups, c
             const Settings& settings = group.second.settings;
             if (settings.empty()) return Future<Done>(Done());
             return admin::change_settings(once, {"group", group.first}, {settings.begin(), settings.end()})
-                .then([](const std::vector<admin::SettingInfo>&) { return Done(); });
+                .discard_value();
           })
           .recover([](const Error& error) -> Done {
             // The coordinator may not know of a new token yet.
@@ -188,14 +186,13 @@ Future<std::string> store_access_rules(const Cluster& target, const AccessRules&
     return admin::create_acls(target.admin(), some);
   };
   const auto set_quotas = [target](const admin::QuotaInfo& quotas) {
-    return admin::change_quotas(target.admin(), quotas).then([](const admin::QuotaInfo&) { return Done(); });
+    return admin::change_quotas(target.admin(), quotas).discard_value();
   };
   return for_each_in_turn(in_chunks(rules.acls, 1000), 1, add_acls)
       .then([quotas = rules.quotas, set_quotas](Done) { return for_each_in_turn(quotas, 32, set_quotas); })
       .then([target, has_users = !rules.users.empty()](Done) {
-        return has_users
-                   ? admin::fetch_users(target.admin(Duration::from_s(5))).recover([](const Error&) { return Users(); })
-                   : Future<Users>(Users());
+        return has_users ? admin::fetch_users(target.admin(Duration::from_s(5))).ignore_errors()
+                         : Future<Users>(Users());
       })
       .then([users = rules.users](const Users& present) mutable {
         for (const admin::UserInfo& user : present) std::erase(users, user.name);

@@ -30,6 +30,8 @@ struct Events {
 
 class EventQueue {
  public:
+  static constexpr const char* kFullText = "too many results are waiting in the queue; take them first";
+
   // At most `limit` operations are in flight or have results in the queue.
   explicit EventQueue(size_t limit) : limit_(limit) {}
   EventQueue(const EventQueue&) = delete;

@@ -52,16 +52,9 @@ void GroupEnd::tick() {
   const admin::Admin cluster{.scheduler = &scheduler_, .confirms_unknown_topics = true};
   if (!ends_) {
     // Later ends could lie beyond those at which the other members stop, and then all would wait for each other.
-    admin::fetch_offsets(cluster, {topics_, {kOffsetEarliest, kOffsetLatest}}).finally(on_response(&GroupEnd::on_ends));
+    admin::fetch_nonempty_ends(cluster, topics_).finally(on_response(&GroupEnd::on_ends));
   } else if (waits) {
     admin::fetch_committed_offsets(cluster, group_, false).finally(on_response(&GroupEnd::on_committed));
-  }
-}
-
-void GroupEnd::on_ends(const admin::Metadata& found) {
-  ends_.emplace();
-  for (const admin::PartitionInfo& partition : found.partitions) {
-    if (partition.offsets[0] < partition.offsets[1]) ends_->emplace(partition.id(), *partition.offsets[1]);
   }
 }
 

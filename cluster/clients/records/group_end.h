@@ -24,7 +24,6 @@ namespace ottla {
 
 namespace admin {
 struct CommittedOffsets;
-struct Metadata;
 }  // namespace admin
 
 // It must be owned by a shared_ptr, because responses may arrive after its destruction.
@@ -47,7 +46,7 @@ class GroupEnd : public std::enable_shared_from_this<GroupEnd> {
 
   template <class T>
   auto on_response(void (GroupEnd::*then)(const T&));
-  void on_ends(const admin::Metadata& found);
+  void on_ends(const Offsets& ends) { ends_ = ends; }
   void on_committed(const admin::CommittedOffsets& committed);
   // The first partition whose end is not committed, among this member's or among the others; null if there is none.
   [[nodiscard]] const TopicPartition* find_unfinished(bool is_owned) const;

@@ -172,13 +172,7 @@ void JobReader::prepare_group() {
 
 void JobReader::find_ends() {
   const admin::Admin cluster{.scheduler = scheduler_, .confirms_unknown_topics = true};
-  run_step(admin::fetch_offsets(cluster, {options_.topics, {kOffsetEarliest, kOffsetLatest}}),
-           [this](const admin::Metadata& found) {
-             ends_.emplace();
-             for (const admin::PartitionInfo& partition : found.partitions) {
-               if (partition.offsets[0] < partition.offsets[1]) ends_->emplace(partition.id(), *partition.offsets[1]);
-             }
-           });
+  run_step(admin::fetch_nonempty_ends(cluster, options_.topics), [this](const auto& ends) { ends_ = ends; });
 }
 
 void JobReader::check_ends() {

@@ -15,9 +15,7 @@
 namespace ottla {
 namespace {
 
-ClientError full_queue_error() {
-  return {ErrorCode::queue_full, "too many results are waiting in the queue; take them first"};
-}
+ClientError full_queue_error() { return {ErrorCode::queue_full, EventQueue::kFullText}; }
 
 // Takes `first` off the front of the text if it is there.
 bool skip(std::string_view& text, std::string_view first) {

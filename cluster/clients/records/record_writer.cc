@@ -88,8 +88,7 @@ void RecordWriter::on_turn() {
 // --- Transactions
 
 Result<void, ClientError> RecordWriter::notify_initialized(uint64_t tag) {
-  if (queue_->reserve() == 0)
-    return Failure(queue_full_error("too many results are waiting in the queue; take them first"));
+  if (queue_->reserve() == 0) return Failure(queue_full_error(EventQueue::kFullText));
   const SharedClient::Locked client = client_->lock();
   init_tag_ = tag;
   client.wake();
@@ -147,8 +146,7 @@ Result<void, ClientError> RecordWriter::stage_offset(const std::string& group, c
 }
 
 Result<void, ClientError> RecordWriter::end_transaction(bool commit, uint64_t tag) {
-  if (queue_->reserve() == 0)
-    return Failure(queue_full_error("too many results are waiting in the queue; take them first"));
+  if (queue_->reserve() == 0) return Failure(queue_full_error(EventQueue::kFullText));
   end_transaction(commit, Waiter(queue_, tag));
   return {};
 }
@@ -195,9 +193,7 @@ Result<void, ClientError> RecordWriter::send(std::string_view topic, std::option
   if (!sent.ok() && sent.error().code == ErrorCode::queue_full) blocked_topic_ = topic;
   if (flushing_count_ > 0) producer_->flush();
   if (producer_->wants_tick()) client.wake();
-  if (taken == granted && granted < records.size()) {
-    return Failure(queue_full_error("too many results are waiting in the queue; take them first"));
-  }
+  if (taken == granted && granted < records.size()) return Failure(queue_full_error(EventQueue::kFullText));
   return sent;
 }
 

@@ -1,7 +1,6 @@
 #include "cluster/clients/records/shared_client.h"
 
 #include <algorithm>
-#include <chrono>
 #include <cstring>
 #include <system_error>
 #include <utility>

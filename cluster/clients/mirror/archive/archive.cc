@@ -59,7 +59,7 @@ Future<std::string> Archive::get(const Part& part) {
 Future<std::string> Archive::get_damaged(const Part& part) {
   return with_retries<std::string>(
              host_, [bucket = bucket_, part] { return bucket->get(part.key); }, host_.now())
-      .recover([](const Error& error) { return is_damage(error) ? std::string() : throw Error(error); });
+      .ignore_error(is_damage);
 }
 
 std::optional<Manifest> Archive::find_last_good(std::span<const std::string> names) {

@@ -6,7 +6,6 @@
 
 #include <deque>
 #include <map>
-#include <optional>
 
 #include "cluster/clients/mirror/archive/archive.h"
 
