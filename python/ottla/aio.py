@@ -21,7 +21,6 @@ import functools
 import logging
 import os
 from collections.abc import AsyncIterator, Callable, Coroutine, Generator, Iterable, Iterator, Mapping
-from types import TracebackType
 from typing import TYPE_CHECKING, Any, Generic, Literal, TypeVar, overload
 
 from ottla import _sql
@@ -115,9 +114,7 @@ class _Closeable(_Openable[T]):
     async def __aenter__(self: Self) -> Self:
         return await self
 
-    async def __aexit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
+    async def __aexit__(self, kind: object, error: BaseException | None, trace: object) -> None:
         try:
             await (self._close_cancelled() if isinstance(error, asyncio.CancelledError) else self.close())
         except Error as close_error:
@@ -450,9 +447,7 @@ class Job(BaseJob[K, V]):
             _own_sends(queue).add_caller()
         return self
 
-    async def __aexit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
+    async def __aexit__(self, kind: object, error: BaseException | None, trace: object) -> None:
         await self._end_block(error)
 
 

@@ -6,7 +6,6 @@ import os
 import threading
 import warnings
 from collections.abc import Mapping
-from types import TracebackType
 from typing import Any, Literal, TypeVar, overload
 
 from ottla import _sql
@@ -358,16 +357,12 @@ class Connection(ClientApi, BaseConnection, Displayable):
     def __enter__(self) -> Connection:
         return self
 
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
-        if error is None:
-            self.close()
-            return
+    def __exit__(self, kind: object, error: BaseException | None, trace: object) -> None:
         try:
             self.close()
         except Error:
-            pass  # it was logged, and must not hide the error that ends the block
+            if error is None:  # otherwise it was logged, and must not hide the error that ends the block
+                raise
 
     def _page(self) -> Page:
         return run_blocking(cluster_page(self, f"Cluster at {dict(self._settings)['bootstrap.servers']}"))

@@ -93,12 +93,12 @@ def _start_chaos(item: Any, cluster: Cluster) -> None:
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item: pytest.Item, call: Any) -> Generator[None, Any, None]:
     outcome = yield
-    if outcome.excinfo is None and outcome.get_result().failed and (isolation := _isolation_of(item)):
-        outcome.get_result().sections += isolation.report()
-        if (seed := getattr(item, "_ottla_chaos_seed", None)) is not None:
-            outcome.get_result().sections.append(("Ottla: chaos", how_to_repeat(f"--ottla-chaos-seed={seed}")))
-    if outcome.excinfo is None and outcome.get_result().failed:
-        outcome.get_result().sections += testcontainers._reports(since=call.start)
+    if outcome.excinfo is None and (report := outcome.get_result()).failed:
+        if isolation := _isolation_of(item):
+            report.sections += isolation.report()
+            if (seed := getattr(item, "_ottla_chaos_seed", None)) is not None:
+                report.sections.append(("Ottla: chaos", how_to_repeat(f"--ottla-chaos-seed={seed}")))
+        report.sections += testcontainers._reports(since=call.start)
 
 
 def _scope(fixture_name: str, config: pytest.Config) -> Any:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from types import TracebackType
 from typing import Any, Literal
 
 from ottla import _native
@@ -32,13 +31,15 @@ def _text(what: str, value: object, unwanted: str = " ") -> str:
     return text
 
 
-def _subject(command: str, about: object, group: str | None, transaction: str | None) -> list[object]:
+def _query(command: str, about: object, partition: int | None, group: str | None, transaction: str | None) -> str:
+    """The line for `explain` or `history`, which are about exactly one thing."""
     if sum(argument is not None for argument in (about, group, transaction)) != 1:
         raise TypeError(
             f"{command}: expects one of a topic{' or a client' if command == 'explain' else ''}, group=... "
             "and transaction=..."
         )
-    return [] if about is None else [about]
+    words = [] if about is None else [about]
+    return _line(command, *words, partition=partition, group=group, transaction=transaction)
 
 
 class SimulatedNode:
@@ -99,15 +100,25 @@ class SimulatedNode:
         return f"<ottla.SimulatedNode {self.number}, {self.state}>"
 
 
-class Writer:
-    """A producer that writes as simulated time passes, created by `Simulation.writer`.
-
-    name   its name in the simulation's tables and explanations
-    """
+class _Client:
+    """A simulated client. The simulation's commands refer to it by its name."""
 
     def __init__(self, simulation: Simulation, name: str) -> None:
         self._simulation = simulation
         self.name = name
+
+    def __str__(self) -> str:
+        return self.name
+
+    def __repr__(self) -> str:
+        return f"<ottla.{type(self).__name__} {self.name}>"
+
+
+class Writer(_Client):
+    """A producer that writes as simulated time passes, created by `Simulation.writer`.
+
+    name   its name in the simulation's tables and explanations
+    """
 
     @property
     def deliveries(self) -> Table:
@@ -127,19 +138,9 @@ class Writer:
         """Drops its connections, along with any responses in flight."""
         self._simulation._do("drop", self.name)
 
-    def __str__(self) -> str:
-        return self.name
 
-    def __repr__(self) -> str:
-        return f"<ottla.Writer {self.name}>"
-
-
-class Member:
+class Member(_Client):
     """A consumer that reads as a member of a group as simulated time passes."""
-
-    def __init__(self, simulation: Simulation, name: str) -> None:
-        self._simulation = simulation
-        self.name = name
 
     @property
     def handled(self) -> Table:
@@ -161,12 +162,6 @@ class Member:
     def resume(self) -> None:
         """Resumes it after a pause."""
         self._simulation._do("resume", self.name)
-
-    def __str__(self) -> str:
-        return self.name
-
-    def __repr__(self) -> str:
-        return f"<ottla.{type(self).__name__} {self.name}>"
 
 
 class Reader(Member):
@@ -223,9 +218,7 @@ class SimulatedFault:
     def __enter__(self) -> SimulatedFault:
         return self
 
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
+    def __exit__(self, *_: object) -> None:
         self.heal()
 
 
@@ -520,13 +513,7 @@ class Simulation:
         """
         if self._workload_result is not None:
             return self._workload_result
-        return self._do(
-            "explain",
-            *_subject("explain", about, group, transaction),
-            partition=partition,
-            group=group,
-            transaction=transaction,
-        )
+        return self._native.call(_query("explain", about, partition, group, transaction))
 
     def history(
         self,
@@ -553,13 +540,7 @@ class Simulation:
         >>> sorted({row.role for row in sim.history("orders")} & {"leader", "follower"})
         ['follower', 'leader']
         """
-        return self._table(
-            "history",
-            *_subject("history", topic, group, transaction),
-            partition=partition,
-            group=group,
-            transaction=transaction,
-        )
+        return Table(self._native.table(_query("history", topic, partition, group, transaction)))
 
     def log(self, topic: str, *, partition: int = 0, node: int | None = None) -> Table:
         """Returns the log of a node (by default the leader): offset, kind, record, producer, producer_epoch, state.

@@ -12,7 +12,7 @@ import threading
 import time
 import weakref
 from collections.abc import Callable, Collection
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple, Optional, TypeVar
 
 from ottla import _native
 from ottla._client.base_connection import BaseConnection, Readable, no_response
@@ -25,6 +25,7 @@ from ottla.connection import Connection
 from ottla.errors import ClosedError, DeliveryError, Error, TimedOutError
 
 T = TypeVar("T")
+_OnSent = Callable[[Optional[Delivery], Optional[Error]], None]
 
 _log = logging.getLogger("ottla")
 
@@ -57,7 +58,7 @@ class _PendingSend(NamedTuple):
 
     producer: Producer
     send: Callable[[], Delivery]
-    on_sent: Callable[[Delivery | None, Error | None], None]
+    on_sent: _OnSent
     deadline: float
     preparations: Collection[concurrent.futures.Future[None]] = ()  # `send` needs their success
 
@@ -182,9 +183,7 @@ class LoopConnection(Connection):
             for sends in OwnSends.of_caller(self):
                 sends.add(sent)
 
-    def send(
-        self, producer: Producer, send: Callable[[], Delivery], on_sent: Callable[[Delivery | None, Error | None], None]
-    ) -> None:
+    def send(self, producer: Producer, send: Callable[[], Delivery], on_sent: _OnSent) -> None:
         """Calls `send` once the producer has buffer space, and passes its result on. Records keep their order."""
         deadline = self.loop.time() + self._max_block_s
         if not self._backlog:
@@ -196,11 +195,7 @@ class LoopConnection(Connection):
         _with_backlog.add(self)
 
     def send_after(
-        self,
-        preparations: list[Callable[[], None]],
-        producer: Producer,
-        send: Callable[[], Delivery],
-        on_sent: Callable[[Delivery | None, Error | None], None],
+        self, preparations: list[Callable[[], None]], producer: Producer, send: Callable[[], Delivery], on_sent: _OnSent
     ) -> None:
         """Like `send`, but first runs functions that wait for the schema registry. Records share a call in progress."""
         self._preparations = {prepare: future for prepare, future in self._preparations.items() if not future.done()}

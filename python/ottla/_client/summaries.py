@@ -17,14 +17,11 @@ async def cluster_page(connection: BaseConnection, title: str, states: Mapping[i
     running = [node for node, state in (states or {}).items() if state == "running"]
     asked = {"node": running[0], "leaders": running} if running else {}
     metadata = await connection._admin("metadata", TIMEOUT_SECONDS, node=asked.get("node"))
-    bounds = await _bounds(
-        connection, [topic["topic"] for topic in metadata["topics"] if not topic["internal"]], **asked
-    )
+    shown = [topic for topic in metadata["topics"] if not topic["internal"]]
+    bounds = await _bounds(connection, [topic["topic"] for topic in shown], **asked)
     # The metadata lag behind.
     down = {node for node, state in (states or {}).items() if state in ("stopped", "killed")}
-    partitions = [
-        partition for topic in metadata["topics"] if not topic["internal"] for partition in topic["partitions"]
-    ]
+    partitions = [partition for topic in shown for partition in topic["partitions"]]
     for partition in partitions:
         partition["isr"] = [node for node in partition["isr"] if node not in down]
     addresses = {node["id"]: node["address"] for node in metadata["nodes"]}
@@ -38,24 +35,13 @@ async def cluster_page(connection: BaseConnection, title: str, states: Mapping[i
         stopped = Counter(row[1] for row in nodes if row[1] != "running")
         title += "".join(f"; {number} {state}" for state, number in stopped.items())
     topics: list[list[Cell]] = []
-    for topic in metadata["topics"]:
-        if topic["internal"]:
-            continue
+    for topic in shown:
         sizes = [end - start for start, end in bounds.get(topic["topic"], {}).values()]
         replication_factor = max((len(partition["replicas"]) for partition in topic["partitions"]), default=0)
-        under_replicated = sum(len(partition["isr"]) < len(partition["replicas"]) for partition in topic["partitions"])
-        topics.append(
-            [
-                topic["topic"],
-                len(topic["partitions"]),
-                replication_factor,
-                f"{len(topic['partitions']) - under_replicated} of {len(topic['partitions'])}"
-                if under_replicated
-                else "all",
-                sum(sizes),
-                heights(sizes),
-            ]
-        )
+        total = len(topic["partitions"])
+        complete = sum(len(partition["isr"]) >= len(partition["replicas"]) for partition in topic["partitions"])
+        fully_in_sync = "all" if complete == total else f"{complete} of {total}"
+        topics.append([topic["topic"], total, replication_factor, fully_in_sync, sum(sizes), heights(sizes)])
     grids = [Grid(["node", "state", "address", "leaders", "in-sync replicas"], nodes)] if len(nodes) > 1 else []
     if topics:
         grids.append(Grid(["topic", "partitions", "replicas", "fully in sync", "offsets", "by partition"], topics))

@@ -17,10 +17,10 @@ TopicOrName = Union[str, NamedTopic]
 """The name of a topic, or a `Topic`."""
 
 
-def milliseconds(seconds: Any, what: str = "timeout") -> int:
+def milliseconds(seconds: Any) -> int:
     if isinstance(seconds, (int, float)):
         return int(seconds * 1000)
-    raise TypeError(f"{what}: expects a number of seconds, not {type(seconds).__name__}")
+    raise TypeError(f"timeout: expects a number of seconds, not {type(seconds).__name__}")
 
 
 def check_int(what: str, value: Any, minimum: int) -> None:

@@ -86,10 +86,6 @@ def _columns(table: Table, columns: Sequence[str], axes: Any) -> None:
     axes.legend(frameon=False)
 
 
-def _steps(rows: list[Any], value: Callable[[Any], Any]) -> tuple[list[float], list[Any]]:
-    return [row.ms for row in rows], [value(row) for row in rows]
-
-
 def _topic(table: Table, axes: Any) -> None:
     """The log end offset of each replica as steps, with the high watermark beneath them.
 
@@ -199,10 +195,9 @@ def _group(table: Table, axes: Any) -> None:
 def _transaction(table: Table, axes: Any) -> None:
     """The end of the log and the last stable offset of each partition. Readers must wait for the records in between."""
     for place, (topic, partition) in enumerate(sorted({(row.topic, row.partition) for row in table})):
-        rows = list(table.where(topic=topic, partition=partition))
+        rows = table.where(topic=topic, partition=partition)
         colour = COLOURS[place % len(COLOURS)]
-        times, ends = _steps(rows, lambda row: row.log_end)
-        _, stable = _steps(rows, lambda row: row.last_stable_offset)
+        times, ends, stable = rows["ms"], rows["log_end"], rows["last_stable_offset"]
         axes.step(times, ends, where="post", color=colour, linewidth=1.2)
         axes.step(times, stable, where="post", color=colour, linewidth=2.6, label=f"{topic}-{partition}")
         axes.fill_between(times, stable, ends, step="post", color=colour, alpha=0.25, linewidth=0)

@@ -8,7 +8,6 @@ import math
 import operator
 import re
 import warnings
-from types import TracebackType
 from typing import Any, TypeVar, Union
 
 from ottla import _native
@@ -105,13 +104,11 @@ class Fault:
     def __enter__(self: _F) -> _F:
         return self
 
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
-        if kind is not None:
+    def __exit__(self, kind: object, error: BaseException | None, trace: object) -> None:
+        if error is not None:
             self._report_failure()
         self.heal()
-        if kind is None and self._state["hits"] == 0:
+        if error is None and self._state["hits"] == 0:
             warnings.warn(f"this fault never matched: {self.description}", UnmatchedFaultWarning, stacklevel=2)
 
     def _report_failure(self) -> None:

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from ottla._client.base_connection import BaseConnection
 from ottla._sql import Parameters
+from ottla.aio import _Iterator
 from ottla.sql import pull, query
 from ottla.sql.context import Context
 from ottla.sql.query import Row, Rows, Status
@@ -178,7 +179,7 @@ class Changes:
 
     def batches(self) -> AsyncIterator[Rows]:
         """Yields rows in batches as they arrive, without creating a Python object per row."""
-        return _Batches(self)
+        return _Iterator(functools.partial(self._next, self._inner._poll))
 
     async def close(self) -> None:
         """Ends the query, and any loop over it."""
@@ -192,16 +193,3 @@ class Changes:
 
     def __repr__(self) -> str:
         return repr(self._inner)
-
-
-class _Batches:
-    """Unlike an async generator, it survives a wait that was cancelled."""
-
-    def __init__(self, changes: Changes) -> None:
-        self._changes = changes
-
-    def __aiter__(self) -> _Batches:
-        return self
-
-    async def __anext__(self) -> Rows:
-        return await self._changes._next(self._changes._inner._poll)

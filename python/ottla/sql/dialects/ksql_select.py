@@ -5,21 +5,18 @@ ksql.py has already rewritten the syntax. Names that it added are lowercase, and
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import functools
 import itertools
 from collections.abc import Iterator
 from typing import NamedTuple
 
-import duckdb
-
 from ottla.sql import syntax
 from ottla.sql.database import quote
 from ottla.sql.dialects.ksql_expressions import Expressions
 from ottla.sql.model import WINDOW_BOUNDS, Relation, Select
 from ottla.sql.planning.batch import Lookup, source_name
-from ottla.sql.planning.binder import Binder
+from ottla.sql.planning.binder import Binder, binding
 from ottla.sql.serialization import json_values
 from ottla.sql.syntax import Node, signature
 
@@ -34,28 +31,16 @@ class _Item(NamedTuple):
 
 def translate(select: Select, lookup: Lookup, *, is_persistent: bool) -> Select:
     """A persistent query gets the columns of its key first, and names them in `partition_by`."""
-    with _binder(select) as binder:
+    with binding(select) as binder:
         return _Translation(binder, lookup).select(syntax.parse(binder.db, select.sql), is_persistent)
 
 
 def constants(sql: str) -> str:
     """Translates a row of VALUES, without its parentheses."""
-    with _binder(Select(f"SELECT {sql}")) as binder:
+    with binding(Select(f"SELECT {sql}")) as binder:
         expressions = _Translation(binder, lambda name: None).expressions
         cells = syntax.parse(binder.db, binder.select.sql)["select_list"]
         return ", ".join(syntax.render(binder.db, expressions.translate(cell)) for cell in cells)
-
-
-@contextlib.contextmanager
-def _binder(select: Select) -> Iterator[Binder]:
-    binder = Binder(select)
-    with binder.db:
-        try:
-            yield binder
-        except duckdb.Error as error:
-            raise syntax.sql_error(error, select) from None
-        except RecursionError:
-            raise binder.refuse("the query is nested too deeply; split it into several") from None
 
 
 class _Translation:

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import collections
+import contextlib
 import functools
 import os
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
+
+import duckdb
 
 from ottla.errors import SqlError
 from ottla.sql import database, syntax
@@ -282,3 +285,16 @@ class Binder:
                 name = next((renamed[key] for key in spellings if key in renamed), column.name)
                 items.append((name, self.resolve(value, scope, aliases) if value else column.value))
         return items
+
+
+@contextlib.contextmanager
+def binding(select: Select) -> Iterator[Binder]:
+    """Yields a binder for this SELECT, and closes its database afterwards. DuckDB's errors become SqlErrors."""
+    binder = Binder(select)
+    with binder.db:
+        try:
+            yield binder
+        except duckdb.Error as error:
+            raise syntax.sql_error(error, select) from None
+        except RecursionError:
+            raise binder.refuse("the query is nested too deeply; split it into several") from None

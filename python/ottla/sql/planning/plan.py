@@ -10,7 +10,7 @@ from ottla.sql import syntax
 from ottla.sql.database import concrete, quote
 from ottla.sql.model import INTERNAL_COLUMNS, Column, Kind, Options, Select
 from ottla.sql.planning.batch import Lookup, batch_query, free_tables, source_name
-from ottla.sql.planning.binder import Binder, Name
+from ottla.sql.planning.binder import Binder, Name, binding
 from ottla.sql.planning.builder import sources_of
 from ottla.sql.planning.planner import TABLE_FUNCTIONS, Planner, Result
 from ottla.sql.rules.close import Close, CloseSessions
@@ -27,18 +27,11 @@ __all__ = ["Plan", "batch_query", "plan_query"]
 
 def plan_query(select: Select, lookup: Lookup, options: Options | None = None, kind: Kind | None = None) -> Plan:
     """Raises a SqlError if the query is invalid or cannot run continuously. `kind` is what CREATE says it is."""
-    binder = Binder(select)
-    try:
+    with binding(select) as binder:
         tree = syntax.parse(binder.db, select.sql)
         expected = _bind(binder, tree, lookup)
         planner = Planner(binder, lookup, options or Options())
         return Plan(planner, planner.query(tree, {}), expected, kind)
-    except duckdb.Error as error:
-        raise syntax.sql_error(error, select) from None
-    except RecursionError:
-        raise binder.refuse("the query is nested too deeply; split it into several") from None
-    finally:
-        binder.db.close()
 
 
 def _bind(binder: Binder, tree: syntax.Node, lookup: Lookup) -> list[Column]:

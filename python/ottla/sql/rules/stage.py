@@ -210,10 +210,10 @@ class Retention(NamedTuple):
         return f"a retention of {duration_text(self.duration)}"
 
 
-def listed(columns: Iterable[str], table: str = "") -> str:
+def listed(columns: Iterable[str]) -> str:
     """Formats a select list. It returns a dummy column if there are none, because SQL has no empty list."""
-    items = sorted(columns) if isinstance(columns, (set, frozenset)) else list(columns)
-    return ", ".join(f"{table}.{item}" if table else item for item in items) or "true AS _none"
+    items = sorted(columns) if isinstance(columns, (set, frozenset)) else columns
+    return ", ".join(items) or "true AS _none"
 
 
 def same_key(key: Sequence[str], left: str, right: str) -> str:

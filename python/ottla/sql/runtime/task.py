@@ -137,9 +137,9 @@ class Spool:
         finally:
             self.db.unregister("_records")
 
-    def append(self, table: str, records: Any, columns: str = "*") -> None:
+    def append(self, table: str, records: Any) -> None:
         verb = f"INSERT INTO {quote(table)}" if table in self._tables else f"CREATE TABLE {quote(table)} AS"
-        self.run(f"{verb} SELECT {columns} FROM _records", records)
+        self.run(f"{verb} SELECT * FROM _records", records)
         self._tables.add(table)
 
     def clear(self) -> None:
