@@ -138,7 +138,7 @@ class Bench:
             "machine": self.machine,
             "versions": describe_versions(self),
             "notes": self.notes,
-            "summary": self.suite.SUMMARY,
+            "summary": getattr(self.suite, "SUMMARY", []),
             "warm_ups": self.warm_ups,
         }
         scenarios = self.scenarios
@@ -149,7 +149,7 @@ class Bench:
                 absent = {peer.name for peer in self.brokers} - scenario["samples"].keys()
                 versions = {name: version for name, version in changed.items() if name not in absent}
                 scenario["later_run"] = {"date": results["date"], "versions": versions, "notes": self.notes}
-            results = self.earlier | {"summary": self.suite.SUMMARY}
+            results = self.earlier | {"summary": results["summary"]}
         scenarios = self.earlier.get("scenarios", []) + scenarios
         results["scenarios"] = list({scenario["name"]: scenario for scenario in scenarios}.values())
         text = json.dumps(

@@ -40,6 +40,13 @@ def cpu_seconds(pid):
     return time.clock_gettime(~pid << 3 | 2)
 
 
+def idle_cores(pids, seconds):
+    """Sleeps, and returns how many cores the processes have used meanwhile."""
+    used, began = sum(map(cpu_seconds, pids)), time.monotonic()
+    time.sleep(seconds)
+    return (sum(map(cpu_seconds, pids)) - used) / (time.monotonic() - began)
+
+
 def threads(pids):
     """Thread id -> (name, seconds on a core, seconds of waiting for one)."""
     found = {}

@@ -1,7 +1,6 @@
 """The report of the suite `mirror`: its targets, and a table for each series of scenarios."""
 
-import targets
-from targets import Target
+from targets import Report, Target
 
 LABELS = {
     "mb_per_second": "rate of `ottla mirror`, MB/s",
@@ -9,8 +8,6 @@ LABELS = {
     "cpu_per_gb": "CPU of `ottla mirror`, s/GB",
     "base_cpu_per_gb": "CPU of MirrorMaker 2, s/GB",
     "ratio": "ratio, median",
-    "ratio_low": "lowest ratio",
-    "ratio_high": "highest ratio",
     "peak_mb": "peak memory of `ottla mirror`, MB",
     "base_peak_mb": "peak memory of MirrorMaker 2, MB",
     "copy_seconds": "from its start until all is copied, s",
@@ -25,11 +22,4 @@ TARGETS = [
     Target("Memory for 10,000 partitions, MB", ["partitions"], ["peak_mb"], 100, 10_000),
     Target("p99 at the source, times its usual value", ["latency"], ["ratio"], 2),
 ]
-
-
-def render(results, folder):
-    return targets.render(results, folder, LABELS, TARGETS, SECTIONS)
-
-
-def write(results, folder):
-    (folder / "report.md").write_text(render(results, folder), encoding="utf-8")
+REPORT = Report(LABELS, TARGETS, SECTIONS)

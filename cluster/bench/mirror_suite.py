@@ -13,8 +13,7 @@ import peers
 from peers import BenchError, wait_for
 from targets import attempt, note_ratios
 
-REPORT = mirror_report
-SUMMARY = []
+REPORT = mirror_report.REPORT
 HAS_PEERS = False
 COMPARES_BUILDS = False
 SIZES = {"partitions": [10_000]}
@@ -146,9 +145,7 @@ def partitions(note, bench, count):
         with running(bench, mirror(source, target)) as copier, ottla.connect(target.address) as copy:
             wait_for("the copy", lambda: [each["lag"] for each in copy.admin.list_mirrors()] == [0] * len(names), 0.5)
             note(copy_seconds=time.monotonic() - began)
-            used, seconds = measure.cpu_seconds(copier.pid), 10 * bench.effort.scale
-            time.sleep(seconds)
-            note(idle_cores=(measure.cpu_seconds(copier.pid) - used) / seconds)
+            note(idle_cores=measure.idle_cores([copier.pid], 10 * bench.effort.scale))
             note(peak_mb=measure.resident_mb([copier.pid], "VmHWM"))
             began = time.monotonic()
             subprocess.run(mirror(source, target, "promote"), check=True, stdout=subprocess.DEVNULL)

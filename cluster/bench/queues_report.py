@@ -1,7 +1,6 @@
 """The report of the suite `queues`: its targets, and a table for each series of scenarios."""
 
-import targets
-from targets import Target
+from targets import Report, Target
 
 COMPARED = {
     "jobs_per_second": "jobs a second",
@@ -13,9 +12,6 @@ COMPARED = {
 LABELS = {
     **COMPARED,
     **{f"kafka_{key}": f"Apache Kafka: {label}" for key, label in COMPARED.items()},
-    "ratio": "ratio of CPU, median",
-    "ratio_low": "lowest ratio",
-    "ratio_high": "highest ratio",
     "requests": "requests with acknowledgements",
     "state_mb": "size of `__consumer_offsets`, MB",
     "load_ms": "from the start of the process until it has the group's offsets, ms",
@@ -32,11 +28,4 @@ TARGETS = [
     Target("The first job arrives, ms", ["first-job"], ["first_ms"], 50),
     Target("A coordinator loads after so many acknowledged jobs, ms", ["load"], ["load_ms"], 1000, 10_000_000),
 ]
-
-
-def render(results, folder):
-    return targets.render(results, folder, LABELS, TARGETS, SECTIONS)
-
-
-def write(results, folder):
-    (folder / "report.md").write_text(render(results, folder), encoding="utf-8")
+REPORT = Report(LABELS, TARGETS, SECTIONS)

@@ -12,8 +12,7 @@ from peers import PATIENCE_SECONDS, BenchError, wait_for
 from report import median_of
 from targets import attempt, note_ratios
 
-REPORT = queues_report
-SUMMARY = []
+REPORT = queues_report.REPORT
 HAS_PEERS = True
 COMPARES_BUILDS = False
 SIZES = {"acknowledged": [10_000_000], "together": [10]}

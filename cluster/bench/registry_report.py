@@ -1,7 +1,6 @@
 """The report of the suite `registry`: its targets, and a table for each series of scenarios."""
 
-import targets
-from targets import Target
+from targets import Report, Target
 
 LABELS = {
     "first_ms": "from `schema_registry_url` to the first id, ms",
@@ -15,11 +14,6 @@ LABELS = {
     "million_per_second": "million records a second",
     "record_ns": "time for a record, ns",
     "record_cpu_ns": "CPU of the broker, the client and DuckDB for a record, ns",
-    "ratio": "ratio of CPU, median",
-    "ratio_low": "lowest ratio",
-    "ratio_high": "highest ratio",
-    "cpu_per_gb": "broker CPU, s/GB",
-    "base_cpu_per_gb": "CPU of what it is compared with, s/GB",
     "start_ms": "start until the node answers, ms",
     "later_ms": "later than the other build, ms",
     "more_mb": "more memory than the other build, MB",
@@ -44,11 +38,4 @@ TARGETS = [
     Target("A node starts later than without a registry, ms", ["unused"], ["later_ms"], 2),
     Target("It takes more memory, MB", ["unused"], ["more_mb"], 4),
 ]
-
-
-def render(results, folder):
-    return targets.render(results, folder, LABELS, TARGETS, SECTIONS)
-
-
-def write(results, folder):
-    (folder / "report.md").write_text(render(results, folder), encoding="utf-8")
+REPORT = Report(LABELS, TARGETS, SECTIONS)

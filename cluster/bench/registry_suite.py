@@ -20,8 +20,7 @@ from bulk_client import varint
 from peers import PATIENCE_SECONDS, BenchError
 from targets import attempt, compare
 
-REPORT = registry_report
-SUMMARY = []
+REPORT = registry_report.REPORT
 HAS_PEERS = False
 COMPARES_BUILDS = True
 SIZES = {"nodes": [1, 3], "schemas": [10_000], "records": [2_000_000]}

@@ -13,7 +13,7 @@ import textwrap
 METHOD = pathlib.Path(__file__).parents[2] / "docs/internals/benchmark.md"
 SUBJECT, FLOOR = "Ottla", "floor"
 REPLICATED = "replicated"  # Ottla without syncs, beside Ottla with them
-COLOURS = {SUBJECT: "#0f8b8d", FLOOR: "#c9ced6", REPLICATED: "#87c5c6", "librdkafka's mock": "#c9ced6"}
+COLOURS = {SUBJECT: "#0f8b8d", FLOOR: "#c9ced6", REPLICATED: "#87c5c6"}
 OTHER_COLOUR = "#5b6472"
 WAITING_MAX = {"rate": 2.0, "latency": 0.1}  # a broker's threads that wait for a core, on average
 STOLEN_MAX = 0.1  # of the cores' time, by the hypervisor

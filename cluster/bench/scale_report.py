@@ -1,8 +1,7 @@
 """The report of the suite `scale`: its targets, a table for each series of scenarios, and charts against size."""
 
 import report
-import targets
-from targets import Target, of_series, show
+from targets import Report, Target, of_series, show
 
 PHASES = {"creation": "creation", "broker_death": "a broker's death", "controller_death": "the controller's death"}
 ROLES = ["controller", "broker"]
@@ -35,11 +34,6 @@ LABELS = {
     "killed": "brokers killed",
     "connections": "connections",
     "in_flight": "requests in flight on each",
-    "ratio": "ratio of CPU, median",
-    "ratio_low": "lowest ratio",
-    "ratio_high": "highest ratio",
-    "cpu_per_gb": "broker CPU, s/GB",
-    "base_cpu_per_gb": "CPU of what it is compared with, s/GB",
     "loop_percent": "the busier loop's share of both loops' CPU, %",
     "two_loops_mb": "throughput of two nodes, MB/s",
     "one_loop_mb": "throughput of one node, MB/s",
@@ -163,10 +157,6 @@ LINES = [("#0f8b8d", "o"), ("#5b6472", "s"), ("#d98324", "^")]
 TARGET_COLOUR = "#b3261e"
 
 
-def render(results, folder):
-    return targets.render(results, folder, LABELS, TARGETS, SECTIONS)
-
-
 def points(results, series, keys):
     """Size -> the worst figure."""
     found = {}
@@ -218,8 +208,10 @@ def draw_ratios(results, path):
         axes.spines[["top", "right"]].set_visible(False)
 
 
-def write(results, folder):
-    (folder / "report.md").write_text(render(results, folder), encoding="utf-8")
+def draw(results, folder):
     for name, panels in PANELS.items():
         draw_lines(results, panels, folder / name)
     draw_ratios(results, folder / "cpu.svg")
+
+
+REPORT = Report(LABELS, TARGETS, SECTIONS, draw=draw)

@@ -23,8 +23,7 @@ from peers import PATIENCE_SECONDS, BenchError, wait_for
 from scale_peers import EmbeddedNodes, Machine, Nodes
 from targets import attempt, compare
 
-REPORT = scale_report
-SUMMARY = []
+REPORT = scale_report.REPORT
 HAS_PEERS = False
 COMPARES_BUILDS = False
 SIZES = {
@@ -365,9 +364,7 @@ def lose_a_tenth(note, bench, nodes):
         note(create_s=time.monotonic() - began, write_all_s=client.write(keys))
         wait_for("the choice of three voters", lambda: len(client.quorum()[1]) >= 3)
         time.sleep(2 * bench.effort.scale)
-        usage, began = measure.Usage(nodes.pids), time.monotonic()
-        time.sleep(5 * bench.effort.scale)
-        percent = 100 * usage.figures()["cpu_seconds"] / (time.monotonic() - began)
+        percent = 100 * measure.idle_cores(nodes.pids, 5 * bench.effort.scale)
         note(all_idle_percent=percent, all_resident_mb=measure.resident_mb(nodes.pids))
 
         controller, voters = client.quorum()
@@ -424,9 +421,7 @@ def spread(note, bench, size, replication_factor):
                 wait_for("the return to the ISRs", lambda: is_in_sync(group), 0.2, SPREAD_SECONDS_MAX)
 
         await_in_sync()
-        usage, began = measure.Usage(nodes.pids), time.monotonic()
-        time.sleep(20 * bench.effort.scale)
-        note(all_idle_percent=100 * usage.figures()["cpu_seconds"] / (time.monotonic() - began))
+        note(all_idle_percent=100 * measure.idle_cores(nodes.pids, 20 * bench.effort.scale))
         note(all_resident_mb=measure.resident_mb(nodes.pids), descriptors=nodes.most_descriptors())
 
         controller = client.quorum()[0]

@@ -2,7 +2,7 @@
 
 import targets
 from report import table
-from targets import Target
+from targets import Report, Target
 
 LABELS = {
     "million_per_second": "million records for a second of CPU",
@@ -95,9 +95,4 @@ def side_by_side(results):
     ]
 
 
-def render(results, folder):
-    return targets.render(results, folder, LABELS, TARGETS, SECTIONS, "SQL", side_by_side(results))
-
-
-def write(results, folder):
-    (folder / "report.md").write_text(render(results, folder), encoding="utf-8")
+REPORT = Report(LABELS, TARGETS, SECTIONS, name="SQL", overview=side_by_side)

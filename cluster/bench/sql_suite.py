@@ -29,8 +29,7 @@ sys.path.append(str(peers.ROOT / "bindings-tests" / "sql"))
 import nexmark  # noqa: E402
 from nexmark import QUERIES, Query  # noqa: E402
 
-REPORT = sql_report
-SUMMARY = []
+REPORT = sql_report.REPORT
 HAS_PEERS = False
 COMPARES_BUILDS = False
 SIZES = {"events": [4_000_000], "keys": [1_000_000], "windowed": [100_000_000], "records": [1_000_000]}
@@ -389,12 +388,6 @@ def latency(note, bench, query, durability="replicated"):
     note(**percentiles([delays[number] for number in range(count // 6, count)]), cpu_percent=100 * cores)
 
 
-def idle_percent(process, seconds):
-    used, began = measure.cpu_seconds(process.pid), time.perf_counter()
-    time.sleep(seconds)
-    return 100 * (measure.cpu_seconds(process.pid) - used) / (time.perf_counter() - began)
-
-
 def idle(note, bench):
     """A worker has no query for 10 s. Then it has a query with open windows, and no record comes for 20 s. The CPU is
     that of the whole process, with its heartbeats and statuses."""
@@ -402,10 +395,10 @@ def idle(note, bench):
     with Node(bench) as node, node.worker() as worker:
         nexmark.declare(node.kafka, ["bid"])
         events.send(node.kafka, "bid", events.between("bid", 0, events.count))
-        note(no_query_percent=idle_percent(worker, 10 * bench.effort.scale))
+        note(no_query_percent=100 * measure.idle_cores([worker.pid], 10 * bench.effort.scale))
         with node.query(f"CREATE STREAM result AS {WINDOWED.select} EMIT FINAL") as running:
             running.wait(PATIENCE_SECONDS)
-            note(cpu_percent=idle_percent(worker, 20 * bench.effort.scale))
+            note(cpu_percent=100 * measure.idle_cores([worker.pid], 20 * bench.effort.scale))
 
 
 def random_keys(note, bench, count):

@@ -19,4 +19,4 @@ def test_the_memory_of_a_mirror_is_measured(tmp_path):
 
 def test_the_committed_report_of_the_mirror_is_that_of_its_figures():
     results = json.loads((COMMITTED / "results.json").read_text())
-    assert (COMMITTED / "report.md").read_text(encoding="utf-8") == mirror_report.render(results, COMMITTED)
+    assert (COMMITTED / "report.md").read_text(encoding="utf-8") == mirror_report.REPORT.render(results, COMMITTED)

@@ -21,4 +21,4 @@ def test_every_target_of_the_registry_gets_its_figure(tmp_path):
 
 def test_the_committed_report_of_the_registry_is_that_of_its_figures():
     results = json.loads((COMMITTED / "results.json").read_text())
-    assert (COMMITTED / "report.md").read_text(encoding="utf-8") == registry_report.render(results, COMMITTED)
+    assert (COMMITTED / "report.md").read_text(encoding="utf-8") == registry_report.REPORT.render(results, COMMITTED)

@@ -125,7 +125,7 @@ def test_growth_is_the_factor_between_the_two_largest_sizes():
 
 def test_the_committed_report_is_that_of_its_figures():
     results = json.loads((COMMITTED / "results.json").read_text())
-    assert (COMMITTED / "report.md").read_text(encoding="utf-8") == scale_report.render(results, COMMITTED)
+    assert (COMMITTED / "report.md").read_text(encoding="utf-8") == scale_report.REPORT.render(results, COMMITTED)
 
 
 def test_a_node_that_is_short_of_descriptors_refuses_nothing(tmp_path, monkeypatch):

@@ -28,4 +28,4 @@ def test_the_targets_of_sql_get_their_figures(tmp_path):
 
 def test_the_committed_report_of_sql_is_that_of_its_figures():
     results = json.loads((COMMITTED / "results.json").read_text())
-    assert (COMMITTED / "report.md").read_text(encoding="utf-8") == sql_report.render(results, COMMITTED)
+    assert (COMMITTED / "report.md").read_text(encoding="utf-8") == sql_report.REPORT.render(results, COMMITTED)
