@@ -23,12 +23,6 @@ namespace py = pybind11;
 namespace ottla::python {
 namespace {
 
-Options options_of(const std::vector<std::pair<std::string, std::string>>& settings) {
-  Options options;
-  for (const auto& [name, value] : settings) options.set(name, value);
-  return options;
-}
-
 // Tuples of (tag, code, text). If the result is an offset, that is the text.
 py::list poll_queue(const Queue& queue, int64_t wait_ms) {
   Events events;
@@ -97,12 +91,10 @@ struct PolledBatches {
   }
   [[nodiscard]] PolledBatches decode(const std::string& topic, const py::object& keys, const py::object& values,
                                      int64_t wait_ms) const {
-    const auto decoded = std::make_shared<std::shared_ptr<const Batches>>();
-    wait_for([decoded, topic, wait_ms, source = batches, of_keys = unwrap_decoder(keys),
-              of_values = unwrap_decoder(values)] {
-      *decoded = std::make_shared<const Batches>(source->decode(topic, of_keys.get(), of_values.get(), wait_ms));
-    });
-    return {*decoded};
+    return {wait_for_value(
+        [topic, wait_ms, source = batches, of_keys = unwrap_decoder(keys), of_values = unwrap_decoder(values)] {
+          return std::make_shared<const Batches>(source->decode(topic, of_keys.get(), of_values.get(), wait_ms));
+        })};
   }
 };
 
@@ -164,12 +156,17 @@ py::list poll_rebalance(const Consumer& consumer) {
 
 }  // namespace
 
-PythonClient::PythonClient(const std::vector<std::pair<std::string, std::string>>& settings, const py::object& log) {
-  Options options = options_of(settings);
+Options options_of(const Settings& settings, const py::object& log) {
+  Options options;
+  for (const auto& [name, value] : settings) options.set(name, value);
+  if (log.is_none()) return options;
   const auto target = std::make_shared<LogTarget>(log);
   options.set_log([target](LogLevel level, std::string_view line) { target->write(level, line); });
-  client_ = std::make_shared<Client>(options);
+  return options;
 }
+
+PythonClient::PythonClient(const Settings& settings, const py::object& log)
+    : client_(std::make_shared<Client>(options_of(settings, log))) {}
 
 PythonClient::~PythonClient() {
   const GilRelease gil_release;
@@ -194,7 +191,7 @@ void PythonClient::connect(int64_t wait_ms) const {
 void add_client(py::module_& module) {
   py::class_<Queue>(module, "Queue").def(py::init<size_t>()).def("poll", &poll_queue).def("fd", &Queue::fd);
   py::class_<PythonClient>(module, "Client")
-      .def(py::init<const std::vector<std::pair<std::string, std::string>>&, const py::object&>())
+      .def(py::init<const Settings&, const py::object&>())
       .def("connect", &PythonClient::connect)
       .def("notify_connected", [](const PythonClient& client, const Queue& queue,
                                   uint64_t tag) { client.client()->notify_connected(queue, tag); })

@@ -1,4 +1,4 @@
-// The client of the module: requests, readers and consumers. producer.h has the producer.
+// The client of the module: requests, readers and consumers. producer.cc has the producer.
 //
 // An operation takes a queue and a tag as its last arguments, and does not wait. No signal ends the wait of a poll. So
 // ottla/_client/base_connection.py waits in short steps, and an event loop does not wait here at all.
@@ -35,10 +35,15 @@ bool poll_interruptibly(int64_t wait_ms, Step&& step) {
   }
 }
 
+using Settings = std::vector<std::pair<std::string, std::string>>;
+
+// The options of a client, a cluster or a simulation. `log` is a callable for a LogTarget, or None.
+Options options_of(const Settings& settings, const pybind11::object& log);
+
 class PythonClient {
  public:
   // `log` gets the level and the text of a warning that no call can return.
-  PythonClient(const std::vector<std::pair<std::string, std::string>>& settings, const pybind11::object& log);
+  PythonClient(const Settings& settings, const pybind11::object& log);
   ~PythonClient();
   PythonClient(const PythonClient&) = delete;
   PythonClient& operator=(const PythonClient&) = delete;

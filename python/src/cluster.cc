@@ -1,41 +1,30 @@
-#include "python/src/cluster.h"
-
+// Wraps ottla::Cluster for Python's Cluster (ottla/cluster.py), which adds what is specific to Python.
 #include <pybind11/stl.h>
 
 #include <memory>
 #include <ottla/ottla.hpp>
 #include <string>
 #include <utility>
-#include <vector>
 
+#include "python/src/client.h"
 #include "python/src/gil_release.h"
 #include "python/src/interruptible_call.h"
 #include "python/src/log_target.h"
+#include "python/src/module.h"
 
 namespace py = pybind11;
 
 namespace ottla::python {
 namespace {
 
-using Settings = std::vector<std::pair<std::string, std::string>>;
-
-Options cluster_options(const Settings& settings, const py::object& log, int32_t nodes) {
-  Options options;
-  options.set_node_count(nodes);
-  for (const auto& [name, value] : settings) options.set(name, value);
-  if (log.is_none()) return options;
-  const auto target = std::make_shared<LogTarget>(log);
-  options.set_log([target](LogLevel level, std::string_view line) { target->write(level, line); });
-  return options;
-}
-
 // A cluster that closes when its last owner is gone: this object, or a call that nobody waits for any more.
 class SharedCluster {
  public:
   SharedCluster(const Settings& settings, const py::object& log, int32_t nodes) {
+    const Options options = options_of(settings, log).set_node_count(nodes);
     auto slot = std::make_shared<std::shared_ptr<Cluster>>();
     try {
-      wait_for([slot, options = cluster_options(settings, log, nodes)] { *slot = std::make_shared<Cluster>(options); });
+      wait_for([slot, options] { *slot = std::make_shared<Cluster>(options); });
     } catch (const py::error_already_set&) {
       // The wait was interrupted, but the call continues and destroys the cluster once it is open. If it has finished
       // just now, the reset here destroys the cluster.
@@ -68,19 +57,13 @@ class SharedCluster {
     return cluster_->data_directory();
   }
   [[nodiscard]] std::string schema_registry_url() const {
-    auto url = std::make_shared<std::string>();
-    wait_for([cluster = cluster_, url] { *url = cluster->schema_registry_url(); });
-    return *url;
+    return wait_for_value([cluster = cluster_] { return cluster->schema_registry_url(); });
   }
   [[nodiscard]] std::string console_url() const {
-    auto url = std::make_shared<std::string>();
-    wait_for([cluster = cluster_, url] { *url = cluster->console_url(); });
-    return *url;
+    return wait_for_value([cluster = cluster_] { return cluster->console_url(); });
   }
   [[nodiscard]] std::string fault(const std::string& operation, const std::string& arguments, int64_t wait_ms) const {
-    auto result = std::make_shared<std::string>();
-    wait_for([=, cluster = cluster_] { *result = cluster->fault(operation, arguments, wait_ms); });
-    return *result;
+    return wait_for_value([=, cluster = cluster_] { return cluster->fault(operation, arguments, wait_ms); });
   }
   void wait(int64_t wait_ms) const {
     wait_for([cluster = cluster_, wait_ms] { cluster->wait(wait_ms); });

@@ -6,6 +6,8 @@
 #pragma once
 
 #include <functional>
+#include <memory>
+#include <optional>
 
 namespace ottla::python {
 
@@ -13,6 +15,14 @@ namespace ottla::python {
 // handler. The caller must hold the GIL, and `call` must not need it. If there is no thread left, Ctrl-C
 // has to wait for the call.
 void wait_for(std::function<void()> call);
+
+// The same for a call that has a result.
+template <class Call>
+auto wait_for_value(Call call) {
+  const auto result = std::make_shared<std::optional<decltype(call())>>();
+  wait_for([=] { result->emplace(call()); });
+  return std::move(**result);
+}
 
 // Runs `call`, which must not throw, on a thread of its own. Nobody waits for it except the end of the process. False
 // if there is no thread left.

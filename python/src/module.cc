@@ -4,17 +4,12 @@
 #include <ottla/ottla.hpp>
 
 #include "python/src/client.h"
-#include "python/src/cluster.h"
 #include "python/src/errors.h"
 #include "python/src/interruptible_call.h"
-#include "python/src/producer.h"
+#include "python/src/module.h"
 #include "python/src/record.h"
 #include "python/src/registry.h"
-#include "python/src/send_method.h"
 #include "python/src/sigterm.h"
-#include "python/src/simulation.h"
-#include "python/src/sql_decoder.h"
-#include "python/src/worker.h"
 
 PYBIND11_MODULE(_native, module) {
   ottla::python::add_errors(module);

@@ -1,5 +1,4 @@
-#include "python/src/producer.h"
-
+// Sends records for ottla/_client/producer.py, and dispatches their results.
 #include <pybind11/stl.h>
 
 #include <algorithm>
@@ -20,6 +19,7 @@
 #include "python/src/errors.h"
 #include "python/src/gil_release.h"
 #include "python/src/in_flight.h"
+#include "python/src/module.h"
 #include "python/src/table.h"
 
 namespace py = pybind11;

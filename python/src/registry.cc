@@ -19,14 +19,6 @@ namespace {
 
 using OptionalText = std::optional<std::string>;
 
-// Returns what a call returns that waits for the registry. It must share all that it needs (interruptible_call.h).
-template <class Call>
-auto fetched_by(Call call) {
-  const auto result = std::make_shared<std::optional<decltype(call())>>();
-  wait_for([=] { result->emplace(call()); });
-  return std::move(**result);
-}
-
 // The last owner of a registry may also end its client's thread, which may wait for the GIL in order to log.
 template <class T>
 class SharedWithoutGil {
@@ -51,18 +43,18 @@ class PythonRegistry {
       : registry_(Registry(*client.client())), wait_ms_(wait_ms) {}
 
   [[nodiscard]] py::tuple request(const std::string& method, const std::string& target, const std::string& body) const {
-    const auto response = fetched_by([=, registry = registry_.get(), wait_ms = wait_ms_] {
+    const auto response = wait_for_value([=, registry = registry_.get(), wait_ms = wait_ms_] {
       return registry->request(method, target, body, wait_ms);
     });
     return py::make_tuple(response.status, py::bytes(response.body));
   }
   [[nodiscard]] Schema parse(int32_t type, const std::string& text, const std::string& references) const {
-    return fetched_by([=, registry = registry_.get(), wait_ms = wait_ms_] {
+    return wait_for_value([=, registry = registry_.get(), wait_ms = wait_ms_] {
       return registry->parse(type, text, references, wait_ms);
     });
   }
   [[nodiscard]] Schema by_id(const std::string& subject, int32_t id) const {
-    return fetched_by(
+    return wait_for_value(
         [=, registry = registry_.get(), wait_ms = wait_ms_] { return registry->get_id(subject, id, wait_ms); });
   }
   void close() const {
@@ -87,8 +79,8 @@ class PythonDecoder {
   py::tuple decode(std::string_view data, std::optional<std::string_view> header, int64_t wait_ms) {
     const Decoded decoded =
         wait_ms == 0 ? decoder().decode(data, header, 0)
-                     : fetched_by([shared = decoder_.get(), bytes = std::string(data), id = OptionalText(header),
-                                   wait_ms] { return shared->decode(bytes, id, wait_ms); });
+                     : wait_for_value([shared = decoder_.get(), bytes = std::string(data), id = OptionalText(header),
+                                       wait_ms] { return shared->decode(bytes, id, wait_ms); });
     const char* description = decoded.description(decoded.type(0));
     // The same object comes again, so Python need not hash it for each record.
     if (std::string_view(description_) != description) description_ = py::bytes(description);

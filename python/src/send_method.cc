@@ -1,9 +1,13 @@
-#include "python/src/send_method.h"
-
+// Topic.send() without a frame of Python, which took a third of its time.
+//
+// SendMethod wraps the method that is written in Python. It handles send(value) and send(value, key=key) itself, once
+// the connection has a producer. It passes all other calls on, so the wrapped method raises every error of arguments.
+#include <pybind11/pybind11.h>
 #include <structmember.h>
 
 #include <array>
 
+#include "python/src/module.h"
 #include "python/src/native_type.h"
 
 namespace py = pybind11;

@@ -1,15 +1,15 @@
-#include "python/src/simulation.h"
-
+// Wraps ottla::Simulation for Python's Simulation (ottla/simulation.py).
 #include <pybind11/stl.h>
 
 #include <memory>
 #include <ottla/ottla.hpp>
 #include <string>
 #include <utility>
-#include <vector>
 
+#include "python/src/client.h"
 #include "python/src/gil_release.h"
 #include "python/src/interruptible_call.h"
+#include "python/src/module.h"
 #include "python/src/table.h"
 
 namespace py = pybind11;
@@ -20,10 +20,8 @@ namespace {
 // Calls may take long, and continue in the background after Ctrl-C. So each shares the simulation.
 class SharedSimulation {
  public:
-  SharedSimulation(const std::vector<std::pair<std::string, std::string>>& settings, int32_t nodes, uint64_t seed) {
-    Options options;
-    options.set_node_count(nodes);
-    for (const auto& [name, value] : settings) options.set(name, value);
+  SharedSimulation(const Settings& settings, int32_t nodes, uint64_t seed) {
+    const Options options = options_of(settings, py::none()).set_node_count(nodes);
     const GilRelease gil_release;
     simulation_ = std::make_shared<Simulation>(options, seed);
   }
@@ -44,10 +42,8 @@ class SharedSimulation {
     return columns_of(stream);
   }
   [[nodiscard]] SharedSimulation rewind(int64_t to_us) const {
-    auto slot = std::make_shared<std::shared_ptr<Simulation>>();
-    wait_for(
-        [slot, simulation = simulation_, to_us] { *slot = std::make_shared<Simulation>(simulation->rewind(to_us)); });
-    return SharedSimulation(std::move(*slot));
+    return SharedSimulation(wait_for_value(
+        [simulation = simulation_, to_us] { return std::make_shared<Simulation>(simulation->rewind(to_us)); }));
   }
 
  private:
@@ -60,8 +56,7 @@ class SharedSimulation {
 void add_simulation(py::module_& module) {
   add_table(module);
   py::class_<SharedSimulation>(module, "Simulation")
-      .def(py::init<const std::vector<std::pair<std::string, std::string>>&, int32_t, uint64_t>(), py::arg("settings"),
-           py::arg("nodes"), py::arg("seed"))
+      .def(py::init<const Settings&, int32_t, uint64_t>(), py::arg("settings"), py::arg("nodes"), py::arg("seed"))
       .def("call", &SharedSimulation::call, py::arg("line"))
       .def("console_url", &SharedSimulation::console_url)
       .def("run", &SharedSimulation::run, py::arg("line"))

@@ -1,5 +1,5 @@
-#include "python/src/sql_decoder.h"
-
+// Decodes the keys and values of records into the columns of a stream or table.
+// ottla/sql/serialization/decoding.py is its only user.
 #include <pybind11/stl.h>
 
 #include <algorithm>
@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "python/src/arrow_buffers.h"
+#include "python/src/module.h"
 #include "python/src/sql_column.h"
 #include "python/src/table.h"
 
@@ -340,6 +341,8 @@ int with_stream(ArrowArrayStream* stream, Call call) {
   }
 }
 
+// Takes an Arrow stream of records, and returns one with these columns added: those of each payload, and `_reason`,
+// which says why a record is bad. The stream needs no GIL. No record makes it fail.
 py::capsule decode_rows(const py::capsule& records, const py::sequence& payloads) {
   return capsule_of_stream({
       .get_schema =

@@ -1,10 +1,12 @@
-#include "python/src/worker.h"
+// The worker of a queue.
+#include <pybind11/pybind11.h>
 
 #include <memory>
 #include <string>
 
 #include "python/src/client.h"
 #include "python/src/gil_release.h"
+#include "python/src/module.h"
 #include "python/src/record.h"
 
 namespace py = pybind11;
