@@ -50,6 +50,7 @@ std::pair<Offset, Offset> LogBoundsRouter::local_bounds(const EndOffsetsRequest:
     const bool knows = replica->state() == ReplicaState::leading && replica->is_high_watermark_current();
     return knows ? std::pair(replica->log_start(), replica->high_watermark()) : kUnknown;
   }
+  const TopicImage* topic = broker_.image->find_topic(partition.topic);
   const Log* log = replicas_.logs().find(*topic, partition.index);
   if (image->replicas().size() > 1) return kUnknown;
   if (log == nullptr) return {Offset(0), Offset(0)};  // it is created at its first use
