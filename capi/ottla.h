@@ -242,7 +242,7 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_options_set_node_count(ottla_option
 #define OTTLA_LOG_WARN  2
 #define OTTLA_LOG_ERROR 3
 
-/* Receives one log line in logfmt, without a timestamp: level=info msg="leads the metadata quorum" epoch=1 log_end=3.
+/* Receives one log line in logfmt, without a timestamp: level=info msg="leading the metadata quorum" epoch=1 log_end=3.
  * `line` is valid only during the call.
  *
  * The callback usually runs on one of the library's threads. Each cluster makes one call at a time, and blocks until it

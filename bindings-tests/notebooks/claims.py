@@ -203,7 +203,7 @@ def states(sim, leader, moments):
 
 @after(5, "waiting")
 def the_producer_waits_for_the_high_watermark(reason):
-    assert "waits for" in reason and "The high watermark is at 60" in reason
+    assert "is waiting for" in reason and "The high watermark is at 60" in reason
 
 
 @after(5, "failover")

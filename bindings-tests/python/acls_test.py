@@ -246,7 +246,7 @@ def test_asyncio(secure, name):
     [
         (
             ["consume", "orders", "--group", "billing"],
-            "group billing rejects this member: The principal may not do this to the group",
+            "group billing rejects this member: The principal is not authorized to do this to the group",
         ),
         (["group", "describe", "billing"], "GROUP_AUTHORIZATION_FAILED"),
     ],

@@ -154,7 +154,7 @@ def test_nodes_have_subdirectories_in_a_path(tmp_path):
         with ottla.Cluster(tmp_path / "data", nodes=3) as cluster:
             assert cluster.data_directory == tmp_path / "data"
     assert sorted(path.name for path in (tmp_path / "data").iterdir()) == ["node-1", "node-2", "node-3"]
-    assert "has the data of several nodes" in str(open_error(ottla.SettingError, tmp_path / "data"))
+    assert "holds the data of several nodes" in str(open_error(ottla.SettingError, tmp_path / "data"))
 
 
 def test_the_next_nodes_listen_at_the_next_ports():

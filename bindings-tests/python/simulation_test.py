@@ -104,7 +104,7 @@ def test_a_cut_heals_at_the_end_of_its_block():
         assert re.search(
             f"node {other}, which node {leader} cannot reach, is in the ISR and (cannot report that it )?has", stood
         ), stood
-        assert "waits for" in sim.explain(writer)
+        assert "is waiting for" in sim.explain(writer)
     sim.run(ms=200)
     assert sim.explain("orders") != stood
 
@@ -121,7 +121,7 @@ def test_a_group_rebalances_when_a_member_joins_or_dies():
     assert sorted(members.values()) == ["billing-1", "billing-2"]
     first.kill()
     sim.run(ms=100)
-    assert "its session of 1000 ms times out" in sim.explain(group="billing")
+    assert "its 1000 ms session times out" in sim.explain(group="billing")
     sim.run(ms=3_000)
     assert {row.partition: row.member for row in sim.history(group="billing")} == {0: "billing-2", 1: "billing-2"}
     assert second.handled["record"]
@@ -149,9 +149,9 @@ def test_an_error_says_what_is_expected():
     sim, _ = begin()
     with pytest.raises(ottla.Error, match="there is no node 4; the nodes are 1 to 3"):
         sim.node(4)
-    with pytest.raises(ottla.UnknownTopicError, match="there is no topic tea; there is orders"):
+    with pytest.raises(ottla.UnknownTopicError, match="there is no topic tea; available: orders"):
         sim.explain("tea")
-    with pytest.raises(ottla.Error, match="expects milliseconds from 0 on"):
+    with pytest.raises(ottla.Error, match="expects a non-negative number of milliseconds"):
         sim.run(ms=-1)
     with pytest.raises(ottla.Error, match="can only rewind to the past"):
         sim.at(ms=1_000)
@@ -224,7 +224,7 @@ def test_a_run_of_the_simulators_tests_is_repeated():
         ottla.Simulation(workload="records", seed=1.5)
     with pytest.raises(
         ottla.Error,
-        match="there is no workload tea; there is records, groups, transactions, cluster, schemas and queues",
+        match="there is no workload tea; available: records, groups, transactions, cluster, schemas and queues",
     ):
         ottla.Simulation(workload="tea")
 
@@ -311,7 +311,7 @@ def test_a_slow_follower_holds_the_high_watermark_back():
     sim.run(ms=100)
     assert max(waits_ms(writer, 50, 150)) > 35
     assert max(waits_ms(writer, 180, 230)) < 10
-    with pytest.raises(ottla.Error, match="slow: expects milliseconds from 0 on"):
+    with pytest.raises(ottla.Error, match="slow: expects a non-negative number of milliseconds"):
         slow.slow(ms=-1)
 
 

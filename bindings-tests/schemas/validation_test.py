@@ -116,7 +116,7 @@ def test_payloads_must_decode_on_request(cluster, kind, text, good, bad):
     )
     topic.send(prefix + good).result()
     for payload in bad:
-        assert "The value does not decode with schema id" in refusal(topic, prefix + payload)
+        assert "The value cannot be decoded with schema id" in refusal(topic, prefix + payload)
     assert [record.value for record in topic.read()] == [prefix + good]
 
 

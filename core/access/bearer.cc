@@ -43,7 +43,7 @@ SaslStep BearerServer::authenticate(std::string_view header, std::string_view to
   if (claims->subject.empty() || claims->subject.size() > kUserNameSizeMax)
     return SaslStep::refuse("the token names no user");
   user_ = claims->subject;
-  if (header != "n,," && header != "n,a=" + user_ + ",") return SaslStep::refuse("wants to act for another user");
+  if (header != "n,," && header != "n,a=" + user_ + ",") return SaslStep::refuse("tried to act as another user");
   if (is_local_user_(user_))
     return SaslStep::refuse("the token names a user that authenticates by password or certificate");
   SaslStep step{SaslStep::Outcome::done, {}, {}};

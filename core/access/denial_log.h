@@ -32,7 +32,7 @@ class DenialLog {
                {"operation", acl_operation_name(action.operation)},
                {"on", resource_type_name(action.type)},
                {"name", action.name},
-               {"acl", action.denied_by == nullptr ? std::string("none allows it") : action.denied_by->text()},
+               {"acl", action.denied_by == nullptr ? std::string("no ACL allows it") : action.denied_by->text()},
                {"suppressed", lines_.take_suppressed_count()}});
   }
 

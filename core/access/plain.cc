@@ -23,7 +23,7 @@ SaslStep PlainServer::begin(std::string_view message) {
   if (user.empty() || user.size() > kUserNameSizeMax || password.empty() || password.size() > limits::kPasswordSizeMax)
     return SaslStep::refuse("a malformed message");
   user_ = user;
-  if (!authzid.empty() && authzid != user) return SaslStep::refuse("wants to act for another user");
+  if (!authzid.empty() && authzid != user) return SaslStep::refuse("tried to act as another user");
 
   const bool has_only_256 = !find_(ScramMechanism::sha512, user) && find_(ScramMechanism::sha256, user);
   const ScramMechanism mechanism = has_only_256 ? ScramMechanism::sha256 : ScramMechanism::sha512;

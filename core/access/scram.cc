@@ -116,8 +116,7 @@ SaslStep ScramServer::begin(std::string_view message) {
   if (!user || user->empty() || user->size() > kUserNameSizeMax || !nonce || nonce->empty())
     return SaslStep::refuse("a malformed first message");
   user_ = *user;
-  if (!authzid.empty() && authzid != "a=" + std::string(*name))
-    return SaslStep::refuse("wants to act for another user");
+  if (!authzid.empty() && authzid != "a=" + std::string(*name)) return SaslStep::refuse("tried to act as another user");
   if (rest.find("tokenauth=true") != rest.npos) return SaslStep::refuse("delegation tokens are not supported");
 
   credential_ = find_(user_);
@@ -143,7 +142,8 @@ SaslStep ScramServer::check(std::string_view message) {
   if (!header || decode(*header) != header_ || !nonce || !proof || proof->size() != size_of(hash_))
     return SaslStep::refuse("a malformed last message");
   // librdkafka before 2.6.1 puts its own part in front once more.
-  if (*nonce != nonce_ && *nonce != client_nonce_ + nonce_) return SaslStep::refuse("the nonce of another exchange");
+  if (*nonce != nonce_ && *nonce != client_nonce_ + nonce_)
+    return SaslStep::refuse("the nonce belongs to another exchange");
 
   // An unknown user's proof is compared, too, so that it takes as long.
   const ScramCredential known = credential_.value_or(
@@ -171,7 +171,7 @@ SaslStep ScramClient::evaluate(std::string_view message) {
   if (!signature_.empty()) {
     const auto signature = take_attribute(message, 'v');
     if (!signature || decode(*signature) != signature_)
-      return SaslStep::refuse("the server does not know the password either; it may be another one");
+      return SaslStep::refuse("the server could not prove that it knows the password; it may be the wrong server");
     return {SaslStep::Outcome::done, {}, {}};
   }
   std::string_view rest = message;

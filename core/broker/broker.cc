@@ -355,7 +355,7 @@ ShutdownKind Broker::Parts::last_shutdown() const {
   if (std::ranges::all_of(directories->directories, is_clean)) return ShutdownKind::log_intact;
   if (!options.boot_id.empty() && file_contains(options.boot_id)) return ShutdownKind::log_intact;
   if (const auto done = replace_file(disk, kBootFile, BytesView::of(kPowerLossMarker)); !done.ok()) {
-    options.sink->warn("could not note that records may be lost", {{"error", describe(done.error(), kBootFile)}});
+    options.sink->warn("could not record that records may be lost", {{"error", describe(done.error(), kBootFile)}});
   }
   return ShutdownKind::power_lost;
 }
@@ -780,7 +780,7 @@ void Broker::Parts::continue_shutdown() {
     transactions->shards().stop();
     if (schema_registry != nullptr) schema_registry->stop();
     purgatory->stop();
-    connections.close_all("the broker stops");
+    connections.close_all("the broker is stopping");
     audit->stop();
     replicas->stop();
     stage = Stage::closing;
@@ -938,7 +938,7 @@ std::shared_ptr<void> Broker::authorize_scrape(const HttpRequest& request, Liste
       return done(p.http_authenticator.refusal(listener, [](const std::string& why) { return plain_error(401, why); }));
     if (RegistryPermissions(p.access(), outcome.principal, host).on_cluster(AclOperation::describe))
       return done(std::nullopt);
-    done(plain_error(403, "the metrics need the permission to describe the cluster"));
+    done(plain_error(403, "the metrics require permission to describe the cluster"));
   };
   return p.http_authenticator.authenticate(request, listener, address, authorize);
 }

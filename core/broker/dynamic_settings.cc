@@ -15,8 +15,7 @@ void warn_if_overridden(const SettingValues& node, std::string_view name, std::s
   if (at == own.end() || at->second == value) return;
   sink.warn(
       "a setting of this node has no effect, because the cluster has one value for all nodes. To change that, alter "
-      "the "
-      "default settings of brokers",
+      "the cluster-wide broker defaults",
       {{"setting", name}, {"here", at->second}, {"cluster", value}});
 }
 
@@ -34,7 +33,7 @@ bool apply(SettingValues& node, const ConfigMap* wanted, ConfigSource source, Lo
       changed = true;
       if (!current.contains(name)) warn_if_overridden(node, name, value, sink);
     } else {
-      sink.warn("ignored a setting of the metadata log", {{"setting", name}, {"why", taken.error().text}});
+      sink.warn("ignored a setting in the metadata log", {{"setting", name}, {"why", taken.error().text}});
     }
   }
   return changed;

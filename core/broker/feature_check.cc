@@ -85,13 +85,13 @@ Result<void, StartError> check_finalized_features(Disk& disk) {
     if (name == kOttlaVersion) {
       return refuse("a newer release has finalized ottla.version " + std::to_string(level) +
                     ", and Ottla " OTTLA_VERSION " supports levels 0 to " + std::to_string(highest_ottla_version()) +
-                    ". Nothing was changed; expects a release that supports level " + std::to_string(level));
+                    ". Nothing was changed; run a release that supports level " + std::to_string(level));
     }
     unsupported += (unsupported.empty() ? "" : ", ") + name + "=" + std::to_string(level);
   }
   if (unsupported.empty()) return {};
   return refuse("uses features that Ottla does not support: " + unsupported +
-                ". Nothing was changed; kafka-features.sh changes them while Kafka runs on it");
+                ". Nothing was changed; change them with kafka-features.sh while Kafka is running on it");
 }
 
 }  // namespace ottla

@@ -105,14 +105,14 @@ Result<StoredMetadata, std::string> salvage_stored_metadata(Disk& disk, std::spa
     const auto found = find_meta_properties(std::span(&other, 1));
     if (!found.ok()) return Failure(found.error().text);
     if (!found->has_value() || (*found)->cluster_id != stored.properties.cluster_id || (*found)->node != stored.self.id)
-      return recovery_error(*other, "is no data directory of this node");
+      return recovery_error(*other, "is not a data directory of this node");
     disks.emplace((*found)->directory, other);
   }
   const BrokerImage* broker = stored.image->find_broker(stored.self.id);
   if (broker != nullptr && disks.size() < broker->directories.size()) {
     return recovery_error(disk, "records of its metadata log are lost, so all " +
                                     std::to_string(broker->directories.size()) +
-                                    " data directories of the node are needed; expects them in --data, as in log.dirs");
+                                    " data directories of the node are needed; list them in --data, as in log.dirs");
   }
   if (const auto made = make_up_for_loss(disks, stored.self.id, stored); !made.ok())
     return recovery_error(disk, made.error());
@@ -262,7 +262,7 @@ Result<void, std::string> recover_quorum(Disk& disk, const RecoveryPlan& plan, T
                                          std::span<Disk* const> others) {
   OTTLA_TRY(StoredMetadata stored, salvage_stored_metadata(disk, others));
   OTTLA_TRY(const RecoveryPlan current, make_recovery_plan(disk, stored));
-  if (current != plan) return recovery_error(disk, "has changed meanwhile; run the command again");
+  if (current != plan) return recovery_error(disk, "has changed in the meantime; run the command again");
   if (!plan.is_needed) return {};
   const auto image = recovered_image(stored.image, plan);
   if (!image.ok()) return recovery_error(disk, image.error().text);
@@ -284,8 +284,9 @@ Result<void, std::string> recover_quorum(Disk& disk, const RecoveryPlan& plan, T
 
 Result<void, std::string> follow_quorum_recovery(Disk& disk, Offset id, bool is_dry_run) {
   if (id < Offset(2 * kRecoveryOffsetSkip)) {
-    return Failure(std::to_string(id.value()) + " is not the id of a recovery; expects what `ottla quorum recover` " +
-                   "has printed on the recovered node");
+    return Failure(
+        std::to_string(id.value()) +
+        " is not the id of a recovery; use the id that `ottla quorum recover` printed on the recovered node");
   }
   OTTLA_TRY(const StoredMetadata stored, read_stored_metadata(disk));
   // The node would count as one that has the recovery's snapshot, and start elections with other voters.

@@ -18,7 +18,7 @@ void TimeCatchUp::apply(const MetadataDelta& delta) {
   }
 }
 
-void TimeCatchUp::enqueue(const TimeAdvances::Partition& partition) { pending_.emplace(partition, "the retention"); }
+void TimeCatchUp::enqueue(const TimeAdvances::Partition& partition) { pending_.emplace(partition, "retention"); }
 
 void TimeCatchUp::begin_round() {
   round_ = advances_.round();

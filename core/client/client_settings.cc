@@ -32,11 +32,11 @@ constexpr std::pair<std::string_view, std::string_view> kLibrdkafkaNames[] = {
     {"sasl.mechanisms", "sasl.mechanism"},
     {"sasl.oauthbearer.client.id", "sasl.oauthbearer.client.credentials.client.id"},
     {"sasl.oauthbearer.client.secret", "sasl.oauthbearer.client.credentials.client.secret"},
-    {"sasl.username", "sasl.jaas.config, which has the password, too"},
-    {"sasl.password", "sasl.jaas.config, which has the user, too"},
+    {"sasl.username", "sasl.jaas.config, which also holds the password"},
+    {"sasl.password", "sasl.jaas.config, which also holds the user"},
     {"ssl.ca.location", "ssl.truststore.location"},
-    {"ssl.certificate.location", "ssl.keystore.location, whose file has the key, too"},
-    {"ssl.key.location", "ssl.keystore.location, whose file has the certificate, too"},
+    {"ssl.certificate.location", "ssl.keystore.location, whose file also holds the key"},
+    {"ssl.key.location", "ssl.keystore.location, whose file also holds the certificate"},
 };
 
 Duration milliseconds(const SettingValues& values, const settings::IntegerSetting& handle) {
@@ -134,7 +134,7 @@ Result<void, SettingError> ClientSettings::check() const {
   if (producer_.find(settings::kTransactionalId)) {
     return Failure(SettingError{
         ErrorCode::unsupported_setting,
-        "transactional.id belongs to one producer, not to the connection; name it when you open the producer"});
+        "transactional.id belongs to one producer, not to the connection; pass it when you open the producer"});
   }
   if (producer_.source(settings::kSecurityProtocol.name) == ConfigSource::default_config) {
     for (const auto& [name, value] : producer_.values_from(ConfigSource::static_broker)) {
@@ -178,7 +178,7 @@ Result<void, SettingError> ClientSettings::check_tokens() const {
         "token=\"...\";");
   }
   if (has_token)
-    return refuse("sasl.jaas.config has a token, and sasl.oauthbearer.token.endpoint.url is set; expects one of them");
+    return refuse("sasl.jaas.config has a token, and sasl.oauthbearer.token.endpoint.url is set; use only one of them");
   if (endpoint->client_id.empty() || endpoint->client_secret.empty()) {
     return refuse(
         "sasl.oauthbearer.token.endpoint.url needs sasl.oauthbearer.client.credentials.client.id and "

@@ -482,7 +482,7 @@ MetadataResult<BrokerImage*> MetadataDelta::mutable_broker(int32_t id, int64_t e
     own = broker_changes_.try_emplace(broker, std::make_shared<BrokerImage>(*before)).first;
   }
   if (own->second == nullptr) return metadata_error("no broker " + std::to_string(id));
-  if (own->second->epoch != epoch) return metadata_error("broker " + std::to_string(id) + " is of another epoch");
+  if (own->second->epoch != epoch) return metadata_error("broker " + std::to_string(id) + " has a different epoch");
   return own->second.get();
 }
 
@@ -643,7 +643,7 @@ MetadataResult<> MetadataDelta::replay(const wire::FeatureLevelRecord& record) {
 
 MetadataResult<> MetadataDelta::replay(const wire::ProducerIdsRecord& record) {
   const ProducerId next(record.next_producer_id);
-  if (next <= next_->next_producer_id_) return metadata_error("producer ids that were given already");
+  if (next <= next_->next_producer_id_) return metadata_error("producer ids that were already allocated");
   next_->next_producer_id_ = next;
   return {};
 }
@@ -698,7 +698,7 @@ MetadataResult<> MetadataDelta::store_opaque(const wire::RecordEnvelope& record,
     }
     removes = entry.remove;
   });
-  if (!found) return metadata_error("a record that belongs into no metadata log of ours");
+  if (!found) return metadata_error("a record that does not belong in an Ottla metadata log");
   if (!result.ok()) return result;
   if (removes) {
     opaque_[key] = nullptr;

@@ -41,8 +41,8 @@ REPORTS = [
     "the leader lacks committed records",
     "lacks records that were committed here",
     "truncated a log below its high watermark",
-    "a replica gives up records",
-    "records are lost, and the rest",
+    "a replica is discarding records",
+    "records are lost, but the rest",
     "elected a leader that may lack acknowledged records",
 ]
 REPORT_METRICS = [
@@ -479,7 +479,7 @@ def test_a_node_bootstraps_no_second_cluster_on_an_empty_volume(tmp_path, id, is
             node.stop()
         nodes[id].data, logged = tmp_path / "unmounted", len(nodes[id].log())
         nodes[id].launch()
-        eventually(lambda: "waits for a node of the cluster" in nodes[id].log()[logged:])
+        eventually(lambda: "waiting for a node of the cluster" in nodes[id].log()[logged:])
         assert not nodes[id].is_ready()
         for other in others(id):
             nodes[other].launch()

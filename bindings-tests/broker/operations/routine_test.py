@@ -125,7 +125,7 @@ def send_burst_over_slow_links(confluent, cluster):
             producer.produce("burst", value, partition=number % 6, on_delivery=lambda error, _: errors.append(error))
         assert producer.flush(TIMEOUT_SECONDS) == 0 and not any(errors)
     assert count_changes() == before, [
-        [line for line in node.log().splitlines() if re.search("left the ISR|fenced|leads the", line)][-3:]
+        [line for line in node.log().splitlines() if re.search("left the ISR|fenced|leading the", line)][-3:]
         for node in cluster
     ]
 

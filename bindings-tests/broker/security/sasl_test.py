@@ -14,7 +14,7 @@ from harness.matrix import each
 from harness.secured import TIMEOUT_SECONDS, Credentials, SecureNode, ottla, topics_seen
 
 MECHANISMS = ("SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN", "OAUTHBEARER")
-REFUSAL = re.compile("wrong user or password|the token is refused")
+REFUSAL = re.compile("wrong user or password|the token was refused")
 # These clients give up at once and report the node's error message. The others retry, or hide it.
 REPORT_THE_REASON = ("java", "franz-go", "kafkajs")
 

@@ -160,7 +160,7 @@ def test_settings_of_tokens_count_with_the_mechanism_in_their_prefix(tmp_path):
 
 @pytest.mark.parametrize("listener", ["SASL_SSL", "sasl-ssl"])
 def test_a_setting_that_would_apply_to_no_listener_is_refused(tmp_path, listener):
-    assert "would apply to no listener" in refused_start(
+    assert "does not apply to any listener" in refused_start(
         tmp_path, {f"listener.name.{listener}.ssl.client.auth": "required"}
     )
 

@@ -58,7 +58,7 @@ def refusal(node, token):
     since = len(node.log())
     done = ottla(node.address, Credentials("OAUTHBEARER", "", token, node.trust).settings(), "topic", "list")
     assert done.returncode > 0, done.stdout
-    assert "the token is refused" in done.stderr
+    assert "the token was refused" in done.stderr
     line = node.wait_for_line("authentication failed", since=since)
     assert token not in line
     return line

@@ -103,7 +103,7 @@ def test_either_listener_serves_reassignments_and_settings(run_tool):
 
 def test_each_port_says_which_one_is_meant(three):
     output = run(None, CLUSTER, subcommand=["cluster-id"], at=("--bootstrap-controller", three[0].address), code=1)
-    assert f"This port is for clients, not for controllers. Ask at {three[0].controller_address}." in output
+    assert f"This port is for clients, not for controllers. Use {three[0].controller_address}." in output
 
 
 def test_kafkas_tool_understands_every_listed_version(three):

@@ -300,7 +300,7 @@ def test_partitions_are_reassigned_and_a_preferred_leader_is_elected(confluent, 
 def test_an_embedded_node_shows_its_broker_logger_and_keeps_it(node):
     logger = ("--entity-type", "broker-loggers", "--entity-name", "7")
     assert "root=ERROR" in configs(node, "--describe", *logger)
-    assert "decides its log level" in configs(node, "--alter", *logger, "--add-config", "root=WARN", code=1)
+    assert "controls its log level" in configs(node, "--alter", *logger, "--add-config", "root=WARN", code=1)
 
 
 def test_missing_features_are_declined_properly(node):

@@ -102,7 +102,7 @@ def test_logs_what_it_waits_for(shell):
         process = shell.start("--join", f"localhost:{nobody},localhost:{unresponsive.getsockname()[1]}")
         await_log(
             process,
-            f"waits for a node .*localhost:{nobody}: Connection refused; localhost.*(no response|answer|respond)",
+            f"waiting for a node .*localhost:{nobody}: Connection refused; localhost.*(no response|answer|respond)",
         )
         process.terminate()
         assert process.wait(20) == 0
@@ -130,7 +130,8 @@ def test_refuses_data_of_another_cluster(shell):
     joiner = shell.start("--join", f"localhost:{ports[1]}")
     assert joiner.wait(20) == 1
     assert re.search(
-        r"the node at localhost:\d+ belongs to cluster \S+, and the data in ottla-data-2 to cluster", log_of(joiner)
+        r"the node at localhost:\d+ belongs to cluster \S+, but the data in ottla-data-2 belongs to cluster",
+        log_of(joiner),
     )
     assert "find out which has your records before you remove anything" in log_of(joiner)
 
@@ -153,7 +154,7 @@ def test_a_node_with_a_duplicate_id_names_the_other_node(shell):
     assert duplicate.wait(40) == 1
     assert "is the address right" not in log_of(duplicate)
     assert re.search(
-        r"two nodes have the id 2\. The one at 127\.0\.0\.1:\d+ runs, so the one at 127\.0\.0\.1:\d+ cannot",
+        r"two nodes have the id 2\. The one at 127\.0\.0\.1:\d+ is running, so the one at 127\.0\.0\.1:\d+ cannot",
         log_of(duplicate),
     )
 
@@ -178,7 +179,7 @@ def test_kafkas_files_for_separate_roles(shell, voters):
         "process.roles=broker\nnode.id=2\nlisteners=PLAINTEXT://127.0.0.1:0\nlog.dirs=broker\n" + both
     )
     broker = shell.start("--config", "broker.properties")
-    await_log(broker, "waits for a node of the cluster that it is to join")
+    await_log(broker, "waiting for a node of the cluster to join")
     controller = shell.start("--config", "controller.properties")
     assert re.match(
         rf"ottla \S+: node 1 listens at CONTROLLER://localhost:{port}, data in controller", controller.stdout.readline()

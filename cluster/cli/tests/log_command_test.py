@@ -503,7 +503,7 @@ def test_prints_the_other_files_when_one_is_bad(write, tmp_path):
     assert [json.loads(line)["type"] for line in printed.splitlines()] == ["problem"] * 4 + ["batch"]
     assert "notes.txt: The file name is not that of any log file." in errors
     assert errors.count("no such file or directory") == 2
-    assert "a directory where a file was meant" in errors
+    assert "a directory where a file was expected" in errors
     assert errors.splitlines()[-1] == "ottla: 4 of 5 files are damaged or unreadable"
 
 

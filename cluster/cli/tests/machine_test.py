@@ -185,7 +185,7 @@ def test_a_machine_with_the_only_voter_hands_all_its_partitions_over(machine):
         with RawClient(int(address.split(":")[1])) as client:
             accepted += [index for index in range(10) if client.produce("t", batch([b"x"]), partition=index)[0] == 0]
     assert sorted(accepted) == list(range(10))
-    assert "waits for a node of the cluster" not in beta.log(), "a node that joins asks the controller for its id"
+    assert "waiting for a node of the cluster" not in beta.log(), "a node that joins asks the controller for its id"
 
 
 def test_machines_bootstrap_a_cluster_together(machine):
@@ -255,7 +255,7 @@ def test_the_process_ends_when_one_of_its_nodes_fails(machine):
 
 def test_a_signal_stops_nodes_that_wait_for_their_cluster(machine):
     alpha = machine("alpha", 2, "--join", f"127.0.0.1:{reserved_port()}").launch()
-    eventually(lambda: "waits for a node of the cluster" in alpha.log())
+    eventually(lambda: "waiting for a node of the cluster" in alpha.log())
     assert alpha.stop() == 0
 
 

@@ -171,7 +171,7 @@ def test_the_log_level_changes_while_the_node_runs(fleet):
     assert "DEBUG" in nodes.run("config", "show", "logger", "1")
     assert logs_a_closed_connection()
     assert "TRACE, DEBUG" in nodes.run("config", "set", "logger", "1", "root=LOUD", check=False).stderr
-    assert "one logger, root" in nodes.run("config", "set", "logger", "1", "kafka.log=INFO", check=False).stderr
+    assert "The only logger is root" in nodes.run("config", "set", "logger", "1", "kafka.log=INFO", check=False).stderr
     nodes.run("config", "set", "logger", "1", "root=WARN")
     assert not logs_a_closed_connection()
 

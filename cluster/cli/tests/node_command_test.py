@@ -264,7 +264,7 @@ def test_several_nodes_run_in_one_process(tmp_path):
         assert log.splitlines()[-1].endswith("msg=stopped") and "level=warn" not in log
     assert sorted(path.name for path in (tmp_path / "data").iterdir()) == ["node-1", "node-2", "node-3"]
     done = misused("--set", "listeners=PLAINTEXT://127.0.0.1:0", "--set", f"log.dirs={tmp_path}/data")
-    assert done.returncode == 1 and "has the data of several nodes" in done.stderr
+    assert done.returncode == 1 and "holds the data of several nodes" in done.stderr
 
 
 @pytest.mark.parametrize("option", ["--dev", "--nodes"])

@@ -66,7 +66,7 @@ def test_the_survivor_serves_its_records_and_the_cluster_grows_again(fleet):
     assert code == 0 and text.startswith("There is nothing to recover: node 3 is already the only voter")
 
     survivor.start().await_ready()
-    assert "starts as the only voter after a forced recovery" in survivor.log()
+    assert "starting as the only voter after a forced recovery" in survivor.log()
     assert survivor.metrics()["ottla_quorum_recovery_id"] == 2000000003
     nodes.run(*remedy)
     nodes.run("produce", "orders", input="milk\n")

@@ -88,7 +88,7 @@ def test_a_leader_with_a_truncated_log_says_that_it_waits_and_loses_nothing(flee
     for journal in leader.data.glob("ottla.journal.*"):  # its copies would repair the damage
         journal.unlink()
     leader.launch()
-    eventually(lambda: "recovery has truncated it" in nodes.run("scrub", "--status", check=False).stdout)
+    eventually(lambda: "recovery truncated it" in nodes.run("scrub", "--status", check=False).stdout)
     assert f"orders-0 is damaged on node {leader.id}" in report(nodes)
     # Neither of these may end the wait.
     nodes.run("config", "set", "topic", "orders", "min.insync.replicas=1")

@@ -19,7 +19,7 @@ std::string bearer_of(const std::string& message) {
 TEST(Bearer, is_the_user_that_the_token_names) {
   EXPECT_EQ(bearer_of(bearer_message("of-carol")), "carol");
   EXPECT_EQ(bearer_of("n,a=carol,\1host=here\1auth=Bearer of-carol\1more=1\1\1"), "carol");
-  EXPECT_EQ(bearer_of("n,a=admin,\1auth=Bearer of-carol\1\1"), "wants to act for another user");
+  EXPECT_EQ(bearer_of("n,a=admin,\1auth=Bearer of-carol\1\1"), "tried to act as another user");
 }
 
 TEST(Bearer, needs_a_good_token_of_a_user_without_a_password) {

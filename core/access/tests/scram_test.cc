@@ -89,7 +89,7 @@ TEST_P(ScramTest, refuses_malformed_and_replayed_messages) {
   ones_ = ConstantEntropy(2);  // another exchange has another nonce
   ScramServer later = this->server();
   (void)later.evaluate(this->client("al,ice", "pencil").begin());
-  EXPECT_EQ(later.evaluate(last).why, "the nonce of another exchange");
+  EXPECT_EQ(later.evaluate(last).why, "the nonce belongs to another exchange");
   EXPECT_EQ(server.evaluate(last).outcome, Outcome::done);
   EXPECT_EQ(server.evaluate(last).outcome, Outcome::refused) << "a final message counts once";
 }

@@ -389,7 +389,7 @@ void ProduceOperation::append(PartitionStatus& part) {
   }
   if (services_->foreign_nodes->is_claimed()) {
     return fail(part, ErrorCode::not_enough_replicas,
-                "This node has founded a new cluster, and nodes of another one claim it. See `ottla cluster`.");
+                "This node bootstrapped a new cluster, but nodes of another cluster claim it. See `ottla cluster`.");
   }
   if (const std::string full = services_->replicas->full_disk_of(*access.replica); !full.empty()) {
     return fail(part, ErrorCode::kafka_storage_error, context_->arena().copy(full).view());
@@ -441,13 +441,13 @@ void ProduceOperation::on_not_validated(PartitionStatus& part, const TopicImage&
   // Every producer retries this error. Kafka also returns it when a transaction's coordinator is not available.
   constexpr ErrorCode kRetry = ErrorCode::not_enough_replicas;
   if (part.has_schemas && lookup_->answer.is_refused)
-    return fail(part, kRetry, "The requests that wait name more schemas than ottla.memory.budget.bytes allows.");
+    return fail(part, kRetry, "The waiting requests refer to more schemas than ottla.memory.budget.bytes allows.");
   if (part.has_schemas)
     return fail(part, kRetry, "The batch cannot be validated while the schema registry has no leader.");
   if (lookup_ == nullptr) lookup_ = std::make_shared<PendingLookup>();
   SchemaLookup::Query& query = lookup_->query;
   if (query.keys.size() >= limits::kSchemaLookupMax)
-    return fail(part, kRetry, "The request names too many new schemas.");
+    return fail(part, kRetry, "The request refers to too many new schemas.");
   query.user = context_->account_name();
   query.keys.insert(needed.begin(), needed.end());
   query.subjects.insert({topic.name + "-key", topic.name + "-value"});
@@ -654,7 +654,7 @@ bool ProduceOperation::check_transaction_start(PartitionStatus& part, Replica& r
   if (part.checked || !batch.ok() || !batch->attributes().transactional() || !batch->has_producer()) return true;
   if (request_->transactional_id.or_empty().empty()) {
     fail(part, ErrorCode::transactional_id_authorization_failed,
-         "The batch is transactional, and the request names no transactional id.");
+         "The batch is transactional, but the request has no transactional id.");
     return false;
   }
   const bool adds = context_->version() >= kTransactionV2MinVersion;
@@ -691,7 +691,7 @@ void ProduceOperation::send_check() {
     if (check.partitions.empty()) check.producer = producer;
     if (producer != check.producer) {
       fail(part, ErrorCode::invalid_producer_id_mapping,
-           "All transactional batches of a request must be of one producer.");
+           "All transactional batches in a request must come from one producer.");
       continue;
     }
     set_stage(part, Stage::verifying);

@@ -133,7 +133,7 @@ class ConfigDescriber {
       refuse(result, ErrorCode::invalid_request, join("A broker id must be a number, not ", name));
     } else if (*id != services_.self.value()) {
       refuse(result, ErrorCode::invalid_request,
-             join("A broker describes only itself; this one is ", std::to_string(services_.self.value())));
+             join("A broker can describe only itself; this one is ", std::to_string(services_.self.value())));
     }
     return result.error_code == 0;
   }

@@ -20,7 +20,7 @@ void respond_with_step(RequestContext& context, const std::string& mechanism, co
   }
   wire::SaslAuthenticateResponse response;
   const std::string refused = mechanism == kBearerMechanism
-                                  ? "Authentication failed: the token is refused; the node's log says why."
+                                  ? "Authentication failed: the token was refused; the node's log says why."
                                   : "Authentication failed: wrong user or password for " + mechanism + ".";
   if (step.outcome == SaslStep::Outcome::refused) {
     response.error_code = static_cast<int16_t>(ErrorCode::sasl_authentication_failed);

@@ -28,21 +28,21 @@ void alter_logger(Services& services, RequestContext& context, const wire::Incre
   if (!RequestAuthorizer(services, context).cluster(AclOperation::alter_configs))
     return refuse(ErrorCode::cluster_authorization_failed, "");
   if (request.resources.size() > 1)
-    return refuse(ErrorCode::invalid_request, "A request for a broker logger can name no other resource.");
+    return refuse(ErrorCode::invalid_request, "A request for a broker logger cannot include any other resource.");
   if (resource.resource_name.view() != self)
     return refuse(ErrorCode::invalid_request, "A broker changes only its own logger; this one is " + self + ".");
   if (resource.configs.size() != 1 || resource.configs[0].name.view() != broker_loggers::kRoot)
-    return refuse(ErrorCode::invalid_config, "There is one logger, root.");
+    return refuse(ErrorCode::invalid_config, "The only logger is root.");
   if (resource.configs[0].config_operation != 0)
-    return refuse(ErrorCode::invalid_request, "The level of the logger root can only be set.");
+    return refuse(ErrorCode::invalid_request, "The root logger's level can only be set.");
   const std::string_view name = resource.configs[0].value.or_empty().view();
   const std::optional<LogLevel> level = broker_loggers::read_level(name);
   if (!level.has_value())
     return refuse(ErrorCode::invalid_config, "The level must be TRACE, DEBUG, INFO, WARN, ERROR or FATAL.");
   if (!request.validate_only) {
-    services.sink->warn("changes its log level", {{"to", name}, {"user", context.principal().name}});
+    services.sink->warn("changed its log level", {{"to", name}, {"user", context.principal().name}});
     if (!services.sink->set_level(*level))
-      return refuse(ErrorCode::invalid_request, "The program that runs this broker decides its log level.");
+      return refuse(ErrorCode::invalid_request, "The program that runs this broker controls its log level.");
   }
   respond_to_all(context, request, ErrorCode::none, "");
 }

@@ -31,14 +31,14 @@ class Filter {
       if (component.match_type < exact || component.match_type > any)
         return {ErrorCode::invalid_request, "Match types are 0, 1 and 2."};
       if ((component.match_type == exact) == component.match.is_null())
-        return {ErrorCode::invalid_request, "A name is given for exact matches, and for no others."};
+        return {ErrorCode::invalid_request, "A name must be given for exact matches, and only for those."};
       *part = component.match.or_empty().view();
       if (component.match_type != any) *names_.part(component.entity_type) = *part;
       has_empty_name_ |= component.match_type == exact && component.match->empty();
     }
     if (required_.ip && request.components.size() > 1)
       return {ErrorCode::invalid_request,
-              "Invalid entity filter component combination: a filter with an ip can have nothing else."};
+              "Invalid entity filter component combination: a filter with an ip cannot have other components."};
     if (const auto address = canonical_ip_address(names_.ip.value_or(""))) names_.ip = arena.copy(*address).view();
     return {};
   }
@@ -83,7 +83,7 @@ void handle(Services& services, RequestContextPtr context, const wire::DescribeC
   const FilterError refusal =
       allowed ? filter.read(request, context->arena())
               : FilterError{ErrorCode::cluster_authorization_failed,
-                            "Cluster authorization failed. This needs permission to DESCRIBE_CONFIGS of the cluster."};
+                            "Cluster authorization failed. This needs DESCRIBE_CONFIGS on the cluster."};
   if (refusal.error != ErrorCode::none) {
     response.error_code = static_cast<int16_t>(refusal.error);
     response.error_message = refusal.why;

@@ -35,12 +35,12 @@ void refuse(RequestContext& context, ErrorCode error, std::string_view why) {
 // Names the correct address, if this node has it.
 void refuse_mismatch(const Services& services, RequestContext& context, int8_t wanted) {
   std::string why = wanted == kControllers ? "This port is for clients, not for controllers."
-                                           : "This port is the controller's, not one for clients.";
+                                           : "This port is for controllers, not for clients.";
   const auto correct = std::find_if(services.listeners->begin(), services.listeners->end(), [&](const auto& listener) {
     return listener.is_controller_listener == (wanted == kControllers);
   });
   if (correct != services.listeners->end()) {
-    why += " Ask at " + correct->advertised_host + ":" + std::to_string(correct->advertised_port) + ".";
+    why += " Use " + correct->advertised_host + ":" + std::to_string(correct->advertised_port) + ".";
   }
   refuse(context, ErrorCode::mismatched_endpoint_type, why);
 }

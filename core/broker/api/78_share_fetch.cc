@@ -128,7 +128,7 @@ bool ShareFetchOperation::update_session() {
 bool ShareFetchOperation::refuse_for_limit() {
   report_limit(*services_.sink, Limit::share_sessions, group_);
   return refuse(ErrorCode::share_session_limit_reached,
-                "The broker has group.share.max.share.sessions sessions, or too many partitions in them.");
+                "The broker has reached group.share.max.share.sessions, or its sessions have too many partitions.");
 }
 
 // --- Acquiring

@@ -15,7 +15,7 @@ void handle(Services& services, RequestContextPtr context,
                                                   "The client needs READ on the group.");
   }
   respond_with_top_level_error<Response>(*context, request, ErrorCode::unsupported_version,
-                                         "This cluster does not store descriptions of topologies.");
+                                         "This cluster does not store topology descriptions.");
 }
 
 }  // namespace ottla::api::streams_group_topology_description_update

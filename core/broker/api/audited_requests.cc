@@ -225,7 +225,7 @@ class DelayedAdmission final : public DelayedOperation {
     // The connection of a request that changes passwords outlives its user's password (Connection::revoke_session()).
     if (why == Wake::stopping || abandoned() ||
         !has_same_password(*image_, *services_.image, context_->principal().name)) {
-      context_->close_connection("its request can wait for the audit log no longer");
+      context_->close_connection("its request timed out waiting for the audit log");
       return true;
     }
     const SupportedApi* api = find_supported_api(context_->header().api_key);

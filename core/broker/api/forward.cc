@@ -37,7 +37,7 @@ class DelayedForward final : public DelayedOperation {
   // The controller may still carry out the request, so the client has to check before it repeats it.
   bool wake(Wake why, LogNumber) override {
     refuse_(*context_, request_, ErrorCode::request_timed_out,
-            why == Wake::stopping ? "This broker stops before the controller has answered."
+            why == Wake::stopping ? "This broker is stopping, and the controller has not answered."
                                   : "The controller did not answer in time.");
     return true;
   }
@@ -68,7 +68,7 @@ void forward(Services& services, RequestContextPtr context, const void* request,
   const bool is_change = context->header().api_key != wire::DescribeQuorumRequest::kApi.key;
   if (is_change && services.isolation->is_isolated()) {
     return refuse(*context, request, ErrorCode::not_controller,
-                  "This broker is cut off from the cluster. Ask another one.");
+                  "This broker is cut off from the cluster. Try another broker.");
   }
   const Duration wait = std::max(Duration::from_ms(timeout_ms), kControllerWaitMin);
   ForwardedRequest forwarded;

@@ -125,7 +125,7 @@ void AuditLog::add(const AuditEntry& entry) {
     if (broker_.now < warn_at_) return;
     warn_at_ = broker_.now + kAuditWarningInterval;
     return broker_.sink->warn(
-        "the audit log leaves out events of a client that causes too many",
+        "the audit log is dropping events from a client that causes too many",
         {{"event", kAuditEventNames[static_cast<size_t>(entry.event)]}, {"client", entry.client}});
   }
   std::string text = format(entry, std::exchange(rate.suppressed_count, 0));
@@ -197,8 +197,9 @@ void AuditLog::enqueue(const AuditEntry& entry, std::string text) {
                       Duration::from_s(limits::kAuditAllBurstSize / limits::kAuditAllBytesPerSecond), broker_.now);
   }
   Queue& queue = queues_[partition];
-  if (is_stopped_) return lose(partition, text, "the node stops");
-  if (queue.size + text.size() > limits::kAuditQueueSizeMax) return lose(partition, text, "too many entries wait");
+  if (is_stopped_) return lose(partition, text, "the node is stopping");
+  if (queue.size + text.size() > limits::kAuditQueueSizeMax)
+    return lose(partition, text, "too many entries are waiting");
   queue.size += text.size();
   text.shrink_to_fit();
   queue.entries.emplace_back(broker_.wall, std::move(text));
@@ -214,7 +215,7 @@ void AuditLog::stop() {
   is_stopped_ = true;
   for (size_t partition = 0; partition < queues_.size(); ++partition) {
     for (const auto& [time, text] : std::exchange(queues_[partition], {}).entries)
-      lose(partition, text, "the node stops");
+      lose(partition, text, "the node is stopping");
   }
 }
 
@@ -300,7 +301,7 @@ void AuditLog::on_response(Queue& queue, ErrorCode error) {
   queue.send_at = broker_.now + kAuditRetryDelay;
   if (broker_.now < queue.warn_at) return;
   queue.warn_at = broker_.now + kAuditWarningInterval;
-  broker_.sink->warn("entries of the audit log wait for their topic",
+  broker_.sink->warn("audit log entries are waiting for their topic",
                      {{"error", error_name(error)}, {"entries", queue.entries.size()}});
 }
 
@@ -308,10 +309,10 @@ void AuditLog::write_metrics(std::string& text) const {
   constexpr std::string_view kFates[] = {"stored", "suppressed", "lost"};
   PrometheusPage page(text);
   page.one("ottla_audit_enabled", "gauge", "Whether this node writes the audit log.", int{records(AuditEvent::change)});
-  page.describe("ottla_audit_entries_total", "counter", "Entries of the audit log, by what became of them.");
+  page.describe("ottla_audit_entries_total", "counter", "Audit log entries, by outcome.");
   for (size_t at = 0; at < std::size(kFates); ++at)
     page.value("ottla_audit_entries_total", PrometheusPage::label("outcome", kFates[at]), counts_[at]);
-  page.one("ottla_audit_waiting_entries", "gauge", "Entries of the audit log that are not stored yet.",
+  page.one("ottla_audit_waiting_entries", "gauge", "Audit log entries that are not stored yet.",
            queues_[0].entries.size() + queues_[1].entries.size());
 }
 

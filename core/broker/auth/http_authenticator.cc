@@ -128,7 +128,7 @@ HttpResponse HttpAuthenticator::refusal(ListenerId listener_id,
   const BrokerListener& listener = (*broker_.listeners)[listener_id.value()];
   std::string expected = takes_passwords(listener) ? "Basic with a user of the cluster and its password" : "";
   if (takes_tokens(listener)) expected += std::string(expected.empty() ? "" : ", or ") + "Bearer with a valid token";
-  HttpResponse response = error("The header Authorization is missing or was refused; expects " + expected);
+  HttpResponse response = error("The Authorization header is missing or was refused; expects " + expected);
   if (takes_passwords(listener)) response.headers.push_back({"WWW-Authenticate", R"(Basic realm="Ottla")"});
   if (takes_tokens(listener)) response.headers.push_back({"WWW-Authenticate", R"(Bearer realm="Ottla")"});
   return response;

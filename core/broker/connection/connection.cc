@@ -150,7 +150,7 @@ bool Connection::check_header_so_far(BytesView frame) {
   if (frame.size() + wire::kFramePrefixSize < limits::kReceivedBeforeHeaderMax) return true;
   wire::RequestHeader header;
   if (!wire::decode_request_header(frame, header).ok()) {
-    fail("a malformed or too large header");
+    fail("a malformed or oversized header");
     return false;
   }
   header_ = Header::valid;

@@ -23,12 +23,13 @@ void ClockCheck::tick(Instant now, Timestamp wall) {
     jumped_at_ = now;
     correction_ = Duration();
     outvoted_since_ = Instant::never();
-    if (skew_ == Duration()) return sink_.info("the clock is right again");
-    sink_.warn("the clock has jumped, so nothing is deleted by time for an hour, or until most other nodes confirm it",
-               {{"seconds", jump.s()}});
+    if (skew_ == Duration()) return sink_.info("the clock is correct again");
+    sink_.warn(
+        "the clock has jumped, so time-based deletion is suspended for an hour, or until most other nodes confirm it",
+        {{"seconds", jump.s()}});
   } else if (has_jumped() && now - jumped_at_ >= kJumpDistrust) {
     skew_ = Duration();
-    sink_.info("trusts the clock again, an hour after its jump");
+    sink_.info("trusting the clock again, an hour after it jumped");
   }
 }
 

@@ -110,7 +110,7 @@ void DirectoryHealth::watch_syncs(Registration& registration, Quorum& quorum, co
     if (stalls_[at].is_stalled()) {
       report_event(*broker_.sink, NodeEvent::disk_stalled, {{"directory", logs(at).disk.name()}});
     } else {
-      broker_.sink->info("the syncs of a disk are quick again", {{"directory", logs(at).disk.name()}});
+      broker_.sink->info("a disk's syncs are fast again", {{"directory", logs(at).disk.name()}});
     }
     report(registration);
     registration.hurry();

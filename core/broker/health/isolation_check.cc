@@ -71,7 +71,7 @@ bool IsolationCheck::set_cut_off_from(std::vector<BrokerId> brokers) {
   if (cut_off_from_.empty()) {
     report_event(*broker_.sink, NodeEvent::node_isolated);
   } else if (brokers.empty()) {
-    broker_.sink->info("is not cut off from the cluster any more");
+    broker_.sink->info("no longer cut off from the cluster");
   }
   cut_off_from_ = std::move(brokers);
   return true;

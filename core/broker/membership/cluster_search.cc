@@ -58,7 +58,7 @@ BrokerId ClusterSearch::configured_id(size_t contact) const {
 }
 
 void ClusterSearch::cancel() {
-  if (!outcome_.has_value()) outcome_.emplace(Failure(StartError{"the node stops before it has found its cluster"}));
+  if (!outcome_.has_value()) outcome_.emplace(Failure(StartError{"the node stopped before it found its cluster"}));
 }
 
 // --- Time
@@ -99,13 +99,12 @@ void ClusterSearch::log_waiting() {
            (contact.problem.empty() ? "no response yet" : contact.problem);
   }
   if (duplicate_id_deadline_ != Instant::never()) {
-    options_.sink->warn("waits a moment, because its node.id is in use", {{"why", why}});
+    options_.sink->warn("waiting, because this node.id is in use", {{"why", why}});
   } else if (options_.joins) {
-    options_.sink->warn(
-        "waits for a node of the cluster that it is to join; is the address right, and does a node run there?",
-        {{"why", why}});
+    options_.sink->warn("waiting for a node of the cluster to join; is the address right, and is a node running there?",
+                        {{"why", why}});
   } else {
-    options_.sink->info("waits for the other nodes, to join their cluster or to bootstrap one", {{"why", why}});
+    options_.sink->info("waiting for the other nodes, to join their cluster or to bootstrap one", {{"why", why}});
   }
 }
 
@@ -130,13 +129,13 @@ bool ClusterSearch::check(size_t at, const NodeDescription& description) {
       std::ranges::all_of(options_.known_nodes, [&](BrokerId id) { return id == node.id; })) {
     const std::string own =
         node.cluster == self().cluster ? "another cluster with that id" : "cluster " + self().cluster;
-    fail("the node at " + contact.at.address + " belongs to cluster " + node.cluster + ", and the data in " +
-         options_.directory + " to " + own +
+    fail("the node at " + contact.at.address + " belongs to cluster " + node.cluster + ", but the data in " +
+         options_.directory + " belongs to " + own +
          ". One of the two nodes may have lost its disk and bootstrapped a new cluster, so find out which has your "
          "records before you remove anything. To join that cluster, use another directory (log.dirs)");
   } else if (is_foreign && is_member_) {  // the other members may still run
     contact.problem = "belongs to another cluster";
-    options_.sink->warn("a contact belongs to another cluster than this node's data",
+    options_.sink->warn("a contact belongs to a different cluster than this node's data",
                         {{"address", contact.at.address}, {"directory", options_.directory}});
     poll_at_ = std::max(poll_at_, now_ + Duration::from_s(1));
   } else if (has_own_id && options_.joins && !node.cluster.empty()) {
@@ -144,7 +143,7 @@ bool ClusterSearch::check(size_t at, const NodeDescription& description) {
   } else if (has_own_id) {
     contact.problem = "has the same node.id";
   } else if (configured_id(at) != kNoBroker && configured_id(at) != node.id) {
-    contact.problem = "has the node.id " + std::to_string(node.id.value()) + ", and the settings expect " +
+    contact.problem = "has the node.id " + std::to_string(node.id.value()) + ", but the settings expect " +
                       std::to_string(contact.at.id.value());
   } else if (duplicate != description.others.end()) {
     on_duplicate_id(contact, duplicate->second);
@@ -188,8 +187,9 @@ void ClusterSearch::on_duplicate_id(Contact& contact, const std::string& address
   contact.problem = "another process is node " + id + ", at " + address;
   duplicate_id_deadline_ = std::min(duplicate_id_deadline_, now_ + kDuplicateIdTimeout);
   if (now_ < duplicate_id_deadline_) return;
-  fail("node.id must be another one: two nodes have the id " + id + ". The one at " + address +
-       " runs, so the one at " + self().address + " cannot. A node that joins without a node.id is given a free one");
+  fail("choose a different node.id: two nodes have the id " + id + ". The one at " + address +
+       " is running, so the one at " + self().address +
+       " cannot start. A node that joins without a node.id is given a free one");
 }
 
 void ClusterSearch::on_secure_member(size_t contact, const std::string& controller, std::string refusal) {

@@ -9,7 +9,7 @@ namespace {
 
 // The rules beyond check_stored(), on which the log's offsets and its producer state rely. Empty: the batch keeps them.
 std::string_view find_mirror_violation(const BatchView& batch, Offset end) {
-  if (batch.base_offset() < end) return "It begins below the end of the batch before it, or of the log.";
+  if (batch.base_offset() < end) return "It begins before the end of the previous batch, or of the log.";
   if (batch.next_offset() > Offset(limits::kMirroredOffsetMax)) return "Its offsets are above 2^62.";
   const BatchAttributes attributes = batch.attributes();
   if (attributes.control() &&

@@ -77,11 +77,11 @@ void write_mirror_metrics(std::string& text, const BrokerState& broker, const Mi
     for (const auto& [topic, counts] : topics) page.value(name, PrometheusPage::label("topic", topic), counts.*number);
   };
   each("ottla_mirror_partitions", "Partitions of a mirror topic that this node leads.", &MirrorCounts::partitions);
-  each("ottla_mirror_lag_records", "Offsets by which they are behind their source, as of the copier's last report.",
+  each("ottla_mirror_lag_records",
+       "How many offsets those partitions are behind their source, as of the copier's last report.",
        &MirrorCounts::lag);
   each("ottla_mirror_stalled_partitions",
-       "Those of them for which the copier has reported a problem, or has reported nothing for 30 s.",
-       &MirrorCounts::stalled);
+       "Mirror partitions for which the copier has reported a problem, or nothing for 30 s.", &MirrorCounts::stalled);
 }
 
 }  // namespace ottla

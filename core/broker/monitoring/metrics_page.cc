@@ -41,23 +41,23 @@ void write_requests(PrometheusPage& page, const Metrics& metrics) {
        [&](auto name, const auto& labels, const ApiMetrics& api) { page.value(name, labels, api.request_bytes); });
   each("ottla_response_bytes_total", "counter", "Bytes of responses.",
        [&](auto name, const auto& labels, const ApiMetrics& api) { page.value(name, labels, api.response_bytes); });
-  each("ottla_request_seconds", "histogram", "Time from a complete request to its response, waiting included.",
+  each("ottla_request_seconds", "histogram", "Time from a complete request to its response, including any wait.",
        [&](auto name, const auto& labels, const ApiMetrics& api) { page.histogram(name, labels, api.time); });
   page.describe("ottla_request_errors_total", "counter",
-                "Error codes in responses. Those of topics and partitions count one by one.");
+                "Error codes in responses. Topic and partition errors are counted individually.");
   for (const auto& [key, count] : metrics.errors()) {
     const std::string labels =
         label("api", wire::find_api(key.first)->name) + "," + label("error", error_name(error_from_wire(key.second)));
     page.value("ottla_request_errors_total", labels, count);
   }
   page.describe("ottla_fetch_service_seconds", "histogram",
-                "Time of a fetch without the time for which it has waited for new records.");
+                "Time spent on a fetch, excluding the wait for new records.");
   page.histogram("ottla_fetch_service_seconds", "", metrics.fetch_service());
 }
 
 void write_connections(PrometheusPage& page, const Metrics& metrics) {
-  page.one("ottla_connections", "gauge", "Connections of clients.", metrics.connections());
-  page.one("ottla_connections_opened_total", "counter", "Connections that clients made.", metrics.connections_opened());
+  page.one("ottla_connections", "gauge", "Open client connections.", metrics.connections());
+  page.one("ottla_connections_opened_total", "counter", "Client connections accepted.", metrics.connections_opened());
   page.one("ottla_connections_closed_idle_total", "counter", "Connections closed for being idle.",
            metrics.connections_closed_idle());
   page.one("ottla_connections_closed_expired_total", "counter",
@@ -76,26 +76,26 @@ void write_topics(PrometheusPage& page, const Metrics& metrics) {
   each("ottla_topic_bytes_in_total", "Bytes of batches that producers wrote.", &TopicMetrics::bytes_in);
   each("ottla_topic_records_in_total", "Records that producers wrote.", &TopicMetrics::records_in);
   each("ottla_topic_bytes_out_total", "Bytes of batches that consumers read.", &TopicMetrics::bytes_out);
-  each("ottla_topic_failed_produces_total", "Partitions of produce requests that got an error.",
+  each("ottla_topic_failed_produces_total", "Partitions in produce requests that got an error.",
        &TopicMetrics::failed_produces);
-  each("ottla_topic_failed_fetches_total", "Partitions of fetch requests that got an error.",
+  each("ottla_topic_failed_fetches_total", "Partitions in fetch requests that got an error.",
        &TopicMetrics::failed_fetches);
 }
 
 void write_metadata(PrometheusPage& page, const MetadataImage& image) {
   page.one("ottla_metadata_end_offset", "gauge", "End offset of the metadata in use.",
            static_cast<uint64_t>(image.end().value()));
-  page.one("ottla_topics", "gauge", "Topics of the cluster.", image.topic_count());
-  page.one("ottla_partitions", "gauge", "Partitions of the cluster.", image.partition_count());
+  page.one("ottla_topics", "gauge", "Topics in the cluster.", image.topic_count());
+  page.one("ottla_partitions", "gauge", "Partitions in the cluster.", image.partition_count());
   const auto is_down = [](const auto& each) { return each.second->fenced && !each.second->directories.empty(); };
   const auto is_up = [](const auto& each) { return !each.second->fenced; };
-  page.one("ottla_brokers_up", "gauge", "Brokers of the cluster that serve clients.",
+  page.one("ottla_brokers_up", "gauge", "Brokers in the cluster that are serving clients.",
            std::ranges::count_if(image.brokers(), is_up));
-  page.one("ottla_brokers_fenced", "gauge", "Brokers of the cluster that are registered, and down or starting.",
+  page.one("ottla_brokers_fenced", "gauge", "Brokers that are registered, but down or starting.",
            std::ranges::count_if(image.brokers(), is_down));
   page.one("ottla_version_finalized", "gauge", "The cluster's level of the feature ottla.version.",
            image.feature(kOttlaVersion));
-  page.one("ottla_version_supported", "gauge", "The highest level of that feature that this node supports.",
+  page.one("ottla_version_supported", "gauge", "The highest level of ottla.version that this node supports.",
            highest_ottla_version());
 }
 
@@ -108,7 +108,7 @@ void write_disks(PrometheusPage& page, const ReplicaManager& replicas) {
   page.describe("ottla_disk_free_bytes", "gauge",
                 "Space that the node can still use on a data directory's file system.");
   for (const auto& [labels, space] : disks) page.value("ottla_disk_free_bytes", labels, space.available);
-  page.describe("ottla_disk_size_bytes", "gauge", "Size of that file system.");
+  page.describe("ottla_disk_size_bytes", "gauge", "Size of a data directory's file system.");
   for (const auto& [labels, space] : disks) page.value("ottla_disk_size_bytes", labels, space.capacity);
 }
 
@@ -138,7 +138,7 @@ void write_logs(PrometheusPage& page, const ReplicaManager& replicas, size_t par
     waiting_count += directory.logs->waiting_load_count();
     open_count += directory.logs->files.open_count();
   }
-  page.one("ottla_logs_waiting", "gauge", "Logs that wait for their turn to be loaded.", waiting_count);
+  page.one("ottla_logs_waiting", "gauge", "Logs that are waiting to be loaded.", waiting_count);
   page.one("ottla_segment_files_open", "gauge", "Segment files that are open.", open_count);
   if (partitions_max == 0) return;
   const auto known = [&](std::string_view name, std::string_view help, auto number) {
@@ -162,7 +162,7 @@ void write_metrics_page(std::string& text, const Metrics& metrics, const Metadat
   write_requests(page, metrics);
   write_connections(page, metrics);
   page.describe("ottla_sync_round_seconds", "histogram",
-                "Time of a sync round, which makes everything written before it durable.");
+                "Duration of a sync round, which makes everything written before it durable.");
   page.histogram("ottla_sync_round_seconds", "", metrics.sync_rounds());
   page.one("ottla_fetch_partition_reads_total", "counter", "Times that a fetch read a partition.",
            metrics.fetch_reads());
@@ -171,10 +171,10 @@ void write_metrics_page(std::string& text, const Metrics& metrics, const Metadat
   if (image != nullptr && replicas != nullptr) write_logs(page, *replicas, partitions_max);
   if (replicas != nullptr) write_disks(page, *replicas);
   page.describe("ottla_turn_duration_seconds", "histogram",
-                "Time of a turn of the event loop. All clients wait meanwhile.");
+                "Duration of one turn of the event loop, during which all clients wait.");
   page.histogram("ottla_turn_duration_seconds", "", metrics.turns());
   page.describe("ottla_turn_longest_seconds", "gauge",
-                "The longest turn since the start, or since a scrape of /metrics?reset=turn.");
+                "The longest turn since startup, or since a scrape of /metrics?reset=turn.");
   page.value("ottla_turn_longest_seconds", "", metrics.longest_turn());
 }
 
@@ -194,12 +194,13 @@ void write_replication_metrics(std::string& text, const Services& services, bool
   page.one("ottla_partitions_reassigning", "gauge",
            "Partitions whose replicas are being moved. It is 0 on all nodes but the controller.",
            is_controller ? counts.partitions().reassigning : 0);
-  page.one("ottla_isr_shrinks_total", "counter",
-           "Times that the ISR of a partition that this node leads has lost replicas.", changes.isr_shrinks);
-  page.one("ottla_isr_expands_total", "counter", "Times that such an ISR has gained replicas.", changes.isr_expands);
-  page.one("ottla_leader_elections_total", "counter",
-           "Leaders of partitions that this node has elected as the controller.", changes.elections);
-  page.one("ottla_leader_elections_unclean_total", "counter", "Those of them that may lack acknowledged records.",
+  page.one("ottla_isr_shrinks_total", "counter", "Times that the ISR shrank, for partitions that this node leads.",
+           changes.isr_shrinks);
+  page.one("ottla_isr_expands_total", "counter", "Times that the ISR grew, for partitions that this node leads.",
+           changes.isr_expands);
+  page.one("ottla_leader_elections_total", "counter", "Partition leaders that this node has elected as the controller.",
+           changes.elections);
+  page.one("ottla_leader_elections_unclean_total", "counter", "Elected leaders that may lack acknowledged records.",
            changes.unclean_elections);
   const auto each = [&](std::string_view name, std::string_view help, auto ReplicationStats::Follower::* number) {
     page.describe(name, "gauge", help);
@@ -208,10 +209,11 @@ void write_replication_metrics(std::string& text, const Services& services, bool
   };
   each("ottla_replica_lag_records", "Records that a follower lacks, in all partitions that this node leads.",
        &ReplicationStats::Follower::lag_records);
-  each("ottla_replica_lag_seconds", "The longest time for which that follower has been behind in one of them.",
+  each("ottla_replica_lag_seconds",
+       "The longest time that a follower has been behind, across the partitions that this node leads.",
        &ReplicationStats::Follower::lag_time);
   each("ottla_replica_catch_up_bytes",
-       "An estimate of the bytes that it has to get before it is in their ISRs, after a restart or in a reassignment.",
+       "Estimated bytes that a follower needs to rejoin its ISRs, after a restart or during a reassignment.",
        &ReplicationStats::Follower::catch_up_size);
   page.one("ottla_replica_throttled_seconds_total", "counter",
            "Time for which ottla.replication.catch.up.bytes.per.second has held batches back.", stats.throttled_time);
@@ -238,14 +240,15 @@ void write_storage_metrics(std::string& text, const Services& services, const Au
     scrubbed_size += replicas.scrubber(at).checked_size();
     scrub_count += replicas.scrubber(at).pass_count();
   }
-  page.one("ottla_journal_bytes", "gauge", "Size of the journals' frames, which a start after a crash would read.",
+  page.one("ottla_journal_bytes", "gauge", "Size of the journals' frames, which crash recovery would read.",
            journals.size);
   page.one("ottla_journal_rounds_total", "counter", "Frames written to the journals, each with one sync.",
            journals.frame_count);
-  page.one("ottla_journal_written_bytes_total", "counter", "Size of these frames.", journals.written_size);
+  page.one("ottla_journal_written_bytes_total", "counter", "Size of the frames written to the journals.",
+           journals.written_size);
   page.one("ottla_journal_batch_bytes_total", "counter", "Batches that became durable as copies in a journal.",
            journals.copied_size);
-  page.one("ottla_journal_checkpoints_total", "counter", "Checkpoints, each of which frees a file of a journal.",
+  page.one("ottla_journal_checkpoints_total", "counter", "Checkpoints, each of which frees a journal file.",
            journals.checkpoint_count);
   page.one("ottla_directories_full", "gauge", "Data directories that have only their reserve left.",
            self == nullptr ? 0 : self->full.size());
@@ -253,17 +256,18 @@ void write_storage_metrics(std::string& text, const Services& services, const Au
   const LogMaintenance::CompactionStats cleaner = replicas.maintenance().compaction_stats();
   page.one("ottla_cleaner_backlog_logs", "gauge", "Logs that need compaction, or are being compacted.",
            cleaner.backlog.log_count);
-  page.one("ottla_cleaner_backlog_bytes", "gauge", "Size of their dirty segments.", cleaner.backlog.dirty_size);
-  page.one("ottla_cleaner_backlog_seconds", "gauge", "The longest time for which one of them has needed compaction.",
+  page.one("ottla_cleaner_backlog_bytes", "gauge", "Size of the dirty segments of logs that need compaction.",
+           cleaner.backlog.dirty_size);
+  page.one("ottla_cleaner_backlog_seconds", "gauge", "The longest time that a log has needed compaction.",
            services.now - std::min(cleaner.backlog.oldest_since, services.now));
-  page.one("ottla_cleaner_passes_total", "counter", "Finished passes of compaction.", cleaner.passes_count);
-  page.one("ottla_cleaner_failures_total", "counter", "Passes that have failed, and are tried again.",
+  page.one("ottla_cleaner_passes_total", "counter", "Completed compaction passes.", cleaner.passes_count);
+  page.one("ottla_cleaner_failures_total", "counter", "Compaction passes that failed, and are retried.",
            cleaner.failed_passes_count);
   page.one("ottla_scrub_bytes_total", "counter", "Bytes that scrubs have checked.", scrubbed_size);
   page.one("ottla_scrub_passes_total", "counter", "Periodic scrubs of a whole data directory.", scrub_count);
   page.one("ottla_replicas_damaged_total", "counter", "Replicas in which this node has found damage.",
            replicas.repair().damaged_count());
-  page.one("ottla_replicas_repaired_total", "counter", "Those of them that are in service again.",
+  page.one("ottla_replicas_repaired_total", "counter", "Damaged replicas that are back in service.",
            replicas.repair().repaired_count());
   page.one(
       "ottla_loss_reports", "gauge",
@@ -273,7 +277,8 @@ void write_storage_metrics(std::string& text, const Services& services, const Au
            "Automatic moves that this node has started since it became the controller.",
            balancer == nullptr ? 0 : balancer->started_count());
   page.one("ottla_nodes_dead", "gauge",
-           "Nodes with replicas that are down for ottla.balance.dead.node.ms. It is 0 on all nodes but the controller.",
+           "Nodes with replicas that have been down for ottla.balance.dead.node.ms. It is 0 on all nodes but the "
+           "controller.",
            balancer == nullptr ? 0 : balancer->dead_count());
   page.one("ottla_quorum_recovery_id", "gauge", "The forced recovery that this node belongs to; 0 if there was none.",
            recovery.value());
@@ -292,15 +297,15 @@ void write_health_metrics(std::string& text, const Services& services) {
   Instant oldest = services.now;
   for (const OpenDirectory& directory : services.replicas->logs().directories())
     oldest = std::min(oldest, directory.logs->oldest_sync_began());
-  page.one("ottla_sync_oldest_seconds", "gauge", "Age of the oldest unfinished sync that somebody waits for.",
+  page.one("ottla_sync_oldest_seconds", "gauge", "Age of the oldest unfinished sync that something is waiting for.",
            services.now - oldest);
-  page.one("ottla_isolated", "gauge", "Whether this node is cut off from its cluster, and sends its clients away.",
+  page.one("ottla_isolated", "gauge", "Whether this node is cut off from its cluster, and is redirecting its clients.",
            services.isolation->is_isolated() ? 1 : 0);
-  page.one("ottla_foreign_nodes", "gauge", "Nodes of other clusters with which this node has just refused a link.",
+  page.one("ottla_foreign_nodes", "gauge", "Nodes of other clusters whose links this node recently refused.",
            services.foreign_nodes->list().size());
   page.one("ottla_clock_skew_seconds", "gauge",
-           "By how much this node's clock is ahead of the majority's, or has jumped. It is 0 up to a minute. Otherwise "
-           "the node deletes nothing by time.",
+           "How far this node's clock is ahead of the majority's, or has jumped. Up to a minute counts as 0. When it "
+           "is not 0, time-based deletion is suspended on this node.",
            services.clock->skew().s());
 }
 
@@ -310,7 +315,8 @@ void write_streams_group_metrics(PrometheusPage& page, const Services& services)
     if (access.coordinator != nullptr) access.coordinator->streams().list(groups);
   }
   page.describe("ottla_streams_groups", "gauge",
-                "Streams groups that this node coordinates. The topics of a NotReady one are missing or do not fit.");
+                "Streams groups that this node coordinates. A group is NotReady if its topics are missing or do not "
+                "match its topology.");
   for (const std::string_view state : {"Empty", "NotReady", "Assigning", "Reconciling", "Stable"}) {
     page.value("ottla_streams_groups", PrometheusPage::label("state", state),
                std::ranges::count(groups, state, &ListedGroup::state));
@@ -325,7 +331,7 @@ void write_coordinator_metrics(std::string& text, const Services& services, cons
     for (const Lag& lag : all) page.value(name, lag.labels, lag.*number);
   };
   each("ottla_group_lag_records",
-       "Offsets between a group's committed ones and the high watermarks. The group's coordinator reports it.",
+       "The gap between a group's committed offsets and the high watermarks, as reported by its coordinator.",
        lags.topics, &Lag::records);
   each("ottla_group_lag_seconds", "A lower bound for the age of the oldest record that the group has not committed.",
        lags.topics, &Lag::time);
@@ -348,7 +354,7 @@ void write_coordinator_metrics(std::string& text, const Services& services, cons
   page.one("ottla_transactions_open", "gauge", "Transactions that this node coordinates, and that are not complete.",
            open_count);
   page.one("ottla_transaction_oldest_seconds", "gauge",
-           "Age of the oldest of them. Consumers with read_committed wait for it.", oldest);
+           "Age of the oldest incomplete transaction. Consumers with read_committed wait for it.", oldest);
 }
 
 void write_quota_metrics(std::string& text, const Connections& connections) {
@@ -358,7 +364,7 @@ void write_quota_metrics(std::string& text, const Connections& connections) {
                 "Throttle time that client quotas have imposed, summed over connections.");
   for (const QuotaType type : kQuotaTypes)
     page.value("ottla_quota_throttled_seconds_total", label("quota", quota_key(type)), quotas.throttled_time(type));
-  page.one("ottla_quota_throttled_connections", "gauge", "Connections that wait because of a quota.",
+  page.one("ottla_quota_throttled_connections", "gauge", "Connections that are waiting because of a quota.",
            connections.throttled_count());
   page.one("ottla_quota_refused_connections_total", "counter",
            "Connections closed because of connection_creation_rate.", quotas.refused_connection_count());
@@ -382,10 +388,9 @@ void write_memory_metrics(std::string& text, const Services& services, const Con
     page.value("ottla_memory_budget_bytes", label("share", kMemoryShareNames[at]),
                services.memory.of(static_cast<MemoryShare>(at)));
   }
-  page.describe(
-      "ottla_memory_used_bytes", "gauge",
-      "What is charged to each share. A job that runs counts with all that it may use. The share http has only "
-      "the registry's waiting requests here, and not the buffers of the ports.");
+  page.describe("ottla_memory_used_bytes", "gauge",
+                "What is charged to each share. A running job is charged the most that it may use. The http share "
+                "includes only the registry's waiting requests, not the ports' buffers.");
   for (size_t at = 0; at < std::size(used); ++at)
     page.value("ottla_memory_used_bytes", label("share", kMemoryShareNames[at]), used[at]);
   const MemoryCheck check = MemoryCheck::of(services, *services.replicas, services.groups->memory_size());
@@ -393,16 +398,17 @@ void write_memory_metrics(std::string& text, const Services& services, const Con
                 "An estimate of what a share would hold if another broker failed.");
   page.value("ottla_memory_failover_bytes", label("share", "coordinators"), check.failover_size);
   page.one("ottla_memory_producers", "gauge",
-           "Producers that the replicas remember, once in each partition; as if each data directory were the fullest.",
+           "Producers that the replicas remember, counted once per partition, as if every data directory had as many "
+           "as the fullest.",
            check.producer_count);
-  page.one("ottla_memory_producers_max", "gauge", "From this number on, leaders refuse new producers.",
+  page.one("ottla_memory_producers_max", "gauge", "The number of producers at which leaders start refusing new ones.",
            check.producers_max);
 }
 
 void write_load_metrics(std::string& text, const JobQueue& jobs, const LimitMonitor& monitor) {
   constexpr std::string_view kPriorities[kJobPriorityCount] = {"metadata", "sync", "request", "background"};
   PrometheusPage page(text);
-  page.describe("ottla_jobs", "gauge", "Jobs that run on a thread or wait for one.");
+  page.describe("ottla_jobs", "gauge", "Jobs that are running on a thread or waiting for one.");
   for (size_t at = 0; at < kJobPriorityCount; ++at) {
     page.value("ottla_jobs", label("priority", kPriorities[at]), jobs.count(static_cast<JobPriority>(at)));
   }
@@ -421,8 +427,8 @@ void write_quorum_metrics(std::string& text, const Quorum& quorum, Timestamp now
   page.one("ottla_quorum_epoch", "gauge", "The epoch, which grows with each election.", quorum.epoch().value());
   page.one("ottla_quorum_voters", "gauge", "Nodes that vote.", quorum.voters().count());
   page.one("ottla_quorum_log_end_offset", "gauge", "End of the metadata log on this node.", quorum.log_end().value());
-  page.one("ottla_quorum_committed_offset", "gauge", "Up to where this node knows the log to be committed.",
-           quorum.committed_end().value());
+  page.one("ottla_quorum_committed_offset", "gauge",
+           "The offset up to which this node knows the metadata log is committed.", quorum.committed_end().value());
   if (!leads) return;
   const std::vector<QuorumNode> nodes = quorum.nodes();
   const auto each = [&](std::string_view name, std::string_view help, auto write) {
@@ -453,7 +459,7 @@ void write_registry_metrics(std::string& text, const SchemaRegistry& schemas) {
                requests.counts().responses[static_cast<size_t>(kind)]);
   }
   page.one("ottla_registry_stale_responses_total", "counter",
-           "Reads that this node answered without a leader, from what it had.", requests.counts().stale_responses);
+           "Reads that this node answered without a leader, from its local copy.", requests.counts().stale_responses);
   page.one("ottla_registry_waiting_requests", "gauge", "Requests to the schema registry that have no response yet.",
            requests.waiting_count());
   page.one("ottla_registry_leads", "gauge", "Whether this node leads the topic __schemas, and decides all writes.",
@@ -463,13 +469,13 @@ void write_registry_metrics(std::string& text, const SchemaRegistry& schemas) {
   page.one("ottla_registry_view_loads_total", "counter", "Times that this node has loaded all schemas from the leader.",
            view.load_count());
   page.one("ottla_registry_view_offset", "gauge",
-           "Up to where this node has read the topic __schemas. It reads only when the registry is used.",
+           "The offset up to which this node has read the topic __schemas. It reads only when the registry is used.",
            view.position().value());
-  page.one("ottla_registry_subjects", "gauge", "Subjects up to that offset, soft-deleted ones included.",
+  page.one("ottla_registry_subjects", "gauge", "Subjects that this node has read, including soft-deleted ones.",
            counts.subjects);
-  page.one("ottla_registry_versions", "gauge", "Versions of these subjects.", counts.versions);
-  page.one("ottla_registry_schemas", "gauge", "Distinct schema ids of these versions.", counts.schemas);
-  page.one("ottla_registry_size_bytes", "gauge", "Size of these versions.", counts.size);
+  page.one("ottla_registry_versions", "gauge", "Schema versions in those subjects.", counts.versions);
+  page.one("ottla_registry_schemas", "gauge", "Distinct schema ids in those versions.", counts.schemas);
+  page.one("ottla_registry_size_bytes", "gauge", "Total size of those versions.", counts.size);
 }
 
 }  // namespace ottla

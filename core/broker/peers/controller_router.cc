@@ -30,7 +30,7 @@ ControllerResponse refusal(ErrorCode error, std::string_view why) {
 
 ControllerResponse lost_link() {
   return refusal(ErrorCode::request_timed_out,
-                 "The connection to the controller was lost, and the request may be done.");
+                 "The connection to the controller was lost. The request may have taken effect.");
 }
 
 }  // namespace
@@ -76,8 +76,8 @@ ControllerRequestId ControllerRouter::send(ControllerRequest request) {
   const uint64_t id = ++last_id_;
   if (pending_.size() >= waiting_max(request)) {
     if (options_.sink != nullptr) report_limit(*options_.sink, Limit::controller_requests);
-    replies_.push_back(
-        {ControllerRequestId(id), refusal(ErrorCode::request_timed_out, "Too many requests wait for the controller.")});
+    replies_.push_back({ControllerRequestId(id),
+                        refusal(ErrorCode::request_timed_out, "Too many requests are waiting for the controller.")});
   } else {
     const Instant deadline = now_ + timeout_of(request);
     pending_.emplace(id, PendingRequest{.request = std::move(request), .deadline = deadline, .next_try = now_});
@@ -135,7 +135,7 @@ void ControllerRouter::serve(const Requester& requester, ControllerRequest reque
   }
   const bool is_client = is_of_client(request);
   if (is_client && is_stopping_)
-    return options_.peers->respond(requester, refusal(ErrorCode::not_controller, "The controller stops."));
+    return options_.peers->respond(requester, refusal(ErrorCode::not_controller, "The controller is stopping."));
   senders_[options_.controller->send(std::move(request))] = {requester, is_client};
 }
 

@@ -93,12 +93,10 @@ ControllerRequestId QuorumRequestHandler::send(ControllerRequest request) {
   }
   const auto* forwarded = std::get_if<ForwardedRequest>(&request.what);
   if (forwarded != nullptr && locks_out_voter(*forwarded, *options_.controller->image(), *options_.quorum)) {
-    replies_.push_back(
-        {ControllerRequestId(kFirstRequest + last_request_++),
-         error_response(
-             ErrorCode::invalid_request,
-             "This node is a voter, and a secure cluster would not accept its connections any more. Remove the voter "
-             "first: ottla quorum remove.")});
+    replies_.push_back({ControllerRequestId(kFirstRequest + last_request_++),
+                        error_response(ErrorCode::invalid_request,
+                                       "This node is a voter, and a secure cluster would no longer accept its "
+                                       "connections. Remove the voter first: ottla quorum remove.")});
     return replies_.back().id;
   }
   const auto is_quorum_api = [](int16_t key) { return key == 55 || key == 80 || key == 81; };
@@ -185,17 +183,16 @@ std::optional<ControllerResponse> QuorumRequestHandler::begin(Change change,
                        : voter_response<wire::RemoveRaftVoterResponse>(error, why, change.version);
   };
   if (cluster_id && cluster_id->view() != *options_.cluster_id) {
-    return refuse(ErrorCode::inconsistent_cluster_id, "The request is for the cluster " +
-                                                          std::string(cluster_id->view()) + ", and this is " +
-                                                          *options_.cluster_id + ".");
+    return refuse(ErrorCode::inconsistent_cluster_id, "The request is for cluster " + std::string(cluster_id->view()) +
+                                                          ", but this is " + *options_.cluster_id + ".");
   }
   if (change.voter.id.value() < 0 || change.voter.directory.is_zero()) {
     return refuse(ErrorCode::invalid_request,
-                  "A voter is named by its node id and by the id of its data directory, which stands in the "
-                  "directory's meta.properties.");
+                  "A voter is identified by its node id and the id of its data directory, which is in the directory's "
+                  "meta.properties.");
   }
   if (changes_.size() >= limits::kControllerRequestsMax) {
-    return refuse(ErrorCode::request_timed_out, "Too many changes of voters wait for their turn.");
+    return refuse(ErrorCode::request_timed_out, "Too many voter changes are waiting.");
   }
   // The response has to arrive before the node that forwarded the request gives up.
   const Duration wait = Duration::from_ms(timeout_ms) * 3 / 4;
@@ -223,7 +220,7 @@ std::optional<ControllerResponse> QuorumRequestHandler::advance(Change& change) 
   if (!change.epoch.has_value()) {
     const VoterChange done = change.adds ? quorum.add_voter(change.voter) : quorum.remove_voter(change.voter);
     if (done == VoterChange::not_leader) {
-      return error_response(ErrorCode::not_controller, "This node does not lead the metadata quorum any more.");
+      return error_response(ErrorCode::not_controller, "This node no longer leads the metadata quorum.");
     }
     const bool may_succeed = done == VoterChange::retry_later || done == VoterChange::unreachable;
     if (may_succeed && now_ < change.retry_until) return std::nullopt;
@@ -238,12 +235,12 @@ std::optional<ControllerResponse> QuorumRequestHandler::advance(Change& change) 
   }
   if (quorum.leading() != change.epoch) {
     return error_response(ErrorCode::request_timed_out,
-                          "The leader of the quorum has changed. The voters may have, too.");
+                          "The quorum's leader has changed. The voters may have changed too.");
   }
   if (quorum.voters_committed()) return std::move(change.response);
   if (now_ < change.deadline) return std::nullopt;
   return error_response(ErrorCode::request_timed_out,
-                        "The change is written. It counts when a majority of the voters has it.");
+                        "The change was written. It takes effect once a majority of the voters has it.");
 }
 
 std::string QuorumRequestHandler::voters() const {
@@ -259,31 +256,33 @@ std::string QuorumRequestHandler::reason(const Change& change, VoterChange why) 
     case VoterChange::written:
     case VoterChange::not_leader: return {};
     case VoterChange::no_change:
-      return change.adds ? capitalized(name) + " votes already."
-                         : capitalized(name) + " does not vote. Voters are " + voters() + ".";
+      return change.adds ? capitalized(name) + " is already a voter."
+                         : capitalized(name) + " is not a voter. The voters are " + voters() + ".";
     case VoterChange::awaits_third_voter:
       if (const BrokerImage* node = options_.controller->image()->find_broker(change.voter.id);
           node != nullptr && !node->machine.empty()) {
-        return id + " is noted. One node of each machine votes as soon as the cluster has three machines.";
+        return id +
+               " is registered as a future voter. One node per machine becomes a voter as soon as the cluster has "
+               "three machines.";
       }
       return id +
-             " is noted, and votes as soon as a third node can. A cluster with two voters would stop when either "
-             "of them does.";
+             " is registered as a future voter, and becomes one as soon as a third node can. A cluster with two voters "
+             "would stop when either of them does.";
     case VoterChange::retry_later:
-      return "Another change of voters is in flight, or most of the next voters lack the end of the log. Try again.";
+      return "Another voter change is in progress, or most of the new voters lack the end of the log. Try again.";
     case VoterChange::unreachable:
       for (const QuorumNode& node : options_.quorum->nodes()) {
         if (node.node.id == change.voter.id) {
-          return id + " has another directory: " + node.node.directory.text() + ".";
+          return id + " has a different directory: " + node.node.directory.text() + ".";
         }
       }
-      return id + " does not follow the leader of the quorum. It has to run, and to have joined the cluster.";
+      return id + " is not following the quorum's leader. It must be running and have joined the cluster.";
     case VoterChange::other_directory:
-      return id + " votes with another directory. Remove that voter first: " +
+      return id + " is a voter with a different directory. Remove that voter first: " +
              name_of(*options_.quorum->voters().find(change.voter.id)) + ".";
-    case VoterChange::not_eligible: return id + " never votes, because its process.roles say so.";
+    case VoterChange::not_eligible: return id + " cannot be a voter, because of its process.roles.";
     case VoterChange::too_many:
-      return "There are " + std::to_string(limits::kQuorumVotersMax) + " voters, and there cannot be more.";
+      return "There are already " + std::to_string(limits::kQuorumVotersMax) + " voters, which is the maximum.";
     case VoterChange::last_voter: return id + " is the only voter. Add others before you remove it.";
   }
   return {};
@@ -349,7 +348,7 @@ wire::DescribeQuorumResponse QuorumRequestHandler::describe(const wire::Describe
         is_described = true;
       } else {
         partitions[p].error_code = static_cast<int16_t>(ErrorCode::unknown_topic_or_partition);
-        partitions[p].error_message = "Only __cluster_metadata-0 has a quorum, and it may be named once.";
+        partitions[p].error_message = "Only __cluster_metadata-0 has a quorum, and it may be named only once.";
       }
     }
     topics[i].topic_name = body.topics[i].topic_name;

@@ -33,9 +33,8 @@ void Registration::watch_controller(bool leads) {
     if (has_warned_ || now_ < warn_at_) return;
     has_warned_ = true;
     sink_.warn(
-        "there is no controller, so topics and leaders stay as they are; more than half of the voters must run and "
-        "reach "
-        "each other");
+        "there is no controller, so topics and leaders stay as they are; more than half of the voters must be running "
+        "and able to reach each other");
   }
 }
 
@@ -114,7 +113,7 @@ void Registration::on_error(const ControllerResponse& response) {
     case ErrorCode::duplicate_broker_registration:
       // The other one may be an earlier process of this node, whose session has not expired yet.
       if (give_up_at_ == Instant::never()) give_up_at_ = now_ + times_.registration_timeout;
-      if (now_ >= give_up_at_) error_ = "node.id must be another one: " + response.message;
+      if (now_ >= give_up_at_) error_ = "choose a different node.id: " + response.message;
       break;
     case ErrorCode::unsupported_version: error_ = response.message; break;
     case ErrorCode::broker_id_not_registered:  // somebody has removed it from the cluster, but it is still there

@@ -22,9 +22,9 @@ BatchValidationError needs_job() { return {.message = {}, .records = {}, .too_la
 BatchValidationError expands_too_far(size_t size_max) {
   return {.code = error_code(BatchErrorKind::uncompressed_too_large),
           .message =
-              "The batch is too large when it is decompressed. The limit is a 48th of the broker's "
-              "ottla.memory.budget.bytes, and at most 128 MiB, or 16 MiB if compression.type changes its codec. "
-              "Send smaller batches.",
+              "The batch is too large when it is decompressed. The limit is 1/48 of the broker's "
+              "ottla.memory.budget.bytes, and at most 128 MiB, or 16 MiB if compression.type changes its codec. Send "
+              "smaller batches.",
           .records = {},
           .job_size_max = size_max};
 }

@@ -84,7 +84,7 @@ std::optional<std::string> SchemaCheck::check(Part& part, const std::optional<Fr
   registry::ParsedPtr other;
   if ((needs_name || decodes_) && part.key != key) {
     other = find_parsed(*schema);
-    if (other == nullptr) return invalid_schema("which is not parsed");
+    if (other == nullptr) return invalid_schema("which has not been parsed");
     if (other->schema == nullptr)
       return invalid_schema("which cannot be parsed: " + other->error.substr(0, limits::kRecordErrorSizeMax));
   }
@@ -114,8 +114,8 @@ std::optional<std::string> SchemaCheck::check(Part& part, const std::optional<Fr
   if (!decodes_) return std::nullopt;
   budget_.spend(4);
   const auto valid = parsed->schema->validate(payload, budget_);
-  if (budget_.exceeded()) return invalid("is not checked");
-  if (!valid.ok()) return invalid("does not decode with " + describe_schema(*framed) + ": " + valid.error());
+  if (budget_.exceeded()) return invalid("was not checked");
+  if (!valid.ok()) return invalid("cannot be decoded with " + describe_schema(*framed) + ": " + valid.error());
   return std::nullopt;
 }
 

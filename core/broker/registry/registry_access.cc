@@ -32,8 +32,7 @@ HttpResponse refuse_registry_request(LogSink& sink, std::string_view user, bool 
   report_limit(sink, Limit::http_memory, user);
   if (!is_too_large)
     return registry::error_response(kUnavailable, "Too many requests are waiting at this node. Try again");
-  return registry::error_response(kTooLarge,
-                                  "The request needs more memory than ottla.memory.budget.bytes leaves to it");
+  return registry::error_response(kTooLarge, "The request needs more memory than ottla.memory.budget.bytes allows it");
 }
 
 }  // namespace ottla

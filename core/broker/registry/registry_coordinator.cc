@@ -250,7 +250,7 @@ void RegistryCoordinator::write(const RequestPtr& request, Shard& shard, const R
     step.response = registry::error_response(
         kTooLarge, "The change needs " + std::to_string(step.records.size_in_batch()) + " bytes of records; at most " +
                        std::to_string(limits::kMaxMessageBytesDefault) +
-                       " fit one batch. Split a schema with references, or delete versions one by one");
+                       " fit in one batch. Split a schema with references, or delete versions one by one");
   } else if (error != ErrorCode::none) {
     return respond(*request, {.error = error});
   }

@@ -108,8 +108,8 @@ bool RegistryRequests::turn(bool is_ready) {
   while (!requests_.empty() && requests_.begin()->second->deadline <= broker_.now) {
     Request& late = *requests_.begin()->second;
     give_up(late, !is_ready                ? "The node has not joined its cluster yet"
-                  : !late.call.has_value() ? "The check of the password took too long"
-                  : late.is_working        ? "The check of the schema took too long"
+                  : !late.call.has_value() ? "The password check took too long"
+                  : late.is_working        ? "The schema check took too long"
                                            : "The schema registry has no leader with enough replicas");
   }
   if (next_retry_ <= broker_.now) runnable_.splice(runnable_.end(), retrying_);
@@ -174,7 +174,8 @@ void RegistryRequests::accept(Request& request, Principal principal) {
   request.user = request.principal.account_name(request.address.text);
   if (request.call->needs() == registry::Call::Needs::leader && access_.audit.records(AuditEvent::change)) {
     if (!access_.audit.is_within_rate(request.principal, request.address.text))
-      return respond(request, registry_unavailable("This user makes more changes than the audit log takes"));
+      return respond(request,
+                     registry_unavailable("This user is making changes faster than the audit log can record them"));
     request.audit_size =
         access_.audit.admit(request.principal, request.address.text, request.call->request().target.size());
   }

@@ -28,7 +28,7 @@ Result<const TopicImage*, std::string> find_dead_letter_topic(const ShareContext
   if (!context.topics.values(*context.broker.image, *topic).get(settings::kDeadLetterGroupEnable)) {
     return unfit("needs errors.deadletterqueue.group.enable=true");
   }
-  if (name == source.log.partition().topic) return unfit("cannot take its own dead letters");
+  if (name == source.log.partition().topic) return unfit("cannot be its own dead-letter topic");
   const TopicLogConfig& config = context.topics.rules(*context.broker.image, *topic);
   if (config.is_mirror) return unfit("is a read-only mirror");
   if (config.compacted) return unfit("is compacted, which would remove dead letters");
@@ -50,7 +50,7 @@ Result<void, std::string> authorize_dead_letter_owner(const ShareContext& contex
     return owner &&
            context.broker.authorizer->authorize({*owner, host->second}, operation, ResourceType::topic, topic).allowed;
   };
-  const std::string needs = name->second + " has turned on the dead letters, and needs ";
+  const std::string needs = name->second + " enabled dead letters, and needs ";
   const std::string& from = source.log.partition().topic;
   const std::string& to = source.settings.dead_letter_topic;
   if (!may(AclOperation::read, from)) return Failure(needs + "READ on the topic " + from);

@@ -54,7 +54,7 @@ void ShareManager::write_metrics(std::string& text) const {
                                             "expired",   "exhausted", "dead_lettered", "skipped",  "deleted"};
   static_assert(std::size(kOutcomes) == ShareOutcomeCounts().size());
   PrometheusPage page(text);
-  page.describe("ottla_share_records_total", "counter", "Records of share groups, by what happened to them.");
+  page.describe("ottla_share_records_total", "counter", "Share group records, by outcome.");
   for (size_t at = 0; at < std::size(kOutcomes); ++at) {
     page.value("ottla_share_records_total", PrometheusPage::label("outcome", kOutcomes[at]), context_.outcomes[at]);
   }
@@ -63,7 +63,7 @@ void ShareManager::write_metrics(std::string& text) const {
   page.one("ottla_share_loads_total", "counter", "Loads of share-partitions from their coordinators.",
            context_.metrics.share_loads());
   page.one("ottla_share_failed_saves_total", "counter",
-           "Saves of share-partitions that were refused or timed out. Each ends the partition's locks.",
+           "Saves of share-partitions that were refused or timed out. Each releases the partition's locks.",
            context_.failed_save_count);
 }
 

@@ -17,13 +17,13 @@ bool ShareOperation::check_request(size_t partition_count) {
     return refuse(ErrorCode::unsupported_version, "Share groups need the feature share.version.");
   }
   if (group_.empty() || group_.size() > limits::kShareGroupIdSizeMax) {
-    return refuse(ErrorCode::invalid_request, "The group id must have 1 to 255 bytes.");
+    return refuse(ErrorCode::invalid_request, "The group id must be 1 to 255 bytes long.");
   }
   if (!RequestAuthorizer(services_, *context_).group(AclOperation::read, group_)) {
-    return refuse(ErrorCode::group_authorization_failed, "The client needs the permission to read the group.");
+    return refuse(ErrorCode::group_authorization_failed, "The client needs permission to read the group.");
   }
   if (member_.empty() || member_.size() > limits::kShareMemberIdSizeMax) {
-    return refuse(ErrorCode::invalid_request, "The member id must have 1 to 36 characters.");
+    return refuse(ErrorCode::invalid_request, "The member id must be 1 to 36 characters long.");
   }
   return partition_count <= limits::kShareSessionPartitionsMax ||
          refuse(ErrorCode::invalid_request, "The request names more partitions than a share session can have.");
@@ -54,7 +54,7 @@ void ShareOperation::read_batch(Part& part, const Batch& batch, bool may_renew) 
     list.back().end = from;
   }
   if (reason.empty()) return;
-  if (reason.size() > limits::kRecordErrorSizeMax) return malformed("The reason of a rejection is too long.");
+  if (reason.size() > limits::kRecordErrorSizeMax) return malformed("The rejection reason is too long.");
   part.reasons.push_back({Offset(first), from, std::string(reason)});
 }
 

@@ -387,7 +387,7 @@ void SharePartitionLeader::report_dead_letter_problem(const std::string& problem
 void SharePartitionLeader::report_dropped(const Replica& replica) {
   const SharePartition::Dropped dropped = state_->dropped();
   if (dropped.count == 0 || !context_.warnings.try_acquire(now())) return;
-  context_.broker.sink->warn("a share group has given records up, and has no dead-letter topic",
+  context_.broker.sink->warn("a share group gave up on records, and has no dead-letter topic",
                              {{"group", key_.group},
                               {"partition", replica.partition().text()},
                               {"count", dropped.count},

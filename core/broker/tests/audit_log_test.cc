@@ -390,7 +390,7 @@ TEST(AuditStorage, a_batch_that_is_sent_again_is_stored_once) {
   host.jobs_run = false;
   host.broker().audit({.operation = "Test", .outcome = AuditOutcome::success});
   host.pass(Duration::from_s(1));
-  EXPECT_THAT(host.log().text(), HasSubstr("entries of the audit log wait for their topic"));
+  EXPECT_THAT(host.log().text(), HasSubstr("audit log entries are waiting for their topic"));
   EXPECT_EQ(metric_of(host, "ottla_audit_waiting_entries"), 1);
   host.jobs_run = true;
   host.pass(Duration::from_s(1));

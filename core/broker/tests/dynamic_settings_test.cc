@@ -49,7 +49,7 @@ TEST_F(BrokerSettings, that_are_unknown_or_invalid_are_logged_and_left_out) {
   set("1", "node.id", "7");
   set("1", "message.max.bytes", "many");
   EXPECT_FALSE(changed_);
-  EXPECT_GE(log_.count_of("ignored a setting of the metadata log"), 3U);
+  EXPECT_GE(log_.count_of("ignored a setting in the metadata log"), 3U);
   set("1", "log.retention.ms", "77");
   EXPECT_TRUE(changed_) << "the others hold";
 }

@@ -184,7 +184,7 @@ void ClientConnection::on_sasl_handshake(const ClientResponse& raw_response, Ins
     for (const auto& name : response.mechanisms) offered += (offered.empty() ? "" : ", ") + std::string(name.view());
     return fail_authentication(offered.empty()
                                    ? "its listener does not use SASL"
-                                   : "its listener offers " + offered + ", and not " + options_.credentials->mechanism);
+                                   : "its listener offers " + offered + ", not " + options_.credentials->mechanism);
   }
   send_sasl_authenticate(sasl_->begin(), now);
 }

@@ -15,7 +15,8 @@ constexpr Duration kLeaveTimeout = Duration::from_s(2);
 
 std::string share_error_text(ErrorCode error) {
   if (error == ErrorCode::group_id_not_found) return "it is not a share group; give the queue a group of its own";
-  if (error == ErrorCode::unsupported_version) return "queues need share groups, as Apache Kafka has them since 4.2";
+  if (error == ErrorCode::unsupported_version)
+    return "queues require share groups, which Apache Kafka has had since 4.2";
   return std::string(error_info(error).description);
 }
 

@@ -41,7 +41,7 @@ GroupKind* GroupCoordinator::kind_of(std::string_view group) const {
 GroupError GroupCoordinator::check_kind(std::string_view group, const GroupKind& expected) const {
   const GroupKind* kind = kind_of(group);
   if (kind == nullptr || kind == &expected) return {};
-  return {ErrorCode::group_id_not_found, "The group is of the type " + std::string(kind->type()) + ", not " +
+  return {ErrorCode::group_id_not_found, "The group has type " + std::string(kind->type()) + ", not " +
                                              std::string(expected.type()) + ". Use another group id."};
 }
 
@@ -53,7 +53,7 @@ std::string GroupCoordinator::why_not_found(std::string_view group, const GroupK
 // A share group cannot use committed offsets, so it does not take over a group that has only those.
 GroupError GroupCoordinator::check_share_group(std::string_view group) const {
   if (kind_of(group) != nullptr || !offsets_.has(group)) return check_kind(group, shares_);
-  return {ErrorCode::group_id_not_found, "The group has the committed offsets of consumers. Use another group id."};
+  return {ErrorCode::group_id_not_found, "The group has committed consumer offsets. Use another group id."};
 }
 
 // --- Offsets

@@ -117,7 +117,7 @@ GroupError ReconcilingGroups<Protocol>::check_epoch(int32_t epoch, const MemberU
       std::ranges::includes(union_of(current.assigned, precursors(current.assigned)), *update.owned)) {
     return {};
   }
-  return {ErrorCode::fenced_member_epoch, "The member's epoch is not the one that the group has for it."};
+  return {ErrorCode::fenced_member_epoch, "The member's epoch does not match the one that the group has for it."};
 }
 
 template <class Protocol>
@@ -434,7 +434,7 @@ void ReconcilingGroups<Protocol>::tick(Instant now, Timestamp wall) {
   now_ = now;
   wall_ = wall;
   sessions_.expire(now, [this](const MemberKey& key) {
-    context_.sink->debug("fences a member after its session or rebalance timeout",
+    context_.sink->debug("fencing a member after its session or rebalance timeout",
                          {{"group", key.group}, {"member", key.member}});
     return remove_member(key);
   });

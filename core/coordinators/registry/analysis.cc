@@ -69,7 +69,7 @@ ParsePtr Analysis::parse_new(const SchemaContent& content, std::string_view cont
     return parse;
   }
   visited_.clear();
-  return failed_parse(new_content_, "it refers to too much; expects at most " +
+  return failed_parse(new_content_, "its references are too many or too large; expects at most " +
                                         std::to_string(limits::kSchemaReferencesMax) + " schemas with " +
                                         std::to_string(limits::kSchemaWithReferencesSizeMax) + " bytes in all");
 }

@@ -23,7 +23,7 @@ JsonValue floor_json(int32_t floor) {
 
 Failure<Refusal> not_configured(const Operation& operation, Code code, std::string_view what) {
   return refuse(code, subject_text(operation.subject) + " does not have subject-level " + std::string(what) +
-                          " configured. defaultToGlobal=true shows the one that applies.");
+                          " configured. Use defaultToGlobal=true to see the one that applies.");
 }
 
 Failure<Refusal> nothing_to_delete(const Operation& operation, const std::string& what) {
@@ -54,7 +54,8 @@ OrRefusal<Config> read_sent_config(const Operation& operation) {
   if (!config->alias.value_or("").empty()) {
     const std::string target = qualify(*config->alias, context_of(operation.subject));
     const bool are_subjects = !split_subject(target).name.empty() && !split_subject(operation.subject).name.empty();
-    const std::optional<std::string> why = are_subjects ? check_scope_name(target) : "expects a subject for a subject";
+    const std::optional<std::string> why =
+        are_subjects ? check_scope_name(target) : "a subject's alias must be a subject";
     if (why) return refuse(Code::invalid_subject, "\"alias\" is " + quoted(*config->alias) + "; " + *why);
     OTTLA_TRY_DONE(operation.authorize(AclOperation::describe, target));
   }

@@ -9,7 +9,7 @@ namespace ottla::registry {
 namespace {
 
 constexpr char kNotDeletedFirst[] =
-    " was not deleted first before being permanently deleted. Leave permanent=true out.";
+    " was not deleted first before being permanently deleted. Delete it without permanent=true first.";
 
 // A soft-deleted schema still needs its references, so it prevents their hard delete.
 OrRefusal<void> require_unreferenced(Operation& operation, const Version& version, bool is_hard,
@@ -47,7 +47,7 @@ Answer delete_subject(Operation& operation) {
   OTTLA_TRY_DONE(operation.require_subject(true));
   const bool is_live = operation.state.latest(subject, false) != nullptr;
   if (!is_hard && !is_live) {
-    return refuse(Code::subject_deleted, subject_text(subject) + " was soft deleted. permanent=true removes it.");
+    return refuse(Code::subject_deleted, subject_text(subject) + " was soft deleted. Use permanent=true to remove it.");
   }
   if (is_hard && is_live) {
     return refuse(Code::subject_not_deleted, subject_text(subject) + kNotDeletedFirst);
@@ -82,7 +82,7 @@ Answer delete_version(Operation& operation) {
   OTTLA_TRY(const VersionPtr version, operation.find_version(is_hard || operation.arguments.version != kLatestVersion));
   const std::string name = subject_text(version->subject) + " Version " + std::to_string(version->number);
   if (!is_hard && version->is_deleted) {
-    return refuse(Code::version_deleted, name + " was soft deleted. permanent=true removes it.");
+    return refuse(Code::version_deleted, name + " was soft deleted. Use permanent=true to remove it.");
   }
   if (is_hard && !version->is_deleted) {
     return refuse(Code::version_not_deleted, name + kNotDeletedFirst);

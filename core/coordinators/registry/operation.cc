@@ -61,14 +61,14 @@ OrRefusal<void> Operation::require_subject(bool with_deleted) const {
   if (state.latest(subject, with_deleted) != nullptr) return {};
   const bool is_deleted = state.latest(subject, true) != nullptr;
   return refuse(Code::no_subject, subject_text(subject) + " not found." +
-                                      (is_deleted ? " It is soft-deleted, and deleted=true shows it." : ""));
+                                      (is_deleted ? " It is soft-deleted; use deleted=true to see it." : ""));
 }
 
 OrRefusal<void> Operation::require_writable() const {
   const Mode mode = state.mode(subject);
   if (mode != Mode::read_only && mode != Mode::read_only_override) return {};
   return refuse(Code::not_permitted, (subject.empty() ? "The registry" : "Subject " + subject) +
-                                         " is in read-only mode; a change needs the mode READWRITE");
+                                         " is in read-only mode; changes need READWRITE mode");
 }
 
 OrRefusal<VersionPtr> Operation::find_version(bool with_deleted) const {
@@ -77,7 +77,7 @@ OrRefusal<VersionPtr> Operation::find_version(bool with_deleted) const {
   if (version != nullptr && (with_deleted || !version->is_deleted)) return version;
   OTTLA_TRY_DONE(require_subject(with_deleted));
   return refuse(Code::no_version, "Version " + std::to_string(number) + " not found. " + subject_text(subject) +
-                                      (version != nullptr ? " has it soft-deleted, and deleted=true shows it."
+                                      (version != nullptr ? " has it soft-deleted; use deleted=true to see it."
                                                           : " has no such version."));
 }
 

@@ -272,7 +272,7 @@ Answer get_version_by_metadata(Operation& operation) {
     if (field.name == "key") keys.push_back(field.value);
     if (field.name == "value") values.push_back(field.value);
   }
-  if (keys.size() != values.size()) return refuse(Code::bad_request, "Expects one parameter value for each key");
+  if (keys.size() != values.size()) return refuse(Code::bad_request, "Expects one value parameter for each key");
   std::set<std::pair<std::string_view, std::string_view>> wanted;
   for (size_t at = 0; at < keys.size(); ++at) wanted.emplace(keys[at], values[at]);
   Versions versions = operation.state.versions(operation.subject);

@@ -148,7 +148,7 @@ OrRefusal<std::vector<std::string>> find_incompatibilities(Operation& operation,
     const std::string name = "version " + std::to_string(version->number);
     if (version->content->type != parse->content->type) {
       messages.push_back(name + " has the type " + std::string(schema_type_name(version->content->type)) +
-                         "; the type can change only under the level NONE");
+                         "; the type can change only at compatibility level NONE");
       continue;
     }
     const ParsePtr earlier = analysis.parse(*version);
@@ -188,7 +188,7 @@ OrRefusal<void> require_compatible(Operation& operation, const ParsePtr& parse, 
 OrRefusal<std::optional<int32_t>> read_wanted_number(const Operation& operation, std::string_view name) {
   const std::optional<int32_t> number = int_member(operation.body, name);
   if (!number && find_member(operation.body, name) != nullptr) {
-    return invalid_schema(quoted(name) + " is not valid; expects a number of 32 bits");
+    return invalid_schema(quoted(name) + " is not valid; expects a 32-bit number");
   }
   return number > 0 ? number : std::nullopt;
 }
@@ -310,7 +310,7 @@ Answer import_schema(Operation& operation, const SchemaContent& content, int32_t
     if (!guid) return invalid_schema("\"guid\" is " + quoted(text) + "; expects a UUID");
     if (holder != nullptr ? holder->guid != *guid : !is_guid_free(state, *guid, version)) {
       return refuse(Code::not_permitted, "The GUID " + guid_text(*guid) + " belongs to another schema, or the id " +
-                                             std::to_string(id) + " has another GUID; leave \"guid\" out");
+                                             std::to_string(id) + " has a different GUID; leave \"guid\" out");
     }
     version.guid = *guid;
   }
@@ -378,8 +378,8 @@ Answer find_or_add_version(Operation& operation) {
   OTTLA_TRY_DONE(operation.require_writable());
   if (is_import || id) {
     return refuse(Code::not_permitted, "Subject " + subject +
-                                           (id ? " is not in import mode; leave \"id\" out, or set the mode IMPORT"
-                                               : " is in import mode; give an \"id\", or set the mode READWRITE"));
+                                           (id ? " is not in import mode; leave \"id\" out, or set the mode to IMPORT"
+                                               : " is in import mode; give an \"id\", or set the mode to READWRITE"));
   }
   if (parse->error) return invalid_schema(*parse->error);
   if (!parse->flaw.empty() && wants_normalized(operation)) return invalid_schema(parse->flaw);

@@ -111,7 +111,7 @@ OrRefusal<void> read_segment(std::string_view placeholder, const std::string& te
     arguments.version = text == "latest" ? kLatestVersion : parse_integer<int32_t>(text).value_or(0);
     if (arguments.version < 1 && arguments.version != kLatestVersion) {
       return refuse(Code::invalid_version, "The specified version " + quoted(text) +
-                                               " is not a valid version id; expects a number from 1, or latest");
+                                               " is not a valid version id; expects a positive number, or latest");
     }
   } else if (placeholder == "N") {
     const std::optional<int32_t> id = parse_integer<int32_t>(text);

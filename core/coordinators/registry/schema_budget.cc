@@ -9,7 +9,7 @@ constexpr size_t kFilledBytesPerStep = 16;
 
 std::string SchemaBudget::excess() const {
   if (exceeded_ == Limit::job_work) return "more work than a job may do";
-  return "more than the " + std::to_string(size_max_) + " bytes that ottla.memory.budget.bytes leaves to a job";
+  return "more than the " + std::to_string(size_max_) + " bytes that ottla.memory.budget.bytes allows a job";
 }
 
 bool SchemaBudget::keep(size_t size) {

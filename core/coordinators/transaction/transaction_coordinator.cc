@@ -544,7 +544,7 @@ bool TransactionCoordinator::expire_some_ids() {
         return true;
       });
   writer_.budget().spend(static_cast<int64_t>(count / 4 + 2 * records.size()));
-  if (!records.empty()) context_.sink->debug("removes expired transactional ids", {{"count", records.size()}});
+  if (!records.empty()) context_.sink->debug("removing expired transactional ids", {{"count", records.size()}});
   if (writer_.write(records) != ErrorCode::none || !next.has_value()) return false;
   soft_state_.expire_from = std::move(*next);
   return true;

@@ -235,7 +235,7 @@ class Parser {
     if (min_count > Pattern::kRepeatMax || max_count > Pattern::kRepeatMax)
       fail("a repetition of more than 1000 times");
     if (max_count != PatternNode::kUnbounded && min_count > max_count)
-      fail("a repetition's least count is above its greatest");
+      fail("a repetition's minimum is above its maximum");
     return counts;
   }
   // {n}, {n,}, {n,m}
@@ -348,7 +348,7 @@ class Parser {
       if ((name.size() == 1 && take(name)) || take("{" + name + "}")) return known.set;
       if (take("{^" + name + "}")) return known.set.inverted();
     }
-    fail("the Unicode class is none of Any, L, Latin, Ll, Lu, N, Nd, P, Pc and Pd");
+    fail("the Unicode class is not one of Any, L, Latin, Ll, Lu, N, Nd, P, Pc and Pd");
     return {};
   }
   uint32_t escaped_character() {

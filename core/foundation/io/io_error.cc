@@ -33,12 +33,12 @@ std::string_view text(IoError::Code code) {
     case IoError::not_found: return "no such file or directory";
     case IoError::exists: return "name already taken";
     case IoError::not_empty: return "directory not empty";
-    case IoError::wrong_kind: return "a directory where a file was meant, or the reverse";
+    case IoError::wrong_kind: return "a directory where a file was expected, or the reverse";
     case IoError::no_space: return "no space left";
     case IoError::read_only: return "file system is read-only";
     case IoError::denied: return "permission denied";
     case IoError::too_many_files: return "too many open files";
-    case IoError::locked: return "in use already";
+    case IoError::locked: return "already in use";
     case IoError::would_block: return "not in memory";
     case IoError::short_read: return "file is too short";
     case IoError::too_large: return "file is too large";

@@ -1,18 +1,19 @@
 // The events of node_event.h: OTTLA_EVENT(name, level, message).
 
-OTTLA_EVENT(metadata_truncated, info, "truncates records that the leader of the metadata quorum does not have")
-OTTLA_EVENT(snapshot_fetched, info, "fetches a snapshot of the metadata from the leader")
-OTTLA_EVENT(voters_changed, info, "changes the voters of the metadata quorum")
+OTTLA_EVENT(metadata_truncated, info, "truncating records that the leader of the metadata quorum does not have")
+OTTLA_EVENT(snapshot_fetched, info, "fetching a snapshot of the metadata from the leader")
+OTTLA_EVENT(voters_changed, info, "changing the voters of the metadata quorum")
 OTTLA_EVENT(metadata_log_missing, error,
             "the metadata log is missing. This node fetches it from the others, and does not vote until it has it")
-OTTLA_EVENT(dead_nodes_rebuilt, info, "rebuilds the replicas of dead nodes on other nodes")
-OTTLA_EVENT(nodes_balanced, info, "moves replicas to balance the nodes")
-OTTLA_EVENT(node_isolated, warn, "is cut off from the cluster, and sends its clients to other nodes")
+OTTLA_EVENT(dead_nodes_rebuilt, info, "rebuilding the replicas of dead nodes on other nodes")
+OTTLA_EVENT(nodes_balanced, info, "moving replicas to balance the nodes")
+OTTLA_EVENT(node_isolated, warn, "cut off from the cluster; redirecting clients to other nodes")
 OTTLA_EVENT(foreign_node_refused, error,
-            "refuses a node of another cluster. One of the two has probably started without its volume")
-OTTLA_EVENT(clock_wrong, error, "the clock differs from those of the other nodes, so this node deletes nothing by time")
-OTTLA_EVENT(disk_full, error, "a disk is full, so its replicas take no more records from producers")
-OTTLA_EVENT(disk_stalled, error, "the syncs of a disk hang, so other nodes take over what it leads")
+            "refused a node of another cluster. One of the two probably started without its volume")
+OTTLA_EVENT(clock_wrong, error,
+            "the clock differs from those of the other nodes, so time-based deletion is suspended on this node")
+OTTLA_EVENT(disk_full, error, "a disk is full, so its replicas no longer accept records from producers")
+OTTLA_EVENT(disk_stalled, error, "a disk's syncs are hanging, so other nodes take over the partitions it leads")
 OTTLA_EVENT(disk_failed, error,
             "a disk has failed. Its replicas are rebuilt in the other data directories, if other nodes have them")
 OTTLA_EVENT(older_copy_found, error,
@@ -20,18 +21,18 @@ OTTLA_EVENT(older_copy_found, error,
 
 // These have the field `partition`.
 OTTLA_EVENT(folder_missing, warn, "a partition directory is missing")
-OTTLA_EVENT(folder_moved, info, "uses a partition directory that was moved from another data directory")
+OTTLA_EVENT(folder_moved, info, "using a partition directory that was moved from another data directory")
 OTTLA_EVENT(log_offline, error, "took a partition offline")
 OTTLA_EVENT(log_quarantined, error, "quarantined a partition")
 OTTLA_EVENT(stray_set_aside, warn, "set a stray partition aside")
-OTTLA_EVENT(damaged_replica_set_aside, warn, "set a damaged replica aside, and copies it from the leader")
+OTTLA_EVENT(damaged_replica_set_aside, warn, "set a damaged replica aside, and is copying it from the leader")
 OTTLA_EVENT(replica_repaired, info, "repaired a damaged replica")
 // Also `follower`, `why` and `leader_epoch`.
-OTTLA_EVENT(isr_shrunk, info, "a follower has left the ISR")
-OTTLA_EVENT(isr_expanded, info, "a follower has joined the ISR")
+OTTLA_EVENT(isr_shrunk, info, "a follower left the ISR")
+OTTLA_EVENT(isr_expanded, info, "a follower joined the ISR")
 // Also `leader`.
 OTTLA_EVENT(truncation_refused, error,
             "the leader lacks committed records, so this replica keeps them and asks for another leader")
 // Also `first_offset` and `last_offset`, which are -1 if the loss report cannot be read.
-OTTLA_EVENT(records_given_up, error, "a replica gives up records that may have been acknowledged")
-OTTLA_EVENT(records_lost, error, "records are lost, and the rest of the partition is readable")
+OTTLA_EVENT(records_given_up, error, "a replica is discarding records that may have been acknowledged")
+OTTLA_EVENT(records_lost, error, "records are lost, but the rest of the partition is readable")

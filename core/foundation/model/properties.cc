@@ -38,7 +38,7 @@ class Parser {
   explicit Parser(std::string_view text) : text_(text) {}
 
   Result<std::vector<Property>, PropertiesError> parse() {
-    if (text_.size() > limits::kPropertiesSizeMax) return fail(0, "the file is larger than any settings file");
+    if (text_.size() > limits::kPropertiesSizeMax) return fail(0, "the file is too large to be a settings file");
     std::vector<Property> properties;
     while (skip_to_property()) {
       if (properties.size() == limits::kPropertiesCountMax) return fail(line_, "the file has too many settings");
@@ -191,8 +191,8 @@ class Parser {
     const auto twice = std::adjacent_find(sorted.begin(), sorted.end(),
                                           [](const Property* a, const Property* b) { return a->name == b->name; });
     if (twice == sorted.end()) return std::nullopt;
-    return PropertiesError{twice[1]->line, ottla::quoted(twice[0]->name) + " is set in line " +
-                                               std::to_string(twice[0]->line) + " and again in line " +
+    return PropertiesError{twice[1]->line, ottla::quoted(twice[0]->name) + " is set on line " +
+                                               std::to_string(twice[0]->line) + " and again on line " +
                                                std::to_string(twice[1]->line)};
   }
 

@@ -150,13 +150,14 @@ std::string expected_value(const Setting& setting) {
     return (setting.type == SettingType::list ? "a list of " : "one of ") + comma_separated(setting.words);
   }
   if (setting.type == SettingType::boolean) return "true or false";
-  if (setting.type == SettingType::list) return "a list, separated by commas, without empty parts";
+  if (setting.type == SettingType::list) return "a comma-separated list without empty items";
   if (setting.type == SettingType::float64) {
     const bool low = setting.lowest != std::numeric_limits<double>::lowest();
     if (!low) return "a number";
     return "a number from " + number_text(setting.lowest) + " to " + number_text(setting.highest);
   }
-  if (!is_integer(setting.type)) return "a text of at most " + std::to_string(limits::kSettingValueSizeMax) + " bytes";
+  if (!is_integer(setting.type))
+    return "a string of at most " + std::to_string(limits::kSettingValueSizeMax) + " bytes";
 
   std::string text = "a whole number" + std::string(unit_of(setting.name));
   const bool low = setting.minimum > INT32_MIN;

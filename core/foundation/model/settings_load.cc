@@ -23,8 +23,7 @@ void check_listener(const SettingValues& node, const ParsedListener& listener, s
   const std::string name(listener.name);
   const std::string_view protocol = listener_protocol(node, listener.name);
   if (protocol.empty()) {
-    errors.push_back(
-        config_error("listeners: " + name + " has no protocol; expects it in listener.security.protocol.map"));
+    errors.push_back(config_error("listeners: " + name + " has no protocol; add it to listener.security.protocol.map"));
     return;
   }
   const bool uses_sasl = protocol.starts_with("SASL_");
@@ -44,22 +43,21 @@ void check_listener(const SettingValues& node, const ParsedListener& listener, s
   const bool sends_secrets = contains(node.get(settings::kSaslEnabledMechanisms, name), "PLAIN") ||
                              contains(node.get(settings::kSaslEnabledMechanisms, name), "OAUTHBEARER");
   if (uses_sasl && sends_secrets && !is_encrypted && !is_loopback(listener.host)) {
-    errors.push_back(
-        config_error("listeners: " + name +
-                     " has no TLS and is not on loopback, so PLAIN and OAUTHBEARER would show secrets to everyone "
-                     "on the way; expects SASL_SSL"));
+    errors.push_back(config_error("listeners: " + name +
+                                  " has no TLS and is not on loopback, so PLAIN and OAUTHBEARER would expose secrets "
+                                  "to anyone on the network path; expects SASL_SSL"));
     return;
   }
   const bool authenticates_clients =
       uses_sasl || (is_encrypted && node.get(settings::kSslClientAuth, name) == "required");
   // Each protocol has another danger on an untrusted network.
   const std::string risk = !authenticates_clients ? "who can reach it may read and write"
-                           : !is_encrypted        ? "on the way may read and change what is sent"
+                           : !is_encrypted        ? "on the network path may read and change what is sent"
                                                   : "";
   if (!risk.empty() && !is_loopback(listener.host) && !node.get(settings::kInsecureListeners)) {
     errors.push_back({ErrorCode::unsupported_setting,
                       "listeners: " + name + " is refused: it is " + std::string(protocol) +
-                          " and not on loopback, so everyone " + risk +
+                          " and not on loopback, so anyone " + risk +
                           "; SASL_SSL is safe, and ottla.insecure.listeners=true allows the others"});
   }
 }
@@ -102,8 +100,7 @@ void check_listeners(const SettingValues& node, std::vector<SettingError>& error
     const bool known = std::any_of(seen.begin(), seen.end(),
                                    [&](std::string_view name) { return same_listener(name, listener->name); });
     if (!known)
-      errors.push_back(
-          config_error("advertised.listeners: " + std::string(listener->name) + " is not one of listeners"));
+      errors.push_back(config_error("advertised.listeners: " + std::string(listener->name) + " is not in listeners"));
   }
 }
 
@@ -133,7 +130,7 @@ void check_inter_broker_listener(const SettingValues& node, std::vector<SettingE
   const std::string_view protocol = listener_protocol(node, name);
   if (protocol.empty() || protocol == "PLAINTEXT") return;
   errors.push_back({ErrorCode::unsupported_setting,
-                    "listeners: other nodes would call this broker at " + std::string(name) + ", which is " +
+                    "listeners: other nodes would connect to this broker at " + std::string(name) + ", which is " +
                         std::string(protocol) +
                         "; inter.broker.listener.name must name a PLAINTEXT listener, unless the cluster is secure"});
 }
@@ -146,14 +143,13 @@ void check_listener_roles(const SettingValues& node, std::vector<SettingError>& 
     const std::string name(read_listener(*part)->name);
     const bool is_controller_listener = contains(node.get(settings::kControllerListenerNames), name);
     if (is_controller_listener && !has_role(node, "controller")) {
-      errors.push_back(
-          config_error("listeners: " + name + " is the controller's, and process.roles says that this node is none"));
+      errors.push_back(config_error("listeners: " + name +
+                                    " is a controller listener, but process.roles does not include controller"));
     }
     if (!is_controller_listener && !has_role(node, "broker")) {
-      errors.push_back(
-          config_error("listeners: " + name +
-                       " is for clients, and a node with process.roles=controller serves none; expects only "
-                       "listeners that controller.listener.names has"));
+      errors.push_back(config_error("listeners: " + name +
+                                    " is for clients, but a node with process.roles=controller serves none; use only "
+                                    "the listeners in controller.listener.names"));
     }
   }
   if (!has_role(node, "controller") && !node.get(settings::kSecure)) check_inter_broker_listener(node, errors);
@@ -226,8 +222,8 @@ void check_listener_prefixes(const SettingValues& node, std::vector<SettingError
     if (read.listener.empty() || !is_security) continue;
     const bool is_lower = std::ranges::none_of(read.listener, [](char c) { return c >= 'A' && c <= 'Z'; });
     if (is_lower && !listener_protocol(node, read.listener).empty()) continue;
-    errors.push_back(
-        config_error(name + ": would apply to no listener; expects a listener's name in lower case, such as sasl_ssl"));
+    errors.push_back(config_error(
+        name + ": does not apply to any listener; expects a listener's name in lower case, such as sasl_ssl"));
   }
 }
 

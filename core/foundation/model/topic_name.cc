@@ -19,7 +19,7 @@ std::string_view topic_name_error_message(TopicNameError error) {
   switch (error) {
     case TopicNameError::empty: return "is empty";
     case TopicNameError::too_long: return "is longer than 249 characters";
-    case TopicNameError::only_dots: return "is '.' or '..', which name folders of their own";
+    case TopicNameError::only_dots: return "is '.' or '..', which are reserved folder names";
     case TopicNameError::illegal_character: return "has a character other than a-z, A-Z, 0-9, '.', '_' and '-'";
   }
   OTTLA_UNREACHABLE("a topic name fault without a text");

@@ -57,10 +57,10 @@ constexpr std::array kRows = {
     OTTLA_BATCH_ERROR(transactional_without_producer, invalid_record,
                       "The batch is transactional but has no producer id."),
 
-    OTTLA_BATCH_ERROR(compressed_malformed, invalid_record, "The batch's records do not decompress."),
+    OTTLA_BATCH_ERROR(compressed_malformed, invalid_record, "The batch's records cannot be decompressed."),
     OTTLA_BATCH_ERROR(
         uncompressed_too_large, message_too_large,
-        "The batch's records are larger than 128 MiB once they are decompressed. No setting raises that."),
+        "The batch's records are larger than 128 MiB once they are decompressed. This limit is not configurable."),
 
     OTTLA_BATCH_ERROR(records_missing, invalid_record, "The batch ends before its last record."),
     OTTLA_BATCH_ERROR(bytes_after_records, invalid_record, "There are bytes after the batch's last record."),

@@ -7,7 +7,7 @@ const char* text_of(Error::Code code) {
   using Code = Error::Code;
   switch (code) {
     case Code::truncated: return "cut off";
-    case Code::trailing_bytes: return "bytes go on after the last field";
+    case Code::trailing_bytes: return "extra bytes after the last field";
     case Code::unexpected_null: return "null, which this version does not allow";
     case Code::length: return "a negative length other than -1";
     case Code::count: return "a count that the remaining bytes cannot hold";

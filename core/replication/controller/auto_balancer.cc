@@ -126,12 +126,13 @@ std::vector<PlannedMove> AutoBalancer::step(const ImagePtr& image, const BrokerS
   const auto running = static_cast<size_t>(image->counts().partitions().reassigning);
   if (StuckMoves stuck = running == 0 ? StuckMoves() : find_stuck_moves(*image); running > stuck.other_count) {
     if (dead_count() > 0)
-      status_ = "The replicas of dead nodes are rebuilt when the running reassignments are complete.";
+      status_ = "The replicas of dead nodes will be rebuilt when the running reassignments are complete.";
     if (is_moving_)
       status_ = "The controller is moving " + partition_count_text(running + planned_.size()) +
                 ". `ottla balance --pause` stops it.";
     if (!stuck.changed.empty())
-      sink_.warn("cancels or changes moves that wait for a dead or full node", {{"partitions", stuck.changed.size()}});
+      sink_.warn("cancelling or changing moves that are waiting for a dead or full node",
+                 {{"partitions", stuck.changed.size()}});
     if (!stuck.changed.empty() || !is_moving_) planned_.clear();
     return std::move(stuck.changed);
   }
@@ -172,7 +173,7 @@ std::string AutoBalancer::find_outage(const MetadataImage& image) const {
     away_count += is_away(state) ? 1 : 0;
     if (const std::optional<std::string>& rack = image.find_broker(id)->rack) is_rack_up[*rack] |= !is_away(state);
   }
-  if (away_count > 0 && away_count * 3 >= nodes_.size()) return "a third of the nodes or more are down";
+  if (away_count > 0 && away_count * 3 >= nodes_.size()) return "at least a third of the nodes are down";
   if (is_rack_up.size() == nodes_.size()) return {};  // each node has a rack to itself
   for (const auto& [rack, is_up] : is_rack_up) {
     if (!is_up) return "all nodes of rack " + std::string(rack) + " are down";

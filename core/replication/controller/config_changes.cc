@@ -106,14 +106,13 @@ ApiError check_cluster_wide(const Operation& operation, const ConfigResource& re
     }
     if (!value && is_required_config(operation, resource, name) && !can_be_unset(operation, name)) {
       if (name == settings::kMinInsyncReplicas.name && operation.node.profile() == SettingProfile::node) {
-        return {ErrorCode::invalid_config,
-                name +
-                    " is in the settings with which the controller was started. To have the default, remove it "
-                    "there, restart the nodes, and unset it then."};
+        return {ErrorCode::invalid_config, name +
+                                               " is set in the controller's startup settings. To use the default, "
+                                               "remove it there, restart the nodes, and then unset it."};
       }
       const auto usual = find_setting(SettingScope::node, name)->default_for(operation.node.profile()).text();
       return {ErrorCode::invalid_config, name + " must have a value for the whole cluster. Set it to " +
-                                             std::string(usual.value_or("")) + " to have the default."};
+                                             std::string(usual.value_or("")) + " to use the default."};
     }
   }
   return {};
@@ -148,7 +147,7 @@ ApiError check_audit_topic(const Operation& operation, const ConfigResource& res
                   keeps(settings::kRetentionBytes, limits::kAuditRetentionSizeMin)))
       continue;
     return {ErrorCode::invalid_config,
-            "The audit log takes only a retention.ms of at least " + std::to_string(limits::kAuditRetentionMsMin) +
+            "The audit log accepts only a retention.ms of at least " + std::to_string(limits::kAuditRetentionMsMin) +
                 ", and retention.bytes of at least " + std::to_string(limits::kAuditRetentionSizeMin) + "."};
   }
   return {};
@@ -251,7 +250,7 @@ ApiError check_resource(const MetadataImage& image, int8_t type, std::string_vie
   const auto invalid = [](std::string message) { return ApiError{ErrorCode::invalid_request, std::move(message)}; };
   switch (static_cast<ConfigResource::Type>(type)) {
     case ConfigResource::Type::topic:
-      if (name.empty()) return invalid("The topic has no name. Defaults for all topics are settings of brokers.");
+      if (name.empty()) return invalid("The topic has no name. Defaults for all topics are broker settings.");
       if (const auto fault = validate_topic_name(name)) {
         return {ErrorCode::invalid_topic_exception,
                 "Topic name is invalid: it " + std::string(topic_name_error_message(*fault)) + "."};
@@ -263,10 +262,10 @@ ApiError check_resource(const MetadataImage& image, int8_t type, std::string_vie
     case ConfigResource::Type::broker: {
       if (name.empty()) return {};
       const auto number = parse_integer<int32_t>(name);
-      if (!number) return invalid("The name of a broker must be its number.");
-      if (*number < 0) return invalid("The number of a broker cannot be negative.");
+      if (!number) return invalid("A broker's name must be its id.");
+      if (*number < 0) return invalid("A broker id cannot be negative.");
       if (image.find_broker(BrokerId(*number)) == nullptr) {
-        return {ErrorCode::broker_id_not_registered, "No broker has the number " + std::string(name) + "."};
+        return {ErrorCode::broker_id_not_registered, "No broker has the id " + std::string(name) + "."};
       }
       return {};
     }
@@ -275,7 +274,7 @@ ApiError check_resource(const MetadataImage& image, int8_t type, std::string_vie
     case ConfigResource::Type::group: return name.empty() ? invalid("A group needs a name.") : ApiError{};
   }
   constexpr int8_t kBrokerLogger = 8;
-  if (type == kBrokerLogger) return invalid("A log level is changed with IncrementalAlterConfigs, at its broker.");
+  if (type == kBrokerLogger) return invalid("To change a log level, send IncrementalAlterConfigs to that broker.");
   return invalid("Unknown resource type " + std::to_string(type) + ".");
 }
 

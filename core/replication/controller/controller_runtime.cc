@@ -101,7 +101,7 @@ void ControllerRuntime::tick(Instant now, Timestamp wall) {
     respond(late, ErrorCode::request_timed_out, "The metadata log did not commit in time.");
   });
   propagating_.expire(now_, [&](const PendingResponse& late) {
-    respond(late, ErrorCode::request_timed_out, "This is done, but a broker does not know it yet.");
+    respond(late, ErrorCode::request_timed_out, "The change was made, but a broker does not know about it yet.");
   });
   announcing_.expire(now_, [&](PendingResponse&& done) { replies_.push_back(std::move(done.reply)); });
 }
@@ -137,7 +137,7 @@ void ControllerRuntime::continue_operations() {
 ControllerRequestId ControllerRuntime::send(ControllerRequest request) {
   const ControllerRequestId id(++last_request_);
   if (queued_.size() + waiting_.size() + propagating_.size() + announcing_.size() >= waiting_max(request)) {
-    replies_.push_back({id, error_response(ErrorCode::request_timed_out, "The controller has too much to do.")});
+    replies_.push_back({id, error_response(ErrorCode::request_timed_out, "The controller is overloaded.")});
     return id;
   }
   const Instant deadline = now_ + timeout_of(request);
@@ -175,7 +175,7 @@ bool ControllerRuntime::accept_plain_heartbeat(const ControllerRequest& request)
 bool ControllerRuntime::step(QueuedRequest& queued) {
   const ControllerRequest& request = queued.request;
   if (!queued.progress.is_continued && now_ >= queued.deadline) {
-    replies_.push_back({queued.id, error_response(ErrorCode::request_timed_out, "The controller has too much to do.")});
+    replies_.push_back({queued.id, error_response(ErrorCode::request_timed_out, "The controller is overloaded.")});
     return true;
   }
   std::optional<ExecutedRequest> done = execute(request, queued.progress);
@@ -396,8 +396,8 @@ std::optional<ControllerRuntime::ExecutedRequest> ControllerRuntime::execute(con
   if (!result.records.empty()) {
     auto end = append(result.records);
     if (!end.ok() && has_written && end.error().error == ErrorCode::not_controller) {
-      return ExecutedRequest{
-          error_response(ErrorCode::request_timed_out, "The controller has changed. A part of this may be done.")};
+      return ExecutedRequest{error_response(ErrorCode::request_timed_out,
+                                            "The controller has changed. Part of the request may have taken effect.")};
     }
     if (!end.ok()) return ExecutedRequest{std::move(end).error()};
   }
@@ -426,7 +426,7 @@ Result<Offset, ControllerResponse> ControllerRuntime::append(const RecordList& r
   if (!appended.ok()) {
     // not_ready: a sync has failed, and the log is being rewritten. In both cases the caller should try again.
     if (appended.error() == LogError::epoch_too_old || appended.error() == LogError::not_ready) {
-      return Failure(error_response(ErrorCode::not_controller, "This node is not the active controller any more."));
+      return Failure(error_response(ErrorCode::not_controller, "This node is no longer the active controller."));
     }
     return Failure(error_response(error_code(appended.error()), text(appended.error().code())));
   }
@@ -643,7 +643,7 @@ void ControllerRuntime::activate() {
   const int16_t level = committed_image_->feature(kMetadataVersion);
   if (level != 0 && (level < kMetadataVersionMin || level > kMetadataVersionLevel)) {
     return fail_with("the metadata log is finalized at metadata.version " + std::to_string(level) +
-                     ", and this program writes " + std::to_string(kMetadataVersionLevel) + " only");
+                     ", but this program writes only " + std::to_string(kMetadataVersionLevel));
   }
   OperationContext operation_context = context();
   operation_context.admin = options_.admin ? &*options_.admin : nullptr;
@@ -652,7 +652,7 @@ void ControllerRuntime::activate() {
     const auto appended = append(missing);
     if (!appended.ok()) {
       if (appended.error().error == ErrorCode::not_controller) return;  // tick() will try again
-      return fail_with("the metadata log takes no records: " + appended.error().message);
+      return fail_with("the metadata log does not accept records: " + appended.error().message);
     }
     options_.admin.reset();  // or a later leadership would bring the password back
   }
@@ -729,13 +729,15 @@ void ControllerRuntime::respond(const PendingResponse& waiting, ErrorCode code, 
 
 // Responds to a request that was executed, but whose commit this node will not see.
 void ControllerRuntime::refuse(const PendingResponse& lost) {
-  if (lost.wrote) return respond(lost, ErrorCode::request_timed_out, "The controller has changed. This may be done.");
-  respond(lost, ErrorCode::not_controller, "This node is not the active controller any more.");
+  if (lost.wrote)
+    return respond(lost, ErrorCode::request_timed_out,
+                   "The controller has changed. The request may have taken effect.");
+  respond(lost, ErrorCode::not_controller, "This node is no longer the active controller.");
 }
 
 void ControllerRuntime::fail_with(std::string why) {
   if (failed_) return;
-  options_.sink->error("cannot follow the metadata log any more", {{"why", why}});
+  options_.sink->error("can no longer follow the metadata log", {{"why", why}});
   failed_ = std::move(why);
   abandon_operations();
   sessions_.end();

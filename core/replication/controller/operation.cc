@@ -131,8 +131,7 @@ ControllerResult perform(const OperationContext& context, const ControllerReques
     operation.records.truncate(0);
     operation.is_unfinished = false;
     result.response = {};
-    refuse(result.response, ErrorCode::policy_violation,
-           "The request asks for more than fits one batch of the metadata log.");
+    refuse(result.response, ErrorCode::policy_violation, "The request is too large for one batch of the metadata log.");
   }
   return end_step(operation, std::move(result));
 }

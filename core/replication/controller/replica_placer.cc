@@ -145,7 +145,7 @@ ApiError ReplicaPlacer::place(int replica_count, std::vector<BrokerId>& replicas
     std::string why = "The target replication factor of " + wanted + " cannot be reached because only " +
                       std::to_string(broker_count_) + " broker(s) ";
     if (has_too_few && cordoned_count_ > 0) {
-      why += "take replicas, and " + std::to_string(cordoned_count_) + " are cordoned (cordoned.log.dirs).";
+      why += "accept replicas, and " + std::to_string(cordoned_count_) + " are cordoned (cordoned.log.dirs).";
     } else {
       why = active_count_ == 0 ? "All brokers are currently fenced." : why + "are registered.";
     }

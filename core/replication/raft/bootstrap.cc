@@ -35,7 +35,7 @@ void Bootstrap::send_requests() {
   }
   if (missing.empty() || context_.now < log_at_) return;
   log_at_ = context_.now + kLogInterval;
-  context_.sink.info("waits for the other voters to bootstrap a cluster", {{"voters", missing}});
+  context_.sink.info("waiting for the other voters to bootstrap a cluster", {{"voters", missing}});
 }
 
 void Bootstrap::send_request(BrokerId node) {

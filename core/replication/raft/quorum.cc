@@ -61,7 +61,7 @@ R& Quorum::transition_to(Arguments&&... arguments) {
   if (const auto* follower = as<raft::Follower>()) last_leader_.high_watermark = follower->leader_high_watermark();
   if (as<raft::Leader>() != nullptr) {
     OTTLA_ASSERT((std::is_same_v<R, Unattached>));
-    context_.sink.info("does not lead the metadata quorum any more", {{"epoch", epoch().value()}});
+    context_.sink.info("no longer leading the metadata quorum", {{"epoch", epoch().value()}});
     last_leader_.id = kNoBroker;
   }
   return role_.emplace<R>(std::forward<Arguments>(arguments)...);
@@ -192,7 +192,7 @@ void Quorum::tick(Instant now, Timestamp wall_time) {
   if (now >= context_.retry_at) context_.retry_at = Instant::never();
   // A partitioned leader would take records that are never committed, and its clients would wait for them.
   if (as<raft::Leader>() != nullptr && !as<raft::Leader>()->has_quorum()) {
-    context_.sink.warn("has lost contact with the majority of the metadata quorum", {{"epoch", epoch().value()}});
+    context_.sink.warn("lost contact with the majority of the metadata quorum", {{"epoch", epoch().value()}});
     step_down();
     context_.election_timer.expire_soon(now);
   }

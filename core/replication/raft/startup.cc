@@ -93,7 +93,7 @@ void Startup::on_files_read(QuorumFilesRead& job) {
   if (log->log_end() < covered || diverges) {
     // The snapshot has everything that the log has lost.
     if (is_own && covered == context_.options.recovery) {
-      sink.warn("starts as the only voter after a forced recovery. Metadata changes from log_end on are lost",
+      sink.warn("starting as the only voter after a forced recovery. Metadata changes from log_end on are lost",
                 {{"recovery", covered.value()}, {"log_end", log->log_end().value()}});
     } else {
       sink.warn("the metadata log ends below its snapshot, and restarts at the snapshot's end",

@@ -42,7 +42,7 @@ Failure<DirectoryError> refuse(const Disk& disk, std::string_view what) {
 }
 
 Failure<DirectoryError> fail(const Disk& disk, const IoError& cause, std::string_view path) {
-  const std::string what = cause == IoError::locked ? "is in use already" : describe(cause, path);
+  const std::string what = cause == IoError::locked ? "is already in use" : describe(cause, path);
   return Failure(DirectoryError{std::string(disk.name()) + ": " + what, cause});
 }
 
@@ -68,8 +68,8 @@ Result<std::optional<MetaProperties>, DirectoryError> read(Disk& disk) {
   for (const DirectoryEntry& entry : *entries) {
     if (counts_as_empty(entry)) continue;
     if (disk.status(entry.name + "/" + std::string(kMetaPropertiesFile)).ok()) {
-      return refuse(disk, "has the data of several nodes (in " + entry.name +
-                              " and others); expects as many nodes (--nodes, --dev), or another directory in log.dirs");
+      return refuse(disk, "holds the data of several nodes (in " + entry.name +
+                              " and others); run as many nodes (--nodes, --dev), or use another directory in log.dirs");
     }
     return refuse(disk, "has no " + std::string(kMetaPropertiesFile) + " but is not empty (it has " + entry.name +
                             "): a new data directory must be empty");
@@ -100,7 +100,7 @@ Result<void, DirectoryError> adopt_moved_folders(std::span<Disk* const> disks, s
     if (moved.empty()) continue;
     for (const LogManifest& log : moved) {
       const std::optional<size_t> to = find_moved_folder(disks, from, log);
-      if (!to.has_value()) return refuse(source.disk, log.partition.text() + " has vanished during the start");
+      if (!to.has_value()) return refuse(source.disk, log.partition.text() + " disappeared during startup");
       if (!log.copies.empty()) {
         return refuse(source.disk, log.partition.text() + " was moved to " + std::string(disks[*to]->name()) +
                                        " after a crash, and only this directory's journal may have its last records. "
@@ -128,10 +128,10 @@ std::string lost_first_directory_text(std::span<Disk* const> disks) {
   for (Disk* disk : disks.subspan(1)) {
     if (!disk->status(folder).ok()) continue;
     return std::string(disk->name()) +
-           ": has the metadata log, which must be in the first data directory: name this one first";
+           ": has the metadata log, which must be in the first data directory: list this one first";
   }
   return std::string(disks.front()->name()) +
-         ": is empty, but this node's other data directories are in use, and the first one has to have the metadata. "
+         ": is empty, but this node's other data directories are in use, and the first one must hold the metadata. "
          "Mount its volume. If its disk is lost, start the node with --join and the address of another node, or "
          "restore a backup. Nothing was changed";
 }
@@ -202,7 +202,7 @@ Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirector
   OpenDirectories open;
   std::optional<std::string> cluster_id = options.cluster_id;
   if (cluster_id.has_value() && !is_cluster_id(*cluster_id))
-    return Failure(DirectoryError{"this cannot be a cluster id: " + *cluster_id, std::nullopt});
+    return Failure(DirectoryError{"this is not a valid cluster id: " + *cluster_id, std::nullopt});
   std::vector<std::optional<MetaProperties>> known;
   open.formatted = true;
   open.recovery = options.recovery;
@@ -225,7 +225,7 @@ Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirector
       return refuse(disk, "belongs to cluster " + found.cluster_id + ", not to " + *cluster_id);
     }
     if (found.founding != open.founding) {
-      return refuse(disk, "belongs to another cluster than the directories before it, although both have the id " +
+      return refuse(disk, "belongs to a different cluster than the directories before it, although both have the id " +
                               found.cluster_id);
     }
     cluster_id = found.cluster_id;
@@ -255,7 +255,7 @@ Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirector
       return fail(disk, started.error(), "");
     }
     if (index > 0 && (*started)->find(metadata_partition()) != nullptr) {
-      return refuse(disk, "has the metadata log, which must be in the first data directory: name this one first");
+      return refuse(disk, "has the metadata log, which must be in the first data directory: list this one first");
     }
     open.directories.push_back({.logs = std::move(*started), .id = {}});
   }

@@ -100,9 +100,8 @@ void ImageApplier::continue_applying() {
   if (!to_apply_.empty()) return;
   for (auto& [directory, lost] : missing_directories_) {
     if (std::exchange(lost.is_logged, true)) continue;
-    sink_.warn(
-        "a data directory is missing. Its partitions are replicated again from other nodes, where these have them",
-        {{"directory", directory.text()}, {"partitions", lost.partition_count}, {"first", lost.first}});
+    sink_.warn("a data directory is missing. Its partitions are replicated again from other nodes that have them",
+               {{"directory", directory.text()}, {"partitions", lost.partition_count}, {"first", lost.first}});
   }
 }
 

@@ -54,8 +54,8 @@ class IsrChangeLog {
   static constexpr Duration kInterval = Duration::from_s(10);
   static constexpr size_t kLinesMax = 10;
   // Indexed by IsrUpdate::Cause.
-  static constexpr std::string_view kReasons[] = {"it has caught up", "it lags for replica.lag.time.max.ms",
-                                                  "it makes no progress for ottla.replica.stall.timeout.ms",
+  static constexpr std::string_view kReasons[] = {"it has caught up", "it has lagged for replica.lag.time.max.ms",
+                                                  "it has made no progress for ottla.replica.stall.timeout.ms",
                                                   kRemovedByController};
 
   LogSink& sink_;

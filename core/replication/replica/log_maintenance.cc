@@ -201,7 +201,7 @@ std::string_view LogMaintenance::catch_up(Replica& replica, Instant now, Timesta
   if (is_behind && (compacts || replica.is_leader())) return "the high watermark";
 
   if (compacts && !compactor.is_idle()) return "the compactor";
-  if (!enforce_retention(replica, now, wall)) return "the retention";
+  if (!enforce_retention(replica, now, wall)) return "retention";
   // The check brings the log start and the high watermark to the followers without delay.
   (void)replica.request_leadership_check();
   const bool is_done =

@@ -112,7 +112,7 @@ void ReplicaRepair::keep_damaged_folders(const Replica& replica) {
     const auto kept =
         directory.logs->folders().keep_damaged(replica.partition(), replica.topic_id(), replica.leader_epoch());
     if (!kept.has_value()) continue;
-    sink_.warn("keeps a damaged replica, because the new leader may lack its records",
+    sink_.warn("keeping a damaged replica, because the new leader may lack its records",
                {{"partition", replica.partition().text()}, {"folder", *kept}});
   }
 }
@@ -197,7 +197,7 @@ void ReplicaRepair::handle_lost_tail(Replica& replica, Truncated& truncated, con
     awaited = Awaited::none;
   if (replica.as_leader()->seek_successor(replica.log(), awaited)) return;
   if (is_late) {
-    sink_.warn("leads with a log that its recovery has truncated. Records from log_end on may be missing",
+    sink_.warn("leading with a log that was truncated during recovery. Records from log_end on may be missing",
                {{"partition", replica.partition().text()}, {"log_end", replica.log_end().value()}});
   }
   replica.log().durability.set_complete();
@@ -514,7 +514,8 @@ void ReplicaRepair::note_loss(size_t directory, std::string file) {
   const std::string what =
       is_truncation ? "the leader lacks " + offsets + ", which a folder keeps for seven days"
       : is_unverified
-          ? offsets + " are not as they were: deleted keys or aborted records may be back, or offsets may differ"
+          ? offsets +
+                " could not be restored exactly: deleted keys or aborted records may be back, or offsets may differ"
           : "no replica had " + offsets + " intact";
   DamageReport report{line.substr(0, first), DamageState::lost,
                       what + "; the report is " + std::string(disk.name()) + "/" + file};
@@ -550,7 +551,7 @@ std::vector<DamageReport> ReplicaRepair::reports(size_t directory) {
     const Replica* replica = directory_of(number) == directory ? table_.find(number) : nullptr;
     if (replica == nullptr || !replica->awaits_successor() || all.size() >= kDamageReportsMax) continue;
     all.push_back({replica->partition().text(), DamageState::damaged,
-                   "its recovery has truncated it at offset " + std::to_string(replica->log().log_end().value()) +
+                   "recovery truncated it at offset " + std::to_string(replica->log().log_end().value()) +
                        ", and it serves nothing while another replica may have more"});
   }
   for (const auto& [number, diverged] : diverged_) {

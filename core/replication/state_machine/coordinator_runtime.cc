@@ -151,7 +151,7 @@ void CoordinatorRuntime::load_step() {
 void CoordinatorRuntime::on_read_error(LogError error) {
   constexpr int kReportedFailureCount = 10;
   if (error != LogError::io && error != LogError::not_ready) return failed(error);
-  options_.sink->warn("cannot read a coordinator's log, and tries again",
+  options_.sink->warn("cannot read a coordinator's log; retrying",
                       {{"log", options_.name}, {"why", text(error.code())}});
   next_read_ = now_ + Duration::from_s(1);
   if (++failed_read_count_ >= kReportedFailureCount) failure_ = text(error.code());
@@ -219,7 +219,7 @@ void CoordinatorRuntime::replay(const ReplayedRecord& record) {
   timeline_->advance(record.offset);
   if (shard_->replay(record)) return;
   if (unknown_count_++ == 0) {
-    options_.sink->warn("ignores records of an unknown kind",
+    options_.sink->warn("ignoring records of an unknown kind",
                         {{"log", options_.name}, {"offset", record.offset.value()}});
   }
 }
@@ -355,7 +355,7 @@ bool CoordinatorRuntime::flush() {
 void CoordinatorRuntime::roll_back_failed_append() {
   if (!failed_append_) return;
   const FailedAppend append = *std::exchange(failed_append_, std::nullopt);
-  options_.sink->warn("rolls back a batch that the log refused",
+  options_.sink->warn("rolling back a batch that the log refused",
                       {{"log", options_.name}, {"offset", append.from.value()}, {"why", error_name(append.reason)}});
   if (append.reason == ErrorCode::not_coordinator) return unload(append.reason);
   if (append.reason == ErrorCode::coordinator_load_in_progress) {

@@ -28,7 +28,7 @@ std::string explain_no_leader(const LabWorld& world, const std::string& name, co
       std::ranges::any_of(electable, [&](BrokerId node) { return world.state(node) == NodeState::running; });
   if (one_runs) return name + " has no leader at this moment: the controller is about to elect one.";
   return name + " has no leader: only " + listed_nodes(world, electable, "and") +
-         (electable.size() == 1 ? ", is" : ", are") + " sure to have every acknowledged record.";
+         (electable.size() == 1 ? ", is" : ", are") + " guaranteed to have every acknowledged record.";
 }
 
 // Empty unless a full disk keeps the leader, which runs, from taking records.
@@ -98,12 +98,12 @@ std::string explain_writer(LabWorld& world, const LabWriter& writer) {
   const auto& records = writer.records();
   const auto waits = std::ranges::find_if(records, [](const auto& record) { return !record.completed.has_value(); });
   if (waits == records.end()) {
-    return writer.name() + " waits for nothing: it has a response for each of its " + std::to_string(records.size()) +
-           " records.";
+    return writer.name() + " is not waiting for anything: it has a response for each of its " +
+           std::to_string(records.size()) + " records.";
   }
   const std::string value = writer.value(static_cast<size_t>(waits - records.begin()));
   const int acks = writer.options().producer.acks;
-  std::string text = writer.name() + " waits for \"" + value +
+  std::string text = writer.name() + " is waiting for \"" + value +
                      "\" with acks=" + (acks < 0 ? std::string("all") : std::to_string(acks)) + ". ";
   const TopicImage* topic = world.image()->find_topic(waits->partition.topic);
   if (topic == nullptr) return text + "Its topic was deleted.";
@@ -114,14 +114,14 @@ std::string explain_writer(LabWorld& world, const LabWriter& writer) {
     if (found == stored.end()) {
       if (const std::string full = explain_full_disk(world, waits->partition, image.leader); !full.empty())
         return text + full;
-      return text + "It has not reached the leader yet, which is " + node_name(image.leader) + ".";
+      return text + "It has not yet reached the leader, " + node_name(image.leader) + ".";
     }
     text += "The leader has it at offset " + std::to_string(found->offset.value());
     const Replica* replica = BrokerView(world.machine(image.leader).broker()).replica(waits->partition);
     if (acks > 0 || (replica != nullptr && replica->high_watermark() > found->offset)) {
       return text + ", and the response is in flight.";
     }
-    text += ", and acknowledges it when the high watermark is above that. ";
+    text += ", and will acknowledge it when the high watermark passes that offset. ";
   }
   return text + explain_partition(world, waits->partition, image);
 }
@@ -139,8 +139,8 @@ std::string explain_absence(const LabWorld& world, const LabMember& member, cons
   const std::vector<std::string> known = group.members();
   const bool is_evicted = std::ranges::find(known, member.name()) == known.end();
   if (is_evicted) return "the group has removed it";
-  return "the group still counts it as a member, and waits for it until its session of " + for_ms(world.session()) +
-         " times out";
+  return "the group still counts it as a member, and will wait until its " + for_ms(world.session()) +
+         " session times out";
 }
 
 }  // namespace
@@ -149,12 +149,12 @@ std::string explain_member(LabWorld& world, const LabMember& member, const Group
   const std::string& name = member.name();
   const std::string since = for_ms(world.now() - member.since()) + " ago";
   switch (member.state()) {
-    case State::not_started: return name + " begins with the first run.";
+    case State::not_started: return name + " starts with the first run.";
     case State::killed: return name + " was killed " + since + ", and " + explain_absence(world, member, group) + ".";
     case State::has_left: return name + " left the group " + since + ".";
     case State::paused:
-      return name + " is paused since " + for_ms(member.since()) + ", and " + explain_absence(world, member, group) +
-             ".";
+      return name + " has been paused since t = " + for_ms(member.since()) + ", and " +
+             explain_absence(world, member, group) + ".";
     case State::running: break;
   }
   if (std::string work = member.activity(); !work.empty()) return work;
@@ -170,7 +170,7 @@ std::string explain_member(LabWorld& world, const LabMember& member, const Group
     }
     return name + " has no partition yet: the group is about to assign them.";
   }
-  std::string text = name + " has read all available records of";
+  std::string text = name + " has read all available records from";
   for (size_t i = 0; i < own.size(); ++i) text += (i == 0 ? " " : i + 1 == own.size() ? " and " : ", ") + own[i].text();
   text += ".";
   for (const TopicPartition& partition : own) {
@@ -187,10 +187,10 @@ std::string explain_group(LabWorld& world, const GroupHistory& group) {
     const GroupHistory::Ownership ownership = group.ownership(partition);
     if (!text.empty()) text += "\n";
     if (owner != nullptr) {
-      text += owner->name() + " reads " + partition.text() + " since " + for_ms(ownership.since) + ".";
+      text += owner->name() + " has been reading " + partition.text() + " since t = " + for_ms(ownership.since) + ".";
       continue;
     }
-    text += "Nobody reads " + partition.text() + " since " + for_ms(ownership.since);
+    text += partition.text() + " has had no consumer since t = " + for_ms(ownership.since);
     const LabMember* before = ownership.before;
     if (before == nullptr || before->state() == State::running) {
       text += ": the group is about to assign it.";

@@ -26,13 +26,14 @@ LabResult<Reply> dispatch(Lab& lab, const auto& entries, std::string_view line) 
     names.emplace_back(entry.name);
   }
   return Failure(LabError{ErrorCode::invalid_argument,
-                          "there is no \"" + step.command() + "\" here; there is " + join_list(names)});
+                          "there is no command \"" + step.command() + "\"; the commands are " + join_list(names)});
 }
 
 // A workload runs in a world of its own, so the lab's other steps and tables would describe an empty cluster.
 LabError workload_has_only_events() {
   return {ErrorCode::invalid_argument,
-          "a workload's run has ended, and only its events can be listed; for steps, start a simulation without one"};
+          "a workload's run has ended, and only its events can be listed; to run steps, start a simulation without a "
+          "workload"};
 }
 
 }  // namespace
@@ -115,7 +116,7 @@ LabResult<std::unique_ptr<Lab>> Lab::rewind(Duration to) const {
   if (workload_run_) return Failure(workload_has_only_events());
   if (to < Duration() || to > now()) {
     return Failure(LabError{ErrorCode::invalid_argument, "a simulation can only rewind to the past: from 0 to " +
-                                                             Step::text_of(now()) + " ms; to go on, run"});
+                                                             Step::text_of(now()) + " ms; to go forward, use run"});
   }
   return replay(options_, to);
 }
@@ -144,7 +145,7 @@ BrokerId Lab::node(Step& step) {
     step.reject("topic " + topic + " has no leader at this moment", ErrorCode::leader_not_available);
     return BrokerId(1);
   }
-  const std::string word = step.word("the number of a node");
+  const std::string word = step.word("a node number");
   const size_t count = world_.node_count();
   for (size_t i = 1; i <= count; ++i) {
     if (word == std::to_string(i)) return BrokerId(static_cast<int32_t>(i));
@@ -176,7 +177,7 @@ LabWriter* Lab::writer(Step& step) {
     if (writer.name() == word) return &writer;
     names.push_back(writer.name());
   }
-  step.reject("there is no writer " + word + (names.empty() ? "" : "; there is " + join_list(names)));
+  step.reject("there is no writer " + word + (names.empty() ? "" : "; available: " + join_list(names)));
   return nullptr;
 }
 
@@ -192,7 +193,7 @@ GroupHistory* Lab::group(Step& step, const std::string& name) {
     names.push_back(group.group());
   }
   step.reject("there is no group " + name +
-              (names.empty() ? std::string("; a reader makes one") : "; there is " + join_list(names)));
+              (names.empty() ? std::string("; a reader creates one") : "; available: " + join_list(names)));
   return nullptr;
 }
 
@@ -202,8 +203,9 @@ TransactionHistory* Lab::transaction(Step& step, const std::string& id) {
     if (transaction.id() == id) return &transaction;
     names.push_back(transaction.id());
   }
-  step.reject("there is no transactional id " + id +
-              (names.empty() ? std::string("; a worker with exactly_once has one") : "; there is " + join_list(names)));
+  step.reject(
+      "there is no transactional id " + id +
+      (names.empty() ? std::string("; a worker with exactly_once has one") : "; available: " + join_list(names)));
   return nullptr;
 }
 
@@ -381,13 +383,13 @@ LabResult<std::string> Lab::change(Step& step, LabMember& member, LabWorld::Node
                                                  : runs || is_paused;
   const std::string before = state == NodeState::killed ? step.text("before", "") : "";
   if (member.state() == LabMember::State::not_started) {
-    step.reject(member.name() + " begins with the first run");
+    step.reject(member.name() + " starts with the first run");
   } else if (!before.empty() && !member.has_step(before)) {
     step.reject("before expects a step of a worker: read, write or commit");
   } else if (!fits) {
     step.reject(member.name() + (runs        ? " runs"
                                  : is_paused ? " is paused"
-                                             : " does not run"),
+                                             : " is not running"),
                 ErrorCode::invalid_state);
   }
   OTTLA_TRY_DONE(record_step(step));
@@ -448,7 +450,7 @@ LabResult<std::string> Lab::stop(Step& step) {
   if (LabMember* target = member(step.peek_word())) {
     (void)step.word("a client");
     if (target->state() != LabMember::State::running)
-      step.reject(target->name() + " does not run", ErrorCode::invalid_state);
+      step.reject(target->name() + " is not running", ErrorCode::invalid_state);
     OTTLA_TRY_DONE(record_step(step));
     target->leave();
     sample_histories();
@@ -683,9 +685,9 @@ LabResult<std::string> Lab::run_workload(Step& step) {
   if (run_workload == nullptr) {
     std::vector<std::string> names;
     for (const Workload& known : all_workloads()) names.emplace_back(known.name);
-    step.reject("there is no workload " + workload.name + "; there is " + join_list(names));
+    step.reject("there is no workload " + workload.name + "; available: " + join_list(names));
   }
-  if (!options_.settings.empty()) step.reject("a workload takes no settings, because its seed draws them");
+  if (!options_.settings.empty()) step.reject("a workload takes no settings, because they are derived from its seed");
   OTTLA_TRY_DONE(step.end());
   OTTLA_ASSERT(run_workload != nullptr);
   const RunOutcome outcome = run_workload(

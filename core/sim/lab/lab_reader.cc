@@ -87,7 +87,7 @@ std::string LabReader::activity() const {
   if (pending_.empty()) return {};
   const ProcessedRecord& work = pending_.front();
   return name() + " is processing \"" + work.value + "\" from " + work.partition.text() + ", and takes " +
-         Step::text_of(processing_time_) + " ms for each record.";
+         Step::text_of(processing_time_) + " ms per record.";
 }
 
 }  // namespace ottla::sim

@@ -206,7 +206,7 @@ std::string LabWorker::activity() const {
   const std::string what =
       "\"" + process.pending.front().value + "\"" +
       (process.pending.size() > 1 ? " and " + std::to_string(process.pending.size() - 1) + " more" : std::string());
-  const char* const doing = process.next == Phase::write ? " has read " : " has written what it makes of ";
+  const char* const doing = process.next == Phase::write ? " has read " : " has written its output for ";
   return name() + doing + what + (process.next == Phase::write ? "." : ", and is about to commit that.");
 }
 

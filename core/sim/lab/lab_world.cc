@@ -46,7 +46,7 @@ LabResult<> LabWorld::start() {
     if (!world_.machine(i).start()) return Failure(LabError{ErrorCode::bad_setting, world_.machine(i).start_error()});
   }
   if (wait([this] { return is_one_cluster(); })) return {};
-  return Failure(LabError{ErrorCode::timed_out, "with these settings the nodes do not become a cluster"});
+  return Failure(LabError{ErrorCode::timed_out, "with these settings the nodes do not form a cluster"});
 }
 
 bool LabWorld::is_one_cluster() {
@@ -84,24 +84,24 @@ LabResult<> LabWorld::change(BrokerId node, NodeState next) {
   const bool is_dead = state.state == NodeState::killed || state.state == NodeState::lost_power;
   switch (next) {
     case NodeState::running:
-      if (state.state == NodeState::running) return reject("runs already");
+      if (state.state == NodeState::running) return reject("is already running");
       if (state.state == NodeState::paused) {
         host.resume();
       } else if (!host.start()) {
-        return Failure(LabError{ErrorCode::invalid_state, "the node does not start: " + host.start_error()});
+        return Failure(LabError{ErrorCode::invalid_state, "the node failed to start: " + host.start_error()});
       }
       break;
     case NodeState::paused:
-      if (is_dead) return reject("does not run, so it cannot be paused; restart it first");
-      if (state.state == next) return reject("is paused already");
+      if (is_dead) return reject("is not running, so it cannot be paused; restart it first");
+      if (state.state == next) return reject("is already paused");
       host.pause(kUntilResumed);
       break;
     case NodeState::killed:
-      if (is_dead) return reject("does not run already");
+      if (is_dead) return reject("is already stopped");
       host.kill();
       break;
     case NodeState::lost_power:
-      if (is_dead) return reject("does not run already");
+      if (is_dead) return reject("is already stopped");
       host.cut_power();
       for (SimClient& client : world_.clients()) client.drop_connections_to(host);
       break;
@@ -158,7 +158,7 @@ const PartitionImage* LabWorld::find(Step& step, const TopicPartition& partition
       return true;
     });
     step.reject("there is no topic " + partition.topic + "; " +
-                    (names.empty() ? std::string("create one first") : "there is " + join_list(names)),
+                    (names.empty() ? std::string("create one first") : "available: " + join_list(names)),
                 ErrorCode::unknown_topic_or_partition);
     return nullptr;
   }

@@ -49,7 +49,7 @@ std::optional<std::string> Step::optional_word() {
 Duration Step::ms_word() {
   const std::string given = word("milliseconds");
   const auto time = parse_ms(given);
-  if (!time) reject("expects milliseconds from 0 on, with up to three digits behind the point, not " + given);
+  if (!time) reject("expects a non-negative number of milliseconds, with up to three decimal places, not " + given);
   return time.value_or(Duration());
 }
 
@@ -95,7 +95,7 @@ Duration Step::ms(const char* name, Duration default_value) {
   const auto given = take(name);
   if (!given) return default_value;
   if (const auto value = parse_ms(*given)) return *value;
-  reject(std::string(name) + " expects milliseconds from 0 on, with up to three digits behind the point, not " +
+  reject(std::string(name) + " expects a non-negative number of milliseconds, with up to three decimal places, not " +
          *given);
   return default_value;
 }
@@ -132,7 +132,7 @@ LabResult<> Step::end() {
   if (!error_ && next_word_ < words_.size()) reject("does not expect " + words_[next_word_]);
   if (!error_ && !named_.empty()) {
     reject("there is no " + named_.begin()->first + " here" +
-           (known_.empty() ? std::string() : "; it knows " + join_list(known_)));
+           (known_.empty() ? std::string() : "; it accepts " + join_list(known_)));
   }
   if (error_) return Failure(*error_);
   return {};

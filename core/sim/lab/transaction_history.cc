@@ -77,7 +77,7 @@ std::string TransactionHistory::explain() {
   const TransactionPtr transaction = find();
   if (transaction == nullptr) return id_ + " has had no transaction yet.";
   std::string explanation = "The transaction of " + id_ + " is " + text(transaction->status) + ".";
-  if (transaction->status == TransactionStatus::empty) explanation = id_ + " has begun no transaction yet.";
+  if (transaction->status == TransactionStatus::empty) explanation = id_ + " has not begun a transaction yet.";
   for (const auto& [partition, state] : last_) {
     if (state.first < Offset(0)) continue;
     explanation += " In " + TopicPartition{target_, partition}.text() + " it begins at " +

@@ -57,7 +57,7 @@ std::string_view text(LogError::Code code) {
 std::string_view text(FormatError error) {
   switch (error) {
     case FormatError::too_short: return "too short";
-    case FormatError::size_mismatch: return "size does not fit its content";
+    case FormatError::size_mismatch: return "size does not match its content";
     case FormatError::too_large: return "too large";
     case FormatError::bad_version: return "unknown version";
     case FormatError::bad_checksum: return "checksum does not match";

@@ -13,15 +13,15 @@ class ErrorCode(enum.IntEnum):
     'UNKNOWN_TOPIC_OR_PARTITION'
     """
 
-    # The node failed in a way that has no code; its log says more.
+    # The node hit an error that has no code; see its log.
     UNKNOWN_SERVER_ERROR = -1
     # No error.
     NONE = 0
-    # The offset lies before the log start or after the end; the consumer's reset policy decides what next.
+    # The offset is before the log start or after the log end; the consumer's reset policy decides what happens next.
     OFFSET_OUT_OF_RANGE = 1
-    # A batch failed its checksum or breaks the format; it may have been damaged on the way.
+    # A batch failed its checksum or is malformed; it may have been corrupted in transit.
     CORRUPT_MESSAGE = 2
-    # This node does not know the topic or partition, perhaps not yet.
+    # This node does not know the topic or partition, or does not know it yet.
     UNKNOWN_TOPIC_OR_PARTITION = 3
     # A fetch asked for an impossible number of bytes.
     INVALID_FETCH_SIZE = 4
@@ -41,13 +41,13 @@ class ErrorCode(enum.IntEnum):
     STALE_CONTROLLER_EPOCH = 11
     # The metadata of a committed offset is longer than offset.metadata.max.bytes.
     OFFSET_METADATA_TOO_LARGE = 12
-    # The connection broke before the response came; the request may have taken effect.
+    # The connection broke before the response arrived; the request may have taken effect.
     NETWORK_EXCEPTION = 13
-    # The coordinator has taken over and is still reading its partition.
+    # The coordinator has taken over and is still loading its partition.
     COORDINATOR_LOAD_IN_PROGRESS = 14
-    # No coordinator serves this key now; find it again.
+    # No coordinator is available for this key; look it up again.
     COORDINATOR_NOT_AVAILABLE = 15
-    # Another node coordinates this key; find it again.
+    # Another node is the coordinator for this key; look it up again.
     NOT_COORDINATOR = 16
     # The topic name is not legal, or clients may not use it.
     INVALID_TOPIC_EXCEPTION = 17
@@ -65,31 +65,31 @@ class ErrorCode(enum.IntEnum):
     INCONSISTENT_GROUP_PROTOCOL = 23
     # The group id is empty or not allowed here.
     INVALID_GROUP_ID = 24
-    # The group does not know this member; it must join again.
+    # The group does not know this member; it must rejoin.
     UNKNOWN_MEMBER_ID = 25
-    # The session timeout lies outside what the node allows.
+    # The session timeout is outside the range that the node allows.
     INVALID_SESSION_TIMEOUT = 26
-    # The group is being rebalanced; the member must join again before it goes on.
+    # The group is rebalancing; the member must rejoin before it continues.
     REBALANCE_IN_PROGRESS = 27
     # The offset commit is too large to be stored.
     INVALID_COMMIT_OFFSET_SIZE = 28
-    # The principal may not do this to the topic.
+    # The principal is not authorized to do this to the topic.
     TOPIC_AUTHORIZATION_FAILED = 29
-    # The principal may not do this to the group.
+    # The principal is not authorized to do this to the group.
     GROUP_AUTHORIZATION_FAILED = 30
-    # The principal may not do this to the cluster.
+    # The principal is not authorized to do this to the cluster.
     CLUSTER_AUTHORIZATION_FAILED = 31
-    # A record's timestamp is further from now than the topic allows.
+    # A record's timestamp is further from the current time than the topic allows.
     INVALID_TIMESTAMP = 32
     # The listener does not offer this SASL mechanism.
     UNSUPPORTED_SASL_MECHANISM = 33
-    # The request does not belong at this point of the authentication.
+    # The request is not valid at this stage of authentication.
     ILLEGAL_SASL_STATE = 34
     # The node does not support this version of the request.
     UNSUPPORTED_VERSION = 35
-    # A topic with this name exists already.
+    # A topic with this name already exists.
     TOPIC_ALREADY_EXISTS = 36
-    # The number of partitions is not positive, or smaller than it already is.
+    # The number of partitions is not positive, or is below the current number.
     INVALID_PARTITIONS = 37
     # The replication factor is not positive, or larger than the number of brokers.
     INVALID_REPLICATION_FACTOR = 38
@@ -97,9 +97,9 @@ class ErrorCode(enum.IntEnum):
     INVALID_REPLICA_ASSIGNMENT = 39
     # A setting does not exist or its value is not allowed.
     INVALID_CONFIG = 40
-    # This node is not the active controller; find it again.
+    # This node is not the active controller; look it up again.
     NOT_CONTROLLER = 41
-    # The request contradicts itself or breaks the protocol.
+    # The request is inconsistent or violates the protocol.
     INVALID_REQUEST = 42
     # The log's record format does not support the request.
     UNSUPPORTED_FOR_MESSAGE_FORMAT = 43
@@ -113,7 +113,7 @@ class ErrorCode(enum.IntEnum):
     INVALID_PRODUCER_EPOCH = 47
     # The transaction is not in a state that allows this step.
     INVALID_TXN_STATE = 48
-    # The transactional id has expired, or has another producer id now.
+    # The transactional id has expired, or now has a different producer id.
     INVALID_PRODUCER_ID_MAPPING = 49
     # The transaction timeout is above transaction.max.timeout.ms.
     INVALID_TRANSACTION_TIMEOUT = 50
@@ -121,13 +121,13 @@ class ErrorCode(enum.IntEnum):
     CONCURRENT_TRANSACTIONS = 51
     # The markers come from a transaction coordinator that was replaced.
     TRANSACTION_COORDINATOR_FENCED = 52
-    # The principal may not use this transactional id.
+    # The principal is not authorized to use this transactional id.
     TRANSACTIONAL_ID_AUTHORIZATION_FAILED = 53
     # The node has no authorizer, so it has no ACLs.
     SECURITY_DISABLED = 54
     # This part was not attempted, because another part of the request failed.
     OPERATION_NOT_ATTEMPTED = 55
-    # The replica is damaged, or its disk is full or has failed; ottla cluster says which.
+    # The replica is damaged, or its disk is full or has failed; ottla cluster shows which.
     KAFKA_STORAGE_ERROR = 56
     # The node has no such data directory.
     LOG_DIR_NOT_FOUND = 57
@@ -145,11 +145,11 @@ class ErrorCode(enum.IntEnum):
     DELEGATION_TOKEN_OWNER_MISMATCH = 63
     # Connections that authenticated in this way cannot get delegation tokens.
     DELEGATION_TOKEN_REQUEST_NOT_ALLOWED = 64
-    # The principal may not do this to the token.
+    # The principal is not authorized to do this to the token.
     DELEGATION_TOKEN_AUTHORIZATION_FAILED = 65
     # The delegation token has expired.
     DELEGATION_TOKEN_EXPIRED = 66
-    # Principals of this type are not understood here.
+    # Principals of this type are not supported.
     INVALID_PRINCIPAL_TYPE = 67
     # The group still has members.
     NON_EMPTY_GROUP = 68
@@ -163,21 +163,21 @@ class ErrorCode(enum.IntEnum):
     LISTENER_NOT_FOUND = 72
     # delete.topic.enable is false.
     TOPIC_DELETION_DISABLED = 73
-    # The request names an older leader epoch than the node's.
+    # The request has an older leader epoch than the node's.
     FENCED_LEADER_EPOCH = 74
     # The request has a newer leader epoch than the node knows.
     UNKNOWN_LEADER_EPOCH = 75
-    # The version of the request cannot carry this compression.
+    # This version of the request does not support this compression type.
     UNSUPPORTED_COMPRESSION_TYPE = 76
     # The broker has registered again since it sent this.
     STALE_BROKER_EPOCH = 77
     # A new leader does not yet know how far its log is committed.
     OFFSET_NOT_AVAILABLE = 78
-    # Join again with the member id that came with this error.
+    # Rejoin with the member id that came with this error.
     MEMBER_ID_REQUIRED = 79
     # The preferred leader is not up, or not in sync.
     PREFERRED_LEADER_NOT_AVAILABLE = 80
-    # The group has as many members as it may have.
+    # The group has reached its maximum size.
     GROUP_MAX_SIZE_REACHED = 81
     # Another member has taken over this group.instance.id.
     FENCED_INSTANCE_ID = 82
@@ -189,7 +189,7 @@ class ErrorCode(enum.IntEnum):
     NO_REASSIGNMENT_IN_PROGRESS = 85
     # The group still reads the topic, so its offsets cannot be deleted.
     GROUP_SUBSCRIBED_TO_TOPIC = 86
-    # A record breaks a rule of the topic or of the format.
+    # A record violates a rule of the topic or of the record format.
     INVALID_RECORD = 87
     # An offset commit is waiting for its transaction to end.
     UNSTABLE_OFFSET_COMMIT = 88
@@ -205,7 +205,7 @@ class ErrorCode(enum.IntEnum):
     UNACCEPTABLE_CREDENTIAL = 93
     # Sender and receiver do not agree on the voters.
     INCONSISTENT_VOTER_SET = 94
-    # The feature level does not exist or may not be reached from here.
+    # The feature level does not exist, or cannot be reached from the current level.
     INVALID_UPDATE_VERSION = 95
     # The controller could not finalize the feature level.
     FEATURE_UPDATE_FAILED = 96
@@ -213,9 +213,9 @@ class ErrorCode(enum.IntEnum):
     PRINCIPAL_DESERIALIZATION_FAILURE = 97
     # The leader no longer has this snapshot.
     SNAPSHOT_NOT_FOUND = 98
-    # The byte position lies outside the snapshot.
+    # The byte position is outside the snapshot.
     POSITION_OUT_OF_RANGE = 99
-    # This node does not know the topic id, perhaps not yet.
+    # This node does not know the topic id, or does not know it yet.
     UNKNOWN_TOPIC_ID = 100
     # A live broker already has this id.
     DUPLICATE_BROKER_REGISTRATION = 101
@@ -225,17 +225,17 @@ class ErrorCode(enum.IntEnum):
     INCONSISTENT_TOPIC_ID = 103
     # The request was meant for another cluster.
     INCONSISTENT_CLUSTER_ID = 104
-    # The coordinator knows no such transactional id.
+    # The coordinator does not know this transactional id.
     TRANSACTIONAL_ID_NOT_FOUND = 105
     # A fetch session mixes topic ids with topic names; start a new one.
     FETCH_SESSION_TOPIC_ID_ERROR = 106
     # A replica proposed for the ISR is fenced or shutting down.
     INELIGIBLE_REPLICA = 107
-    # The change was made, and it gave the partition another leader.
+    # The change was made, and it gave the partition a new leader.
     NEW_LEADER_ELECTED = 108
     # The offset is no longer on a local disk.
     OFFSET_MOVED_TO_TIERED_STORAGE = 109
-    # The member's epoch is not the group's; the member revokes its partitions and rejoins.
+    # The member's epoch does not match the group's; the member must revoke its partitions and rejoin.
     FENCED_MEMBER_EPOCH = 110
     # Another member still holds this group.instance.id.
     UNRELEASED_INSTANCE_ID = 111
@@ -245,15 +245,15 @@ class ErrorCode(enum.IntEnum):
     STALE_MEMBER_EPOCH = 113
     # The request asked a controller listener for brokers, or the other way round.
     MISMATCHED_ENDPOINT_TYPE = 114
-    # Endpoints of this type are not known.
+    # This endpoint type is not supported.
     UNSUPPORTED_ENDPOINT_TYPE = 115
     # There is no controller with this id.
     UNKNOWN_CONTROLLER_ID = 116
-    # The client pushes metrics for a subscription that has changed.
+    # The client pushed metrics for a subscription that has changed.
     UNKNOWN_SUBSCRIPTION_ID = 117
     # The pushed metrics exceed telemetry.max.bytes.
     TELEMETRY_TOO_LARGE = 118
-    # The controller does not accept the broker as it describes itself.
+    # The controller rejected the broker's registration as invalid.
     INVALID_REGISTRATION = 119
     # The transaction cannot be completed, only aborted.
     TRANSACTION_ABORTABLE = 120
@@ -273,19 +273,19 @@ class ErrorCode(enum.IntEnum):
     VOTER_NOT_FOUND = 127
     # The subscription's regular expression cannot be compiled.
     INVALID_REGULAR_EXPRESSION = 128
-    # The client's metadata is useless now; start again from the bootstrap servers.
+    # The client's metadata is no longer usable; start again from the bootstrap servers.
     REBOOTSTRAP_REQUIRED = 129
-    # The streams topology contradicts itself.
+    # The streams topology is inconsistent.
     STREAMS_INVALID_TOPOLOGY = 130
-    # The streams topology's epoch is not a legal one.
+    # The streams topology's epoch is invalid.
     STREAMS_INVALID_TOPOLOGY_EPOCH = 131
     # The streams group has moved on to a newer topology.
     STREAMS_TOPOLOGY_FENCED = 132
-    # The node holds as many share sessions as it may.
+    # The node has reached its limit of share sessions.
     SHARE_SESSION_LIMIT_REACHED = 133
     # The group could not be deleted; the response's error message says why.
     GROUP_DELETION_FAILED = 134
-    # The description of the streams topology was not taken; the response's error message says why.
+    # The description of the streams topology was not accepted; the response's error message says why.
     STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED = 135
     # No controller with this id is registered.
     CONTROLLER_ID_NOT_REGISTERED = 136
@@ -295,29 +295,29 @@ class ErrorCode(enum.IntEnum):
     TIMED_OUT = -102
     # The object was closed before or during the call.
     CLOSED = -103
-    # A bounded queue of this process is full; take results from it, then try again.
+    # A bounded queue in this process is full; take results from it, then try again.
     QUEUE_FULL = -104
-    # An argument of the call is not valid.
+    # An argument is not valid.
     INVALID_ARGUMENT = -105
     # The call is not possible in this state, such as a commit without a transaction.
     INVALID_STATE = -106
-    # There is no setting with this name; the text has the nearest name.
+    # There is no setting with this name; the message suggests the nearest name.
     UNKNOWN_SETTING = -107
-    # A setting's value cannot be read or lies outside its bounds.
+    # A setting's value cannot be parsed or is out of range.
     BAD_SETTING = -108
-    # Kafka has this setting, but Ottla would not honour its value; the text says why.
+    # Kafka has this setting, but Ottla would not honour its value; the message says why.
     UNSUPPORTED_SETTING = -109
-    # The bytes do not have the format that they should have.
+    # The bytes are not in the expected format.
     MALFORMED = -110
     # The file or directory does not exist.
     NO_SUCH_FILE = -111
     # The system reported an error on a read, a write or a sync.
     DISK_FAILED = -112
-    # The disk with the data is full.
+    # The data disk is full.
     DISK_FULL = -113
     # Another process holds the data directory.
     DIRECTORY_IN_USE = -114
-    # Another process listens on the address.
+    # Another process is listening on the address.
     ADDRESS_IN_USE = -115
     # The system has no thread, file descriptor or memory left for this; try again later.
     OUT_OF_RESOURCES = -116

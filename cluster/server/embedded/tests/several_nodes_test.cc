@@ -164,7 +164,7 @@ TEST(SeveralNodes, find_their_data_again) {
   options.node_count = 2;
   EXPECT_THAT(error_of(options), HasSubstr("holds the data of at least 3 nodes"));
   options.node_count = 1;
-  EXPECT_THAT(error_of(options), HasSubstr("has the data of several nodes"));
+  EXPECT_THAT(error_of(options), HasSubstr("holds the data of several nodes"));
   options.node_count = 4;
   EXPECT_EQ(error_of(options), "");
   options.node_count = 3;

@@ -59,7 +59,7 @@ TEST(DescribeCluster, lists_controllers_at_a_controllers_listener) {
   broker.send(request, 1);
   response = broker.response<wire::DescribeClusterResponse>();
   EXPECT_EQ(response.error_code, static_cast<int16_t>(ErrorCode::mismatched_endpoint_type));
-  EXPECT_EQ(response.error_message->view(), "This port is the controller's, not one for clients. Ask at here:9092.");
+  EXPECT_EQ(response.error_message->view(), "This port is for controllers, not for clients. Use here:9092.");
 }
 
 TEST(DescribeCluster, refuses_to_list_controllers_at_a_clients_listener) {

@@ -102,23 +102,23 @@ TEST_F(Requests, add_and_remove_voters) {
   EXPECT_EQ(remove(voter(3)), ErrorCode::none);
   EXPECT_EQ(voters().count(), 3U);
   EXPECT_EQ(remove(voter(3)), ErrorCode::voter_not_found);
-  EXPECT_THAT(why, HasSubstr("Voters are node 1 with the directory " + voter(0).directory.text()));
+  EXPECT_THAT(why, HasSubstr("The voters are node 1 with the directory " + voter(0).directory.text()));
 }
 
 TEST_F(Requests, explain_why_a_voter_is_refused) {
   begin(4, 3);
   EXPECT_EQ(add(voter(3), "another"), ErrorCode::inconsistent_cluster_id);
-  EXPECT_EQ(why, "The request is for the cluster another, and this is a-cluster.");
+  EXPECT_EQ(why, "The request is for cluster another, but this is a-cluster.");
   EXPECT_EQ(add({.id = BrokerId(4), .directory = {}}), ErrorCode::invalid_request);
   EXPECT_EQ(waited, Duration());
   Voter wrong = voter(3);
   wrong.directory.bytes[9] = 9;
   EXPECT_EQ(add(wrong), ErrorCode::request_timed_out);
-  EXPECT_EQ(why, "Node 4 has another directory: " + voter(3).directory.text() + ".");
+  EXPECT_EQ(why, "Node 4 has a different directory: " + voter(3).directory.text() + ".");
   EXPECT_EQ(waited.ms(), 5'000) << "it may just have lost its connection";
   wrong.id = BrokerId(9);
   EXPECT_EQ(add(wrong), ErrorCode::request_timed_out);
-  EXPECT_THAT(why, HasSubstr("does not follow the leader"));
+  EXPECT_THAT(why, HasSubstr("is not following the quorum's leader"));
   wrong = voter(1);
   wrong.directory.bytes[9] = 9;
   EXPECT_EQ(add(wrong), ErrorCode::duplicate_voter);
@@ -128,7 +128,7 @@ TEST_F(Requests, explain_why_a_voter_is_refused) {
 TEST_F(Requests, note_a_second_voter) {
   begin(2, 1);
   EXPECT_EQ(add(voter(1)), ErrorCode::request_timed_out);
-  EXPECT_THAT(why, HasSubstr("Node 2 is noted, and votes as soon as a third node can."));
+  EXPECT_THAT(why, HasSubstr("Node 2 is registered as a future voter, and becomes one as soon as a third node can."));
   EXPECT_EQ(voters().count(), 1U);
   EXPECT_EQ(remove(voter(0)), ErrorCode::invalid_request);
   EXPECT_EQ(why, "Node 1 is the only voter. Add others before you remove it.");

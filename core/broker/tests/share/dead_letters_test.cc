@@ -199,7 +199,7 @@ TEST_F(DeadLetterAclTest, records_are_copied_only_if_the_owner_may_read_them) {
   host.pass(Duration::from_s(2));
   EXPECT_EQ(host.fetch("dlq.eve", false).high_watermark, 0) << "eve got a record";
   EXPECT_EQ(host.progress().ottla_dead_letter_problem.view(),
-            "User:eve has turned on the dead letters, and needs READ on the topic a");
+            "User:eve enabled dead letters, and needs READ on the topic a");
   allow(AclOperation::read, ResourceType::topic, "a");
   host.pass(Duration::from_s(2));
   EXPECT_EQ(host.fetch("dlq.eve", false).high_watermark, 1);

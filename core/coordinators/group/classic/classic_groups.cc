@@ -268,7 +268,7 @@ void ClassicGroups::rejoin(ClassicGroup& group, const wire::JoinGroupRequest& re
     return send_join_response(group, member, std::move(reply), *group.leader, false);
   }
   update_member(member, request, std::move(reply));
-  rebalance_or_complete(group, "a member rejoins");
+  rebalance_or_complete(group, "a member rejoined");
 }
 
 // Whether a cooperative member had to revoke partitions and has not rejoined since. Only its rejoin starts the
@@ -300,7 +300,7 @@ void ClassicGroups::replace_static_member(ClassicGroup& group, const wire::JoinG
     return prepare_rebalance(group, "a static member changed its protocol");
   }
 
-  if (has_unrevoked) return prepare_rebalance(group, "a static member rejoined that had partitions to revoke");
+  if (has_unrevoked) return prepare_rebalance(group, "a static member with partitions to revoke rejoined");
 
   // Only the member's id changes, so no rebalance is needed.
   reply = std::move(member.awaiting_join);
@@ -333,7 +333,7 @@ void ClassicGroups::add_member(ClassicGroup& group, const wire::JoinGroupRequest
   if (group.state == ClassicGroupState::preparing_rebalance && group.is_initial_rebalance)
     group.new_member_added = true;
   group.add(std::move(member), request.protocol_type.view());
-  rebalance_or_complete(group, "a member joins");
+  rebalance_or_complete(group, "a member joined");
 }
 
 // A JoinGroup of the member may be waiting already. The client has given up on it, probably with its connection, so it
@@ -393,7 +393,7 @@ void ClassicGroups::prepare_rebalance(ClassicGroup& group, std::string_view reas
   group.is_initial_rebalance = group.state == ClassicGroupState::empty;
   group.state = ClassicGroupState::preparing_rebalance;
   group.since = wall_;
-  context_.sink->debug("begins a rebalance",
+  context_.sink->debug("starting a rebalance",
                        {{"group", group.id()}, {"generation", group.generation}, {"why", reason}});
   if (!group.is_initial_rebalance) {
     group.join_deadline = now_ + group.rebalance_timeout();
@@ -678,7 +678,7 @@ void ClassicGroups::check_timeouts(ClassicGroup& group) {
     }
     expired.push_back(id);
     member_expired = true;
-    context_.sink->debug("removes a member whose session timed out", {{"group", group.id()}, {"member", id}});
+    context_.sink->debug("removing a member whose session timed out", {{"group", group.id()}, {"member", id}});
     fail_member_requests(member, {}, ErrorCode::unknown_member_id);  // if it is still alive, it rejoins
   }
   for (const std::string& id : expired) group.remove(id);

@@ -62,7 +62,7 @@ GroupError ConsumerGroups::validate_request(const Request& request, const GroupR
     const auto pattern = Pattern::compile(request.subscribed_topic_regex->view(), kPatternBounds);
     if (!pattern.ok()) {
       return {ErrorCode::invalid_regular_expression,
-              "SubscribedTopicRegex is not a regular expression: " + pattern.error().text + "."};
+              "SubscribedTopicRegex is not a valid regular expression: " + pattern.error().text + "."};
     }
   }
   if (request.member_epoch == 0) {

@@ -263,7 +263,7 @@ bool CommittedOffsets::expire(OffsetKey& from, const OffsetUsage& use, Timestamp
   });
   writer_.budget().spend(static_cast<int64_t>(count / 4 + 2 * keys_to_delete.size()));
   if (keys_to_delete.empty()) return true;
-  context_.sink->debug("removes expired offsets", {{"group", group}, {"count", keys_to_delete.size()}});
+  context_.sink->debug("removing expired offsets", {{"group", group}, {"count", keys_to_delete.size()}});
   return remove_all(keys_to_delete);
 }
 

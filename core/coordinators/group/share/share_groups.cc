@@ -110,7 +110,7 @@ GroupError ShareGroups::check_group_id(std::string_view group, const GroupError&
     return {ErrorCode::unsupported_version, "Share groups need share.version 1. Run `ottla upgrade finalize`."};
   if (group.empty() || group.size() > limits::kShareGroupIdSizeMax) {
     return {ErrorCode::invalid_group_id,
-            "The id of a share group must have 1 to " + std::to_string(limits::kShareGroupIdSizeMax) + " bytes."};
+            "The id of a share group must be 1 to " + std::to_string(limits::kShareGroupIdSizeMax) + " bytes long."};
   }
   return conflict;
 }
@@ -119,8 +119,8 @@ GroupError ShareGroups::check_group_id(std::string_view group, const GroupError&
 GroupError ShareGroups::check_room(std::string_view group, const std::set<std::string_view>& topics,
                                    const Reply& client) const {
   const auto full = [](size_t limit, const char* what) {
-    return GroupError{ErrorCode::group_max_size_reached, "A coordinator keeps at most " + std::to_string(limit) + what +
-                                                             ". Delete the share groups that nobody needs."};
+    return GroupError{ErrorCode::group_max_size_reached,
+                      "A coordinator keeps at most " + std::to_string(limit) + what + ". Delete unused share groups."};
   };
   if (!has(group) && hard_state_.groups.size() >= limits::kShareGroupsMax)
     return full(limits::kShareGroupsMax, " share groups");

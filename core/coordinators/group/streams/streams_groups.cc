@@ -132,7 +132,8 @@ GroupError StreamsGroups::validate_request(const Request& request) const {
   if (std::max(request.process_id.or_empty().size(), host_size) > limits::kGroupStringSizeMax)
     return GroupError::invalid("ProcessId or the host of UserEndpoint is too long.");
   if (request.client_tags.or_empty().size() > limits::kStreamsClientTagsMax)
-    return GroupError::invalid("A member may have " + std::to_string(limits::kStreamsClientTagsMax) + " ClientTags.");
+    return GroupError::invalid("A member may have at most " + std::to_string(limits::kStreamsClientTagsMax) +
+                               " ClientTags.");
   const bool joins = request.member_epoch == 0;
   for (const auto* lists : {&request.active_tasks, &request.standby_tasks, &request.warmup_tasks}) {
     if (joins && (lists->is_null() || !lists->or_empty().empty()))
@@ -146,7 +147,7 @@ GroupError StreamsGroups::validate_request(const Request& request) const {
   for (const Request::Subtopology& part : request.topology->subtopologies) {
     if (part.source_topic_regex.empty()) continue;
     return GroupError::invalid(
-        "A streams group cannot find its source topics by a regular expression. Name them, or set "
+        "A streams group cannot find its source topics by regular expression. List them by name, or set "
         "group.protocol=classic.");
   }
   return {};
@@ -170,7 +171,7 @@ GroupError StreamsGroups::admit(const Request& request, const GroupReply& client
   // A member with a stale topology learns the group's topics from its responses.
   if (sent.epoch < topology->epoch) return authorize_topics(*topology, client);
   return GroupError::invalid(
-      "The group runs another topology. Stop all its members first, or use another application.id.");
+      "The group is running a different topology. Stop all its members first, or use another application.id.");
 }
 
 GroupError StreamsGroups::apply_request(const Request& request, MemberUpdate& update) {
@@ -268,16 +269,15 @@ std::vector<StreamsStatus> StreamsGroups::statuses(const MemberUpdate& update, c
   if (now_ < soft.delayed_until)
     all.push_back({Code::assignment_delayed, "Assignment delayed due to the configured initial rebalance delay."});
   if (update.member.topology_epoch < soft.topology->epoch) {
-    all.push_back({Code::stale_topology, "The member's topology has the epoch " +
-                                             std::to_string(update.member.topology_epoch) + ", and the group's has " +
+    all.push_back({Code::stale_topology, "The member's topology has epoch " +
+                                             std::to_string(update.member.topology_epoch) + ", but the group's has " +
                                              std::to_string(soft.topology->epoch) + "."});
   }
   if (soft.configured.problem) all.push_back(*soft.configured.problem);
   if (!soft.configured.missing.empty() && !soft.creation_refusal.empty())
     all.back().detail.append(". ").append(soft.creation_refusal);
   if (soft.shutdown_requester)
-    all.push_back(
-        {Code::shutdown_application, "The member " + *soft.shutdown_requester + " asks all members to stop."});
+    all.push_back({Code::shutdown_application, "Member " + *soft.shutdown_requester + " asked all members to stop."});
   return all;
 }
 

@@ -155,8 +155,8 @@ ConfiguredTopology count_tasks(const Topology& topology, const TopologyInputs& i
     }
   }
   if (total <= limits::kStreamsTasksMax) return configured;
-  return incorrectly_partitioned("The partitions of the topics make " + std::to_string(total) +
-                                 " tasks. A group may have " + std::to_string(limits::kStreamsTasksMax) + ".");
+  return incorrectly_partitioned("The topics' partitions result in " + std::to_string(total) +
+                                 " tasks. A group may have at most " + std::to_string(limits::kStreamsTasksMax) + ".");
 }
 
 ConfiguredTopology check_internal_topics(const Topology& topology, ConfiguredTopology configured,
@@ -228,13 +228,13 @@ bool is_too_large(const Topology& topology) {
 std::optional<std::string> validate_topology(const Topology& topology) {
   if (topology.epoch < 0) return "The epoch of a topology cannot be negative.";
   if (is_too_large(topology)) {
-    return "A topology may have " + std::to_string(limits::kSubtopologiesMax) + " subtopologies, which may name " +
-           std::to_string(limits::kTopologyTopicsMax) + " topics with " + std::to_string(limits::kTopologyConfigsMax) +
-           " settings together.";
+    return "A topology may have at most " + std::to_string(limits::kSubtopologiesMax) +
+           " subtopologies, which may name " + std::to_string(limits::kTopologyTopicsMax) + " topics with " +
+           std::to_string(limits::kTopologyConfigsMax) + " settings in total.";
   }
   for (const std::string_view name : topology.topics()) {
-    if (validate_topic_name(name)) return quoted(name) + " is not a valid name for a topic.";
-    if (is_internal_topic(name)) return "A topology cannot use the cluster's own topic " + std::string(name) + ".";
+    if (validate_topic_name(name)) return quoted(name) + " is not a valid topic name.";
+    if (is_internal_topic(name)) return "A topology cannot use the internal topic " + std::string(name) + ".";
   }
   std::set<std::string_view> inputs;
   for (const Subtopology& part : topology.subtopologies) {

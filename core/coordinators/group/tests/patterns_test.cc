@@ -155,7 +155,7 @@ TEST(ConsumerPattern, an_invalid_expression_is_refused_with_the_reason) {
   GroupFixture fixture;
   Consumer a(fixture, "a", {}, {}, "topic-(");
   EXPECT_EQ(a.join(), ErrorCode::invalid_regular_expression);
-  EXPECT_EQ(a.message(), "SubscribedTopicRegex is not a regular expression: a group is not closed, at 6.");
+  EXPECT_EQ(a.message(), "SubscribedTopicRegex is not a valid regular expression: a group is not closed, at 6.");
   EXPECT_EQ(fixture.groups().hard_state().dump(), "");
   Consumer bomb(fixture, "b", {}, {}, "((a{1000}){1000}){1000}");
   EXPECT_EQ(bomb.join(), ErrorCode::invalid_regular_expression);

@@ -46,7 +46,7 @@ TEST(Topology, problems_name_their_topics) {
   EXPECT_EQ(problem_of(topology, {{"left", 8}, {"right", 3}, {"log", 4}}),
             "2 The internal topic log has 4 partitions, but the topology needs 3.");
   EXPECT_EQ(problem_of(topology, {{"left", 20'000}, {"right", 1}}),
-            "2 The partitions of the topics make 20001 tasks. A group may have 20000.");
+            "2 The topics' partitions result in 20001 tasks. A group may have at most 20000.");
   topology.subtopologies[1].repartition_sources[0].partition_count = 5;
   EXPECT_EQ(problem_of(topology, {{"left", 8}, {"right", 3}}),
             "2 The topics keyed and right must have the same number of partitions, but have 5 and 3.");
@@ -75,10 +75,10 @@ TEST(Topology, invalid_ones_are_refused_with_the_reason) {
       {{.id = "2", .sources = {"left"}}, "read twice"},
       {{.id = "2", .sources = {"t", "t"}}, "read twice"},
       {{.id = "2", .repartition_sources = {{"r", 1, 0, KeyValues(limits::kTopologyConfigsMax + 1)}}},
-       "settings together"},
+       "settings in total"},
       {{.id = "2"}, "reads no topic"},
-      {{.id = "2", .sources = {"a b"}}, "not a valid name"},
-      {{.id = "2", .sources = {"t"}, .changelogs = {{"__consumer_offsets"}}}, "cluster's own topic"},
+      {{.id = "2", .sources = {"a b"}}, "not a valid topic name"},
+      {{.id = "2", .sources = {"t"}, .changelogs = {{"__consumer_offsets"}}}, "internal topic"},
       {{.id = "2", .sources = {"t"}, .changelogs = {{"c", 1}}}, "It must be 0"},
       {{.id = "2", .repartition_sources = {{"r", -1}}}, "negative"},
       {{.id = "2", .repartition_sources = {{"r"}}}, "no source topic leads to it"},

@@ -104,7 +104,7 @@ TEST(Pattern, error_texts_name_the_mistake_and_its_place) {
   EXPECT_EQ(compile_error("a**"), "a repetition is repeated, at 2");
   EXPECT_EQ(compile_error("a{2}{3}"), "a repetition is repeated, at 4");
   EXPECT_EQ(compile_error("a{1001}"), "a repetition of more than 1000 times, at 7");
-  EXPECT_EQ(compile_error("a{3,2}"), "a repetition's least count is above its greatest, at 6");
+  EXPECT_EQ(compile_error("a{3,2}"), "a repetition's minimum is above its maximum, at 6");
   EXPECT_EQ(compile_error("[a"), "a class is not closed, at 0");
   EXPECT_EQ(compile_error("[z-a]"), "a range goes backwards, at 4");
   EXPECT_EQ(compile_error("[a-\\d]"), "a range ends with a class, at 5");
@@ -113,7 +113,7 @@ TEST(Pattern, error_texts_name_the_mistake_and_its_place) {
   EXPECT_EQ(compile_error("\\y"), "there is no such escape, at 1");
   EXPECT_EQ(compile_error("(a)\\1"), "back references are not supported, at 5");
   EXPECT_EQ(compile_error("\\p{Greek}"),
-            "the Unicode class is none of Any, L, Latin, Ll, Lu, N, Nd, P, Pc and Pd, at 2");
+            "the Unicode class is not one of Any, L, Latin, Ll, Lu, N, Nd, P, Pc and Pd, at 2");
   EXPECT_EQ(compile_error("(?=a)"), "there is no such group or flag, at 2");
   EXPECT_EQ(compile_error("(?<!a)"), "a group has no valid name, at 3");
   EXPECT_EQ(compile_error("\\x{110000}"), "\\x is not followed by the code of a character, at 10");

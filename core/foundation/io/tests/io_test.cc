@@ -25,7 +25,7 @@ TEST(IoError, is_compared_by_its_code_and_described_with_path_and_number) {
   EXPECT_TRUE(error != IoError::io);
   EXPECT_FALSE(error == IoError(IoError::no_space));
   EXPECT_EQ(describe(error, "t-0/0.log"), "write t-0/0.log: no space left (errno 28)");
-  EXPECT_EQ(describe(IoError(IoError::locked, IoOperation::lock), ""), "lock .: in use already");
+  EXPECT_EQ(describe(IoError(IoError::locked, IoOperation::lock), ""), "lock .: already in use");
 }
 
 TEST(Paths, cannot_leave_the_data_directory) {

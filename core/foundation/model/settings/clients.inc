@@ -8,37 +8,37 @@ admin("bootstrap.servers", list, "", "Brokers that the client contacts first, ea
 admin("bootstrap.controllers", list, "", "Controllers that the client contacts instead of brokers.")
     .refused("requests for controllers go through a broker"),
 clients("bootstrap.resolve.timeout.ms", int64, "0",
-        "How long the client tries to resolve the names of bootstrap servers; 0: one attempt.").at_least(0),
+        "How long the client tries to resolve the names of bootstrap servers; 0 means one attempt.").at_least(0),
 clients("client.dns.lookup", string, "use_all_dns_ips", "How the client uses a name that has several addresses.")
     .one_of("use_all_dns_ips resolve_canonical_bootstrap_servers_only")
-    .only("use_all_dns_ips", "it serves Kerberos, which is not built"),
+    .only("use_all_dns_ips", "it is for Kerberos, which is not implemented"),
 clients("client.id", string, "", "The client's name in logs, metrics and quotas.").built(),
 producer_and_consumer("client.rack", string, "", "The client's rack, named as in broker.rack.").built(),
 clients("metadata.max.age.ms", int64, "300000", "Age at which the client fetches metadata again.").at_least(0).built(),
 clients("metadata.recovery.strategy", string, "rebootstrap",
-        "What the client does when no known broker responds: start again from the bootstrap servers, or go on trying.")
+        "What the client does when no known broker responds: start again from the bootstrap servers, or keep trying.")
     .one_of_ignore_case("rebootstrap none"),
 clients("metadata.recovery.rebootstrap.trigger.ms", int64, "300000",
         "How long the client goes without metadata before it starts again from the bootstrap servers.").at_least(0),
 clients("metadata.cluster.check.enable", boolean, "true",
         "Lets brokers refuse the client when it expects another cluster."),
-clients("send.buffer.bytes", int32, "131072", "Send buffer of a connection; -1 leaves it to the system.").at_least(-1),
+clients("send.buffer.bytes", int32, "131072", "Send buffer of a connection; -1 uses the system default.").at_least(-1),
 consumer_and_admin("receive.buffer.bytes", int32, "65536",
-                   "Receive buffer of a connection; -1 leaves it to the system.").at_least(-1),
-producer("receive.buffer.bytes", int32, "32768", "Receive buffer of a connection; -1 leaves it to the system.")
+                   "Receive buffer of a connection; -1 uses the system default.").at_least(-1),
+producer("receive.buffer.bytes", int32, "32768", "Receive buffer of a connection; -1 uses the system default.")
     .at_least(-1),
-clients("reconnect.backoff.ms", int64, "50", "Pause before the first attempt to reconnect to a broker.")
+clients("reconnect.backoff.ms", int64, "50", "Delay before the first attempt to reconnect to a broker.")
     .at_least(0).built(),
-clients("reconnect.backoff.max.ms", int64, "1000", "Longest pause between attempts to reconnect to a broker.")
+clients("reconnect.backoff.max.ms", int64, "1000", "Maximum delay between attempts to reconnect to a broker.")
     .at_least(0).built(),
-clients("retry.backoff.ms", int64, "100", "Pause before the first retry of a failed request.").at_least(0).built(),
-clients("retry.backoff.max.ms", int64, "1000", "Longest pause between retries of a failed request.").at_least(0),
+clients("retry.backoff.ms", int64, "100", "Delay before the first retry of a failed request.").at_least(0).built(),
+clients("retry.backoff.max.ms", int64, "1000", "Maximum delay between retries of a failed request.").at_least(0),
 clients("request.timeout.ms", int32, "30000", "How long the client waits for a response.").at_least(0).built(),
-consumer_and_admin("default.api.timeout.ms", int32, "60000", "Timeout of calls that do not set one.")
+consumer_and_admin("default.api.timeout.ms", int32, "60000", "Timeout for calls that do not set one.")
     .at_least(0),
 producer_and_consumer("connections.max.idle.ms", int64, "540000",
-                      "Time without requests after which a connection is closed."),
-admin("connections.max.idle.ms", int64, "300000", "Time without requests after which a connection is closed."),
+                      "Idle time after which a connection is closed."),
+admin("connections.max.idle.ms", int64, "300000", "Idle time after which a connection is closed."),
 producer_and_admin("retries", int32, kUnlimited, "Maximum number of retries of a request, within its timeout.")
     .at_least(0).built(),
 producer_and_consumer("enable.metrics.push", boolean, "true", "Sends the metrics that the cluster asks for.")
@@ -49,16 +49,18 @@ producer_and_consumer("interceptor.classes", list, "", "Classes that see every r
 
 // The schema registry, by the names of Confluent's serializers.
 producer_and_consumer("schema.registry.url", string, nullptr,
-                      "URLs of the schema registry, separated by commas. Without it, the cluster names its own.").built(),
+                      "URLs of the schema registry, separated by commas. Defaults to the registry that the cluster "
+                      "advertises.").built(),
 producer_and_consumer("basic.auth.user.info", password, nullptr, "USER:PASSWORD for the schema registry.").built(),
 producer_and_consumer("basic.auth.credentials.source", string, "URL",
                       "With SASL_INHERIT, any schema registry gets the credentials of sasl.jaas.config. Otherwise only the "
                       "cluster's own does.").one_of("URL USER_INFO SASL_INHERIT").built(),
 producer_and_consumer("bearer.auth.token", password, nullptr, "A bearer token for the schema registry.").built(),
 producer_and_consumer("schema.registry.ssl.truststore.location", string, nullptr,
-                      "A PEM file with the certificates that vouch for the schema registry. Without it, those that vouch "
-                      "for the brokers do.").built(),
+                      "A PEM file with the certificates to trust for the schema registry. Defaults to those trusted "
+                      "for the brokers.").built(),
 producer("auto.register.schemas", boolean, "true",
-         "Lets a typed topic in Python register its schema. Otherwise the subject must have that schema already.").built(),
+         "Lets a typed topic in Python register its schema. Otherwise the subject must already have that schema.")
+    .built(),
 producer("use.latest.version", boolean, "false",
          "Makes a typed topic in Python write with the latest version of its subject, and register nothing.").built(),

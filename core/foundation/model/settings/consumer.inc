@@ -1,25 +1,26 @@
 // Settings of consumers alone.
 
 consumer("group.id", string, nullptr, "The group the consumer belongs to.")
-    .no_effect("a group belongs to one consumer, not to the connection; name it when you open the consumer"),
+    .no_effect("a group belongs to one consumer, not to the connection; pass it when you open the consumer"),
 consumer("group.instance.id", string, nullptr,
          "A fixed name for this member, so that the group does not rebalance when the member restarts.")
     .follows(setting_validators::kNotEmpty).built(),
 consumer("group.protocol", string, "classic", "Protocol by which members of the group share partitions.")
     .one_of_ignore_case("classic consumer")
-    .ours("consumer", "a rebalance stops nobody; brokers and groups that know only the classic protocol get that").built(),
+    .ours("consumer", "a rebalance does not pause the group; the client falls back to the classic protocol if the "
+                      "broker or the group supports only that").built(),
 consumer("group.remote.assignor", string, nullptr,
          "Name of the coordinator's assignor to use, with group.protocol=consumer."),
 consumer("partition.assignment.strategy", list,
          "org.apache.kafka.clients.consumer.RangeAssignor,org.apache.kafka.clients.consumer.CooperativeStickyAssignor",
-         "Assignors for a classic group, in the order of preference.")
+         "Assignors for a classic group, in order of preference.")
     .one_of("range roundrobin sticky cooperative-sticky org.apache.kafka.clients.consumer.RangeAssignor "
             "org.apache.kafka.clients.consumer.RoundRobinAssignor org.apache.kafka.clients.consumer.StickyAssignor "
             "org.apache.kafka.clients.consumer.CooperativeStickyAssignor")
     .only("range roundrobin cooperative-sticky org.apache.kafka.clients.consumer.RangeAssignor "
           "org.apache.kafka.clients.consumer.RoundRobinAssignor "
           "org.apache.kafka.clients.consumer.CooperativeStickyAssignor",
-          "cooperative-sticky has taken the place of sticky")
+          "cooperative-sticky replaces sticky")
     .built(),
 consumer("session.timeout.ms", int32, "45000",
          "Time without a heartbeat after which a classic group removes the member.").at_least(1)
@@ -29,13 +30,14 @@ consumer("heartbeat.interval.ms", int32, "3000", "Time between heartbeats to a c
 consumer("max.poll.interval.ms", int32, "300000", "Time without a poll after which the member leaves the group.")
     .at_least(1).built(),
 consumer("max.poll.records", int32, "500", "Maximum number of records that a poll returns.").at_least(1)
-    .ours(nullptr, "a consumer in C gets all that one fetch has brought of a partition; Python's poll() returns 500").built(),
-consumer("enable.auto.commit", boolean, "true", "Commits the offsets of polled records regularly.").built(),
+    .ours(nullptr, "a consumer in C gets everything that one fetch returned for a partition; Python's poll() returns "
+                   "500").built(),
+consumer("enable.auto.commit", boolean, "true", "Commits the offsets of polled records periodically.").built(),
 consumer("auto.commit.interval.ms", int32, "5000", "Time between automatic commits.").at_least(0).built(),
 consumer("auto.offset.reset", string, "latest",
          "Where the consumer starts without a committed offset; by_duration goes back by a span of time.")
     .follows(setting_validators::kOffsetReset)
-    .ours("earliest", "a new group reads everything that is there").built(),
+    .ours("earliest", "a new group reads all existing records").built(),
 consumer("isolation.level", string, "read_uncommitted",
          "Whether the consumer sees records of open and aborted transactions.")
     .one_of("read_committed read_uncommitted")
@@ -43,14 +45,15 @@ consumer("isolation.level", string, "read_uncommitted",
     .built(),
 consumer("allow.auto.create.topics", boolean, "true",
          "Lets the broker create a topic that the consumer subscribes to."),
-consumer("exclude.internal.topics", boolean, "true", "Excludes internal topics from subscriptions by expression."),
+consumer("exclude.internal.topics", boolean, "true", "Excludes internal topics from pattern subscriptions."),
 consumer("fetch.min.bytes", int32, "1", "Number of bytes that a broker waits for before it responds.")
     .at_least(0).built(),
-consumer("fetch.max.bytes", int32, "52428800", "Maximum number of bytes of a response.").at_least(0).built(),
-consumer("fetch.max.wait.ms", int32, "500", "How long a broker waits for fetch.min.bytes at most.").at_least(0).built(),
-consumer("max.partition.fetch.bytes", int32, "1048576", "Maximum number of bytes of one partition in a response.")
+consumer("fetch.max.bytes", int32, "52428800", "Maximum size of a fetch response.").at_least(0).built(),
+consumer("fetch.max.wait.ms", int32, "500", "Maximum time that a broker waits for fetch.min.bytes.")
     .at_least(0).built(),
-consumer("check.crcs", boolean, "true", "Compares the checksums of records that arrive.").built(),
+consumer("max.partition.fetch.bytes", int32, "1048576", "Maximum bytes per partition in a fetch response.")
+    .at_least(0).built(),
+consumer("check.crcs", boolean, "true", "Verifies the checksums of fetched records.").built(),
 consumer("key.deserializer", class_name, kRequired, "A class that decodes keys.")
     .ours(nullptr, "records are bytes, which the program itself decodes")
     .no_effect("records are bytes, which the program itself decodes"),
@@ -64,4 +67,4 @@ consumer("share.acknowledgement.mode", string, "implicit", "How records of a sha
     .one_of_ignore_case("implicit explicit").no_effect("a queue has auto_ack instead"),
 consumer("share.acquire.mode", string, "batch_optimized",
          "How many records of a share group the consumer takes at once.")
-    .one_of_ignore_case("batch_optimized record_limit").no_effect("a worker always has an exact limit of jobs"),
+    .one_of_ignore_case("batch_optimized record_limit").no_effect("a worker always has an exact job limit"),

@@ -25,12 +25,12 @@ group("share.heartbeat.interval.ms", int32, "5000", "Time between heartbeats of 
 group("share.record.lock.duration.ms", int32, "30000", "How long a delivered record is held for its consumer.")
     .at_least(1000).falls_back_to("group.share.record.lock.duration.ms")
     .limited_by("group.share.min.record.lock.duration.ms", "group.share.max.record.lock.duration.ms"),
-group("share.delivery.count.limit", int32, "5", "Number of deliveries after which the group gives a record up.")
+group("share.delivery.count.limit", int32, "5", "Number of deliveries after which the group gives up on a record.")
     .at_least(2)
     .falls_back_to("group.share.delivery.count.limit")
     .limited_by("group.share.min.delivery.count.limit", "group.share.max.delivery.count.limit"),
 group("share.partition.max.record.locks", int32, "2000",
-      "Maximum number of delivered records of a partition that are not finished.").at_least(100)
+      "Maximum number of delivered but unfinished records per partition.").at_least(100)
     .falls_back_to("group.share.partition.max.record.locks")
     .limited_by("group.share.min.partition.max.record.locks", "group.share.max.partition.max.record.locks"),
 group("share.auto.offset.reset", string, "latest", "Where a share group starts to read.")
@@ -38,13 +38,13 @@ group("share.auto.offset.reset", string, "latest", "Where a share group starts t
 group("share.isolation.level", string, "read_uncommitted", "Whether a share group sees records of open transactions.")
     .one_of("read_committed read_uncommitted"),
 group("share.renew.acknowledge.enable", boolean, "true",
-      "Lets members of a share group extend the time for which they hold a record."),
+      "Lets members of a share group extend their lock on a record."),
 group("share.assignment.interval.ms", int32, "1000", "Minimum time between two assignments.").at_least(0)
     .falls_back_to("group.share.assignment.interval.ms").no_effect(kShareAssignment)
     .limited_by("group.share.min.assignment.interval.ms", "group.share.max.assignment.interval.ms"),
 group("share.assignor.offload.enable", boolean, "true", "Computes assignments on other threads.")
     .falls_back_to("group.share.assignor.offload.enable").no_effect(kShareAssignment),
-group("errors.deadletterqueue.topic.name", string, "", "Topic for records that a share group gives up.")
+group("errors.deadletterqueue.topic.name", string, "", "Topic for records that a share group gives up on.")
     .follows(setting_validators::kDeadLetterTopic),
 group("errors.deadletterqueue.copy.record.enable", boolean, "false",
       "Copies undelivered records to their topic, instead of only their positions."),
@@ -70,14 +70,14 @@ group("streams.assignment.interval.ms", int32, "1000", "Minimum time between two
 group("streams.assignor.offload.enable", boolean, "true", "Computes assignments on other threads.")
     .falls_back_to("group.streams.assignor.offload.enable").no_effect(kOneLoop),
 group("streams.task.offset.interval.ms", int32, "60000",
-      "Time between reports of members about the offsets of their tasks.")
+      "How often members report the offsets of their tasks.")
     .at_least(1).falls_back_to("group.streams.task.offset.interval.ms").no_effect(kNoWarmupTasks)
     .limited_by("group.streams.min.task.offset.interval.ms", ""),
 group("streams.num.warmup.replicas", int32, "2", "Number of warm-up replicas that catch up before tasks move to them.")
     .at_least(0)
     .falls_back_to("group.streams.num.warmup.replicas").no_effect(kNoWarmupTasks)
     .limited_by("", "group.streams.max.warmup.replicas"),
-group("streams.rack.aware.assignment.tags", list, "", "Tags of members; standby tasks are spread over their values.")
+group("streams.rack.aware.assignment.tags", list, "", "Member tags; standby tasks are spread over their values.")
     .follows(setting_validators::kDistinct).falls_back_to("group.streams.rack.aware.assignment.tags")
     .no_effect(kOneTaskAssignor),
 group("streams.acceptable.recovery.lag", int64, "10000", "Lag below which a replica of a task counts as caught up.")

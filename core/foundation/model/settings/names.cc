@@ -18,16 +18,16 @@ struct FormerName {
 };
 
 constexpr FormerName kFormerNames[] = {
-    {"zookeeper.", "there is no ZooKeeper; the quorum is named by controller.quorum.voters"},
+    {"zookeeper.", "there is no ZooKeeper; the quorum is configured with controller.quorum.voters"},
     {"confluent.", "it belongs to another product"},
-    {"rsm.config.", "tiered storage is not built; data is on local disks only"},
-    {"rlmm.config.", "tiered storage is not built; data is on local disks only"},
-    {"config.providers.", "no Java class is loaded; the program ottla resolves ${env:...} and ${file:...} itself"},
-    {"producer.", "it is a setting of clients, not of the node"},
-    {"consumer.", "it is a setting of clients or of a group, not of the node"},
-    {"admin.", "it is a setting of clients, not of the node"},
+    {"rsm.config.", "tiered storage is not implemented; data is on local disks only"},
+    {"rlmm.config.", "tiered storage is not implemented; data is on local disks only"},
+    {"config.providers.", "no Java class is loaded; the ottla program resolves ${env:...} and ${file:...} itself"},
+    {"producer.", "it is a client setting, not a node setting"},
+    {"consumer.", "it is a client or group setting, not a node setting"},
+    {"admin.", "it is a client setting, not a node setting"},
     {"password.encoder.", "nothing secret is stored in the metadata"},
-    {"inter.broker.protocol.version", "Kafka 4 dropped it; the finalized metadata.version says it"},
+    {"inter.broker.protocol.version", "Kafka 4 dropped it; the finalized metadata.version determines it"},
     {"log.message.format.version", "Kafka 4 dropped it; batches are stored in format 2"},
     {"message.format.version", "Kafka 4 dropped it; batches are stored in format 2"},
     {"log.message.downconversion.enable", "Kafka 4 dropped it; batches are sent in format 2"},
@@ -40,7 +40,7 @@ constexpr FormerName kFormerNames[] = {
     {"reserved.broker.max.id", "Kafka 4 dropped it; node.id must be set"},
     {"control.plane.listener.name", "Kafka 4 dropped it; use controller.listener.names"},
     {"offsets.commit.required.acks", "Kafka 4 dropped it; commits wait for the ISR"},
-    {"delegation.token.master.key", "Kafka 4 dropped it; delegation tokens are not built"},
+    {"delegation.token.master.key", "Kafka 4 dropped it; delegation tokens are not implemented"},
 };
 
 const FormerName* find_former(SettingScope scope, std::string_view name) {
@@ -105,7 +105,7 @@ SettingError unknown(SettingScope scope, std::string_view name) {
   // Somebody has put another separator before the value, which may be a secret.
   if (const size_t end = name.find_first_of(" \t:"); end != name.npos)
     return {ErrorCode::unknown_setting,
-            quoted(name.substr(0, end + 1)) + ": a setting's name has no blank and no colon"};
+            quoted(name.substr(0, end + 1)) + ": a setting's name cannot contain a space or a colon"};
   std::string text = "unknown " + std::string(scope_name(scope)) + " setting " + quoted(name);
   for (const SettingScope other : kSettingScopes) {
     const Setting* elsewhere = find_setting(other, name);
@@ -179,7 +179,7 @@ std::string_view nearest_setting(SettingScope scope, std::string_view name) {
 
 Result<SettingName, SettingError> parse_setting_name(SettingScope scope, std::string_view name) {
   if (name.size() > limits::kSettingNameSizeMax) {
-    return Failure(SettingError{ErrorCode::unknown_setting, "a setting's name is longer than any"});
+    return Failure(SettingError{ErrorCode::unknown_setting, "a setting's name is too long"});
   }
   if (const Setting* setting = find_setting(scope, name)) return SettingName{setting, {}, {}};
   constexpr std::string_view kListenerPrefix = "listener.name.";

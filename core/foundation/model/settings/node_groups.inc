@@ -1,20 +1,22 @@
 // Consumer groups and committed offsets.
 
 node("group.coordinator.rebalance.protocols", list, "classic,consumer,streams",
-     "Group protocols that clients can use. The classic one is always served, and share.version decides on share groups.")
+     "Group protocols that clients can use. The classic one is always served, and share.version controls share "
+     "groups.")
     .one_of("classic consumer share streams"),
 node("group.coordinator.threads", int32, "4", "Threads of the coordinator.").at_least(1).no_effect(kOneLoop),
 node("group.coordinator.background.threads", int32, "2", "Threads that compute assignments.").at_least(1)
     .no_effect(kOneLoop),
 node("group.coordinator.append.linger.ms", int32, "-1",
-     "How long the coordinator collects records before it writes them; -1: depends on the load.").at_least(-1)
+     "How long the coordinator collects records before it writes them; -1 adapts to the load.").at_least(-1)
     .no_effect("all records of one turn of the loop go into one batch"),
 node("group.coordinator.cached.buffer.max.bytes", int32, "1048588",
      "Largest buffer the coordinator keeps for the next batch.").at_least(524288).cluster_wide()
     .no_effect("buffers come from a pool of limited size"),
-node("offset.metadata.max.bytes", int32, "4096", "Longest metadata text that a member can store with an offset.")
+node("offset.metadata.max.bytes", int32, "4096",
+     "Maximum size of the metadata that a member can store with an offset.")
     .at_least(0),
-node("offsets.commit.timeout.ms", int32, "5000", "How long a commit of offsets waits for the replicas.").at_least(1),
+node("offsets.commit.timeout.ms", int32, "5000", "How long an offset commit waits for the replicas.").at_least(1),
 node("offsets.load.buffer.size", int32, "5242880", "Number of bytes that a new coordinator reads at a time.")
     .at_least(1)
     .no_effect("a coordinator reads its log in steps of a fixed size"),
@@ -28,12 +30,13 @@ node("offsets.topic.segment.bytes", int32, "104857600", "Size at which __consume
 node("offsets.topic.compression.codec", int32, "0",
      "Compression of __consumer_offsets: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd.").between(0, 4),
 node("offsets.retention.minutes", int32, "10080", "How long offsets of an empty group are kept.").at_least(1),
-node("offsets.retention.check.interval.ms", int64, "600000", "Time between searches for expired offsets.").at_least(1),
-node("group.min.session.timeout.ms", int32, "6000", "Shortest session a member may ask for.").at_least(0),
-node("group.max.session.timeout.ms", int32, "1800000", "Longest session a member may ask for.").at_least(0),
+node("offsets.retention.check.interval.ms", int64, "600000", "How often to check for expired offsets.").at_least(1),
+node("group.min.session.timeout.ms", int32, "6000", "Minimum session timeout that a member may request.").at_least(0),
+node("group.max.session.timeout.ms", int32, "1800000", "Maximum session timeout that a member may request.")
+    .at_least(0),
 node("group.initial.rebalance.delay.ms", int32, "3000",
      "How long the first member of a classic group waits for others.").at_least(0)
-    .embedded("0", "in tests all members start together, and three seconds are long"),
+    .embedded("0", "in tests all members start together, and three seconds is a long wait"),
 node("group.max.size", int32, kUnlimited, "Maximum number of members of a classic group.").at_least(1),
 
 node("group.consumer.session.timeout.ms", int32, "45000",
@@ -43,8 +46,10 @@ node("group.consumer.min.session.timeout.ms", int32, "45000",
 node("group.consumer.max.session.timeout.ms", int32, "60000",
      "Highest value that a group can set consumer.session.timeout.ms to.").at_least(1),
 node("group.consumer.heartbeat.interval.ms", int32, "5000",
-     "Time between heartbeats of members of a consumer group. Unless you set it, it is 500 ms while the group changes.").at_least(1)
-    .embedded("500", "the other members notice a new one at their next heartbeat, and in tests five seconds are long"),
+     "Time between heartbeats of members of a consumer group. Unless you set it, it is 500 ms while the group is "
+     "rebalancing.").at_least(1)
+    .embedded("500", "the other members notice a new one at their next heartbeat, and in tests five seconds is a long "
+                     "wait"),
 node("group.consumer.min.heartbeat.interval.ms", int32, "5000",
      "Lowest value that a group can set consumer.heartbeat.interval.ms to.").at_least(1)
     .embedded("500", "as group.consumer.heartbeat.interval.ms"),
@@ -69,8 +74,8 @@ node("group.consumer.max.assignment.interval.ms", int32, "15000",
 node("group.consumer.assignor.offload.enable", boolean, "true", "Computes assignments on other threads.")
     .cluster_wide().no_effect(kOneLoop),
 node("group.consumer.regex.refresh.interval.ms", int32, "600000",
-     "Time between new matches of subscriptions by expression against the topics.").at_least(10000)
-    .no_effect("expressions are matched when topics, ACLs or members change"),
+     "How often pattern subscriptions are matched against the topics again.").at_least(10000)
+    .no_effect("patterns are matched when topics, ACLs or members change"),
 
 node("group.streams.session.timeout.ms", int32, "45000",
      "Time without a heartbeat after which a member is removed from a streams group.").at_least(1),
@@ -105,7 +110,7 @@ node("group.streams.assignors", list, "sticky", "Task assignors that groups can 
 node("group.streams.assignor.offload.enable", boolean, "true", "Computes task assignments on other threads.")
     .cluster_wide().no_effect(kOneLoop),
 node("group.streams.task.offset.interval.ms", int32, "60000",
-     "Time between reports of members about the offsets of their tasks.")
+     "How often members report the offsets of their tasks.")
     .at_least(1).no_effect(kNoWarmupTasks),
 node("group.streams.min.task.offset.interval.ms", int32, "15000",
      "Lowest value that a group can set streams.task.offset.interval.ms to.").at_least(1).no_effect(kNoWarmupTasks),
@@ -116,7 +121,7 @@ node("group.streams.max.warmup.replicas", int32, "20",
      "Highest value that a group can set streams.num.warmup.replicas to.")
     .at_least(0).no_effect(kNoWarmupTasks),
 node("group.streams.rack.aware.assignment.tags", list, "",
-     "Tags of members; standby tasks are spread over their values.")
+     "Member tags; standby tasks are spread over their values.")
     .no_effect(kOneTaskAssignor),
 node("group.streams.topology.description.plugin.class", class_name, nullptr,
      "A class that keeps descriptions of topologies.").refused(kNoJava),

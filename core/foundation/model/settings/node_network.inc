@@ -3,21 +3,21 @@
 node("listeners", list, "PLAINTEXT://:9092", "Addresses clients connect to, each as NAME://host:port.")
     .follows(setting_validators::kListeners).per_broker()
     .ours("PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093", "PLAINTEXT://127.0.0.1:0",
-          "unencrypted listeners stay on loopback unless ottla.insecure.listeners allows others. Other nodes call a node "
-          "at the listener of controller.listener.names, or at the first if there is none. Embedded clusters use a free "
-          "port"),
+          "unencrypted listeners stay on loopback unless ottla.insecure.listeners allows others. Other nodes connect "
+          "to the listener in controller.listener.names, or to the first if there is none. Embedded clusters use a "
+          "free port"),
 node("advertised.listeners", list, nullptr, "Addresses that are advertised to clients, if they differ from listeners.")
     .follows(setting_validators::kListeners).falls_back_to("listeners"),
 node("listener.security.protocol.map", string,
      "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT",
      "The security protocol of each listener. Controller listeners are PLAINTEXT by default.")
     .follows(setting_validators::kProtocolMap),
-node("socket.send.buffer.bytes", int32, "102400", "Send buffer of a client connection; -1 leaves it to the system.")
+node("socket.send.buffer.bytes", int32, "102400", "Send buffer of a client connection; -1 uses the system default.")
     .at_least(-1).ours("-1", "the system adapts buffers to each connection; a fixed size would limit its speed"),
 node("socket.receive.buffer.bytes", int32, "102400",
-     "Receive buffer of a client connection; -1 leaves it to the system.").at_least(-1)
+     "Receive buffer of a client connection; -1 uses the system default.").at_least(-1)
     .ours("-1", "the system adapts buffers to each connection; a fixed size would limit its speed"),
-node("socket.request.max.bytes", int32, "104857600", "Largest request.").between(1, limits::kFrameSizeMax),
+node("socket.request.max.bytes", int32, "104857600", "Maximum size of a request.").between(1, limits::kFrameSizeMax),
 node("socket.listen.backlog.size", int32, "50", "Number of connections that can wait to be accepted.").at_least(1)
     .ours("4096", "a client that finds the backlog full waits a second before it tries again, and so would another node"),
 node("max.connections", int32, kUnlimited, "Maximum number of client connections to the node, or to one listener.")
@@ -30,9 +30,10 @@ node("max.connections.per.ip.overrides", string, "", "Exceptions to max.connecti
 node("max.connection.creation.rate", int32, kUnlimited,
      "Maximum number of new client connections per second, to the node or to one listener.")
     .at_least(0).cluster_wide().any_listener(),
-node("connections.max.idle.ms", int64, "600000", "Time without requests after which a client connection is closed."),
+node("connections.max.idle.ms", int64, "600000", "Idle time after which a client connection is closed."),
 node("connection.failed.authentication.delay.ms", int32, "100",
-     "Pause before the response to a failed authentication, to slow down guessing. An authentication takes ten seconds at most.")
+     "Delay before the response to a failed authentication, to slow down guessing. An authentication takes ten "
+     "seconds at most.")
     .at_least(0),
 node("num.network.threads", int32, "3", "Threads that read and write sockets.").at_least(1).cluster_wide()
     .any_listener().no_effect(kOneLoop),
@@ -43,14 +44,15 @@ node("queued.max.requests", int32, "500", "Number of requests that can wait for 
     .at_least(1).no_effect(kOneLoop),
 node("queued.max.request.bytes", int64, "-1", "Number of bytes in requests that can wait for a thread.")
     .no_effect(kOneLoop),
-node("message.max.bytes", int32, "1048588", "Largest batch for topics that do not set max.message.bytes.")
+node("message.max.bytes", int32, "1048588", "Maximum batch size for topics that do not set max.message.bytes.")
     .between(0, limits::kBatchSizeMax).cluster_wide(),
 node("request.timeout.ms", int32, "30000", "How long the node waits for a response from another node.").at_least(1)
     .not_yet(kOneNode),
-everywhere("socket.connection.setup.timeout.ms", int64, "10000", "Timeout of the first attempt to connect.").at_least(0)
+everywhere("socket.connection.setup.timeout.ms", int64, "10000", "Timeout for the first connection attempt.")
+    .at_least(0)
     .not_yet(kOneNode),
 everywhere("socket.connection.setup.timeout.max.ms", int64, "30000",
-           "Longest timeout of an attempt to connect, after several failures.").at_least(0)
+           "Maximum timeout for a connection attempt, after repeated failures.").at_least(0)
     .not_yet(kOneNode),
 node("max.incremental.fetch.session.cache.slots", int32, "1000", "Number of fetch sessions that the node keeps.")
     .at_least(0),
@@ -72,5 +74,5 @@ node("kafka.metrics.reporters", list, "", "Classes that send Kafka's older metri
     .no_effect(kNoReporters),
 node("kafka.metrics.polling.interval.secs", int32, "10", "Time between metrics for kafka.metrics.reporters.")
     .at_least(1).no_effect(kNoReporters),
-node("telemetry.max.bytes", int32, "1048576", "Largest amount of metrics that a client can send at once.").at_least(1)
+node("telemetry.max.bytes", int32, "1048576", "Maximum size of the metrics that a client can send at once.").at_least(1)
     .no_effect(kNoTelemetry),

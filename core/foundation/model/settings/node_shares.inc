@@ -25,9 +25,10 @@ node("group.share.max.assignment.interval.ms", int32, "15000",
      "Highest value that a group can set share.assignment.interval.ms to.").at_least(0).no_effect(kShareAssignment),
 node("group.share.assignor.offload.enable", boolean, "true", "Computes share assignments on other threads.")
     .cluster_wide().no_effect(kShareAssignment),
-node("group.share.initialize.retry.interval.ms", int32, "30000", "Pause before share state is initialised again.")
+node("group.share.initialize.retry.interval.ms", int32, "30000", "Delay before share state is initialised again.")
     .at_least(1).no_effect(kNoShareCoordinator),
-node("group.share.delivery.count.limit", int32, "5", "Number of deliveries after which the group gives a record up.")
+node("group.share.delivery.count.limit", int32, "5",
+     "Number of deliveries after which the group gives up on a record.")
     .between(2, 25),
 node("group.share.max.delivery.count.limit", int32, "10",
      "Highest value that a group can set share.delivery.count.limit to.")
@@ -44,7 +45,7 @@ node("group.share.max.record.lock.duration.ms", int32, "60000",
      "Highest value that a group can set share.record.lock.duration.ms to.")
     .between(1000, 3600000),
 node("group.share.partition.max.record.locks", int32, "2000",
-     "Maximum number of delivered records of a partition that are not finished.")
+     "Maximum number of delivered but unfinished records per partition.")
     .between(100, 10000),
 node("group.share.max.partition.max.record.locks", int32, "4000",
      "Highest value that a group can set share.partition.max.record.locks to.")
@@ -80,7 +81,7 @@ node("share.coordinator.state.topic.prune.interval.ms", int32, "300000",
 node("share.coordinator.threads", int32, "1", "Threads of the share coordinator.").at_least(1)
     .no_effect(kNoShareCoordinator),
 node("share.coordinator.snapshot.update.records.per.snapshot", int32, "500",
-     "Number of updates after which share state is written completely.").at_least(0).no_effect(kNoShareCoordinator),
+     "Number of updates after which share state is written in full.").at_least(0).no_effect(kNoShareCoordinator),
 node("share.coordinator.load.buffer.size", int32, "5242880",
      "Number of bytes that a new share coordinator reads at a time.").at_least(1).no_effect(kNoShareCoordinator),
 node("share.coordinator.append.linger.ms", int32, "-1", "How long the share coordinator gathers records.").at_least(-1)
@@ -88,6 +89,6 @@ node("share.coordinator.append.linger.ms", int32, "-1", "How long the share coor
 node("share.coordinator.write.timeout.ms", int32, "5000", "How long a write of share state waits for its replicas.")
     .at_least(1).no_effect(kNoShareCoordinator),
 node("share.coordinator.cold.partition.snapshot.interval.ms", int32, "300000",
-     "Time after which unchanged share state is written completely.").at_least(1).no_effect(kNoShareCoordinator),
+     "Time after which unchanged share state is written in full.").at_least(1).no_effect(kNoShareCoordinator),
 node("share.coordinator.cached.buffer.max.bytes", int32, "1048588", "Largest buffer kept for the next batch.")
     .at_least(524288).cluster_wide().no_effect(kNoShareCoordinator),

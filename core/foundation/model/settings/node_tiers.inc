@@ -31,15 +31,16 @@ node("remote.log.manager.expiration.thread.pool.size", int32, "10", "Threads tha
     .cluster_wide().no_effect(kNoTiers),
 node("remote.log.manager.follower.thread.pool.size", int32, "2", "Threads that follow remote metadata.").at_least(-1)
     .cluster_wide().no_effect(kNoTiers),
-node("remote.log.manager.task.interval.ms", int64, "30000", "Time between searches for work of tiered storage.")
+node("remote.log.manager.task.interval.ms", int64, "30000", "How often to check for tiered storage work.")
     .at_least(1)
     .no_effect(kNoTiers),
-node("remote.log.manager.task.retry.backoff.ms", int64, "500", "First pause after a failure of remote storage.")
+node("remote.log.manager.task.retry.backoff.ms", int64, "500", "Initial delay after a failure of remote storage.")
     .at_least(1).no_effect(kNoTiers),
-node("remote.log.manager.task.retry.backoff.max.ms", int64, "30000", "Longest pause after failures of remote storage.")
+node("remote.log.manager.task.retry.backoff.max.ms", int64, "30000", "Maximum delay after failures of remote storage.")
     .at_least(1).no_effect(kNoTiers),
 node("remote.log.manager.task.retry.jitter", float64, "0.2",
-     "Random share of the pauses after failures of remote storage.").between_reals(0, 0.5).no_effect(kNoTiers),
+     "Random jitter, as a fraction, of the delays after failures of remote storage.")
+    .between_reals(0, 0.5).no_effect(kNoTiers),
 node("remote.log.reader.threads", int32, "10", "Threads that read remote segments.").at_least(1).cluster_wide()
     .no_effect(kNoTiers),
 node("remote.log.reader.max.pending.tasks", int32, "100",
@@ -67,7 +68,7 @@ node("remote.log.manager.fetch.quota.window.num", int32, "11",
      "Number of samples for the rate of fetching from remote storage.").at_least(1).no_effect(kNoTiers),
 node("remote.log.manager.fetch.quota.window.size.seconds", int32, "1",
      "Length of the samples for the rate of fetching from remote storage.").at_least(1).no_effect(kNoTiers),
-node("remote.fetch.max.wait.ms", int32, "500", "Longest wait for remote data.").at_least(1).cluster_wide()
+node("remote.fetch.max.wait.ms", int32, "500", "Maximum wait for remote data.").at_least(1).cluster_wide()
     .no_effect(kNoTiers),
-node("remote.list.offsets.request.timeout.ms", int64, "30000", "Longest wait for offsets of remote data.").at_least(1)
+node("remote.list.offsets.request.timeout.ms", int64, "30000", "Maximum wait for offsets of remote data.").at_least(1)
     .cluster_wide().no_effect(kNoTiers),

@@ -18,33 +18,33 @@ inline constexpr std::string_view kOneLoop =
     "requests run to completion on one event loop; there is no pool of threads or queue between threads to size";
 inline constexpr std::string_view kNoPurgatory =
     "parked requests are released when they complete; there is nothing to purge";
-inline constexpr std::string_view kNoJava = "it names a Java class, and no Java runs here";
+inline constexpr std::string_view kNoJava = "it names a Java class, and Ottla does not run Java";
 inline constexpr std::string_view kNoReporters =
     "metrics are served by the node itself; there are no reporters to load";
 inline constexpr std::string_view kNoTelemetry = "the node does not ask clients for their metrics";
-inline constexpr std::string_view kNoTiers = "tiered storage is not built; data is on local disks only";
+inline constexpr std::string_view kNoTiers = "tiered storage is not implemented; data is on local disks only";
 inline constexpr std::string_view kNoShareCoordinator = "the group coordinator keeps the state of share groups";
-inline constexpr std::string_view kShareAssignment = "a formula assigns the partitions of share groups at once";
+inline constexpr std::string_view kShareAssignment = "share group assignments are computed instantly by a formula";
 inline constexpr std::string_view kAssignsAtOnce =
     "a new assignment is computed during the heartbeat that makes it necessary";
-inline constexpr std::string_view kNoWarmupTasks = "tasks move at once; there are no warm-up tasks";
+inline constexpr std::string_view kNoWarmupTasks = "tasks move immediately; there are no warm-up tasks";
 inline constexpr std::string_view kOneTaskAssignor = "the sticky task assignor is the only one, and it reads no tags";
 inline constexpr std::string_view kTwoCopies =
-    "acks=all then means two copies. Where nobody sets this, a partition with fewer than three replicas needs only one";
+    "acks=all then means two copies. Unless this is set, a partition with fewer than three replicas needs only one";
 
 // Parts that will be built.
 inline constexpr std::string_view kOneNode = "the nodes of a cluster do not use it yet";
-inline constexpr std::string_view kNoClient = "our client does not use it yet";
+inline constexpr std::string_view kNoClient = "Ottla's client does not use it yet";
 
 // Only a part of security is built. A node refuses the settings of the other parts.
 inline constexpr std::string_view kNoTls =
-    "this part of TLS is not built yet; the value would suggest a protection that does not exist";
+    "this part of TLS is not implemented yet; the value would suggest a protection that does not exist";
 inline constexpr std::string_view kNoSasl =
-    "this part of SASL is not built yet; the value would suggest an authentication that never happens";
-inline constexpr std::string_view kNoSaslToTune = "this part of SASL is not built yet";
+    "this part of SASL is not implemented yet; the value would suggest an authentication that never happens";
+inline constexpr std::string_view kNoSaslToTune = "this part of SASL is not implemented yet";
 inline constexpr std::string_view kNoTokenRequests =
     "a node requests no tokens; nodes authenticate each other by certificates";
-inline constexpr std::string_view kNoTokens = "delegation tokens are not built; nothing would check them";
+inline constexpr std::string_view kNoTokens = "delegation tokens are not implemented; nothing would check them";
 
 struct Row : Setting {
   constexpr Row at_least(int64_t n) const { return between(n, maximum); }

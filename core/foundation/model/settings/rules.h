@@ -79,9 +79,9 @@ inline constexpr SettingValidator kClientSelectors{
     are_client_selectors,
     "selectors as key=regular expression, separated by commas; keys are client_id, client_instance_id, "
     "client_software_name, client_software_version, client_source_address and client_source_port"};
-inline constexpr SettingValidator kNotEmpty{is_not_empty, "a value that is not empty"};
+inline constexpr SettingValidator kNotEmpty{is_not_empty, "a non-empty value"};
 inline constexpr SettingValidator kTopicNamePrefix{is_topic_name_prefix,
-                                                   "the beginning of a topic name: letters, digits, '.', '_' and '-'"};
+                                                   "a topic name prefix: letters, digits, '.', '_' and '-'"};
 inline constexpr SettingValidator kDeadLetterTopic{
     is_dead_letter_topic, "nothing, or the name of a topic that does not begin with two underscores"};
 inline constexpr SettingValidator kGzipLevel{is_gzip_level, "-1, or a level from 1 to 9"};

@@ -4,7 +4,8 @@ node("authorizer.class.name", string, "", "The authorizer, which lets clients do
     .only("org.apache.kafka.metadata.authorizer.StandardAuthorizer", kNoJava),
 node("super.users", string, "", "Users who may do everything, as User:alice;User:bob. In a secure cluster it is admin."),
 node("allow.everyone.if.no.acl.found", boolean, "false",
-     "Lets everybody use what no ACL names. The first ACL for a resource ends that. Never in a secure cluster."),
+     "Lets everyone use a resource that has no ACL, until its first ACL is added. It never applies in a secure "
+     "cluster."),
 node("principal.builder.class", class_name,
      "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder",
      "A class that determines the principal of a connection.").per_broker().any_listener().refused(kNoJava),
@@ -13,14 +14,14 @@ clients("security.protocol", string, "PLAINTEXT", "The client's security protoco
     .one_of_ignore_case("PLAINTEXT SSL SASL_PLAINTEXT SASL_SSL").built(),
 
 node("ssl.client.auth", string, "none",
-     "Whether clients must show a certificate. A SASL_SSL listener takes it only with its own prefix.")
+     "Whether clients must present a certificate. For a SASL_SSL listener, it must be set with the listener's prefix.")
     .one_of("required requested none").any_listener(),
 node("ssl.principal.mapping.rules", string, "DEFAULT",
-     "How a certificate's subject becomes a user's name, as RULE:^CN=([^,]+).*$/$1/L,DEFAULT. The first rule that matches "
-     "decides. The patterns are those of RE2.").any_listener(),
-node("ssl.allow.dn.changes", boolean, "false", "Accepts a new certificate with another name.").any_listener()
+     "How a certificate's subject becomes a user name, such as RULE:^CN=([^,]+).*$/$1/L,DEFAULT. The first rule that "
+     "matches decides. Patterns use RE2 syntax.").any_listener(),
+node("ssl.allow.dn.changes", boolean, "false", "Accepts a new certificate with a different name.").any_listener()
     .refused(kNoTls),
-node("ssl.allow.san.changes", boolean, "false", "Accepts a new certificate with other host names.").any_listener()
+node("ssl.allow.san.changes", boolean, "false", "Accepts a new certificate with different host names.").any_listener()
     .refused(kNoTls),
 everywhere("ssl.protocol", string, "TLSv1.3", "Newest version of TLS to use.").one_of("TLSv1.3 TLSv1.2 TLS")
     .any_listener(),
@@ -30,8 +31,8 @@ node("ssl.enabled.protocols", list, "TLSv1.2,TLSv1.3", "Versions of TLS to use."
 clients("ssl.enabled.protocols", list, "TLSv1.2,TLSv1.3", "Versions of TLS to use. Those before 1.2 are never used.")
     .one_of("TLSv1.2 TLSv1.3 TLSv1.1 TLSv1").built(),
 everywhere("ssl.cipher.suites", list, "",
-           "Cipher suites to use, by their IANA names: TLS_AES_256_GCM_SHA384. A version of TLS is off if none is for it. "
-           "Empty: those of OpenSSL.").any_listener(),
+           "Cipher suites to use, by IANA name, such as TLS_AES_256_GCM_SHA384. A TLS version is disabled if none of "
+           "them works with it. If empty, OpenSSL's defaults are used.").any_listener(),
 node("ssl.keystore.type", string, "JKS", "Format of the key store: PEM or PKCS12. With JKS, the file may be either.").any_listener(),
 clients("ssl.keystore.type", string, "JKS", "Format of the key store.").no_effect("the file shows whether it is PEM or PKCS12"),
 everywhere("ssl.keystore.location", string, nullptr, "File with the private key and the certificates.").any_listener(),
@@ -42,7 +43,7 @@ everywhere("ssl.keystore.certificate.chain", password, nullptr, "The certificate
 node("ssl.truststore.type", string, "JKS", "Format of the trust store: PEM or PKCS12. With JKS, the file may be either.").any_listener(),
 clients("ssl.truststore.type", string, "JKS", "Format of the trust store.").no_effect("the file shows whether it is PEM or PKCS12"),
 everywhere("ssl.truststore.location", string, nullptr,
-           "File with the certificates that vouch for the other side. Without it, a client trusts what the system trusts.").any_listener(),
+           "File with the certificates to trust. Without it, a client uses the system's trust store.").any_listener(),
 everywhere("ssl.truststore.password", password, nullptr, "Password of the trust store.").any_listener(),
 everywhere("ssl.truststore.certificates", password, nullptr, "The trusted certificates themselves, as PEM.").any_listener(),
 everywhere("ssl.keymanager.algorithm", string, "SunX509", "Java's way to choose a key.").per_broker().any_listener()
@@ -50,28 +51,31 @@ everywhere("ssl.keymanager.algorithm", string, "SunX509", "Java's way to choose 
 everywhere("ssl.trustmanager.algorithm", string, "PKIX", "Java's way to check a chain.").per_broker().any_listener()
     .refused(kNoJava),
 node("ssl.endpoint.identification.algorithm", string, "https",
-     "How host names are compared with certificates; empty: not at all.").per_broker().any_listener().refused(kNoTls),
+     "How host names are compared with certificates; empty turns the check off.")
+    .per_broker().any_listener().refused(kNoTls),
 clients("ssl.endpoint.identification.algorithm", string, "https",
-        "How host names are compared with certificates; empty: not at all.").built(),
+        "How host names are compared with certificates; empty turns the check off.").built(),
 everywhere("ssl.secure.random.implementation", string, nullptr, "Java's source of randomness.").per_broker()
     .any_listener().refused(kNoJava),
-everywhere("ssl.engine.factory.class", class_name, nullptr, "A class that makes TLS engines.").per_broker()
+everywhere("ssl.engine.factory.class", class_name, nullptr, "A class that creates TLS engines.").per_broker()
     .any_listener().refused(kNoJava),
 
 clients("sasl.mechanism", string, "GSSAPI", "The client's SASL mechanism.")
-    .ours("SCRAM-SHA-512", "Kerberos is not built").only("SCRAM-SHA-512 SCRAM-SHA-256 PLAIN OAUTHBEARER", "Kerberos is not built")
+    .ours("SCRAM-SHA-512", "Kerberos is not implemented")
+    .only("SCRAM-SHA-512 SCRAM-SHA-256 PLAIN OAUTHBEARER", "Kerberos is not implemented")
     .built(),
 node("sasl.enabled.mechanisms", list, "GSSAPI", "SASL mechanisms that clients of SASL listeners can use.")
-    .any_listener().ours("SCRAM-SHA-512,SCRAM-SHA-256", "Kerberos is not built")
-    .only("SCRAM-SHA-512 SCRAM-SHA-256 PLAIN OAUTHBEARER", "Kerberos is not built"),
+    .any_listener().ours("SCRAM-SHA-512,SCRAM-SHA-256", "Kerberos is not implemented")
+    .only("SCRAM-SHA-512 SCRAM-SHA-256 PLAIN OAUTHBEARER", "Kerberos is not implemented"),
 node("sasl.mechanism.inter.broker.protocol", string, "GSSAPI", "SASL mechanism between nodes.").per_broker()
     .refused(kNoSasl),
 node("sasl.mechanism.controller.protocol", string, "GSSAPI", "SASL mechanism from nodes to the controller.")
     .refused(kNoSasl),
 node("connections.max.reauth.ms", int64, "0",
-     "How long a SASL authentication is valid at most. A client must re-authenticate before then, or its next request "
-     "closes the connection. 0: a password is valid for ever, and a token until it expires.").at_least(0).any_listener(),
-node("sasl.server.max.receive.size", int32, "524288", "Largest request before a client is authenticated.")
+     "Maximum lifetime of a SASL authentication. A client must re-authenticate before then, or its next request "
+     "closes the connection. With 0, a password is valid indefinitely, and a token until it expires.")
+    .at_least(0).any_listener(),
+node("sasl.server.max.receive.size", int32, "524288", "Maximum size of a request before a client is authenticated.")
     .between(1, limits::kUnauthenticatedFrameSizeMax),
 node("sasl.jaas.config", password, nullptr, "The identity and the secret for SASL.").per_broker().any_listener()
     .refused(kNoSasl),
@@ -87,33 +91,35 @@ everywhere("sasl.login.class", class_name, nullptr, "A class that performs the J
 node("sasl.login.callback.handler.class", class_name, nullptr, "A class that provides the secrets for the JAAS login.")
     .any_listener().refused(kNoJava),
 clients("sasl.login.callback.handler.class", class_name, nullptr,
-        "Java's class that gets tokens from sasl.oauthbearer.token.endpoint.url. This client does that without it, too.")
+        "Java's class that gets tokens from sasl.oauthbearer.token.endpoint.url. Ottla's client does that with or "
+        "without this setting.")
     .only("org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler "
           "org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerLoginCallbackHandler", kNoJava).built(),
 everywhere("sasl.login.refresh.window.factor", float64, "0.8",
-           "Share of a token's lifetime after which a new one is fetched.").between_reals(0.5, 1.0).any_listener()
+           "Fraction of a token's lifetime after which a new one is fetched.").between_reals(0.5, 1.0).any_listener()
     .refused(kNoSaslToTune),
 everywhere("sasl.login.refresh.window.jitter", float64, "0.05",
-           "Random share of the time after which a token is renewed.").between_reals(0.0, 0.25).any_listener()
+           "Random jitter, as a fraction, of the time after which a token is renewed.")
+    .between_reals(0.0, 0.25).any_listener()
     .refused(kNoSaslToTune),
 everywhere("sasl.login.refresh.min.period.seconds", int16, "60", "Minimum time between two tokens.").between(0, 900)
     .any_listener().refused(kNoSaslToTune),
 everywhere("sasl.login.refresh.buffer.seconds", int16, "300",
-           "Remaining lifetime of a token at which a new one is fetched at the latest.").between(0, 3600).any_listener()
+           "A new token is fetched at least this long before the current one expires.").between(0, 3600).any_listener()
     .refused(kNoSaslToTune),
 everywhere("sasl.login.connect.timeout.ms", int32, nullptr, "How long a connection to the token's issuer may take.")
     .any_listener().refused(kNoSaslToTune),
 node("sasl.login.read.timeout.ms", int32, nullptr, "How long the response of a token's issuer may take.")
     .any_listener().refused(kNoTokenRequests),
-clients("sasl.login.read.timeout.ms", int32, nullptr, "How long a request for a token may take. Without a value, 10 s.")
+clients("sasl.login.read.timeout.ms", int32, nullptr, "How long a request for a token may take. Defaults to 10 s.")
     .at_least(1).built(),
-node("sasl.login.retry.backoff.max.ms", int64, "10000", "Longest pause between attempts to reach a token's issuer.")
+node("sasl.login.retry.backoff.max.ms", int64, "10000", "Maximum delay between attempts to reach a token's issuer.")
     .any_listener().refused(kNoTokenRequests),
-clients("sasl.login.retry.backoff.max.ms", int64, "10000", "Longest pause between attempts to reach a token's issuer.")
+clients("sasl.login.retry.backoff.max.ms", int64, "10000", "Maximum delay between attempts to reach a token's issuer.")
     .at_least(1).built(),
-node("sasl.login.retry.backoff.ms", int64, "100", "First pause between attempts to reach a token's issuer.")
+node("sasl.login.retry.backoff.ms", int64, "100", "Initial delay between attempts to reach a token's issuer.")
     .any_listener().refused(kNoTokenRequests),
-clients("sasl.login.retry.backoff.ms", int64, "100", "First pause between attempts to reach a token's issuer.")
+clients("sasl.login.retry.backoff.ms", int64, "100", "Initial delay between attempts to reach a token's issuer.")
     .at_least(1).built(),
 
 everywhere("sasl.kerberos.service.name", string, nullptr, "The service's name in Kerberos.").per_broker().any_listener()
@@ -121,9 +127,10 @@ everywhere("sasl.kerberos.service.name", string, nullptr, "The service's name in
 everywhere("sasl.kerberos.kinit.cmd", string, "/usr/bin/kinit", "The program that fetches tickets.").per_broker()
     .any_listener().refused(kNoSaslToTune),
 everywhere("sasl.kerberos.ticket.renew.window.factor", float64, "0.8",
-           "Share of a ticket's lifetime after which it is renewed.").per_broker().any_listener().refused(kNoSaslToTune),
+           "Fraction of a ticket's lifetime after which it is renewed.")
+    .per_broker().any_listener().refused(kNoSaslToTune),
 everywhere("sasl.kerberos.ticket.renew.jitter", float64, "0.05",
-           "Random share of the time after which a ticket is renewed.").per_broker().any_listener()
+           "Random jitter, as a fraction, of the time after which a ticket is renewed.").per_broker().any_listener()
     .refused(kNoSaslToTune),
 everywhere("sasl.kerberos.min.time.before.relogin", int64, "60000", "Minimum time between two logins to Kerberos.")
     .per_broker().any_listener().refused(kNoSaslToTune),
@@ -158,7 +165,7 @@ everywhere("sasl.oauthbearer.assertion.claim.nbf.seconds", int32, "60", "How far
     .between(0, 3600).any_listener().refused(kNoSaslToTune),
 everywhere("sasl.oauthbearer.assertion.claim.sub", string, nullptr, "The assertion's subject.").any_listener()
     .refused(kNoSasl),
-everywhere("sasl.oauthbearer.assertion.file", string, nullptr, "File of a ready assertion.").any_listener()
+everywhere("sasl.oauthbearer.assertion.file", string, nullptr, "A file with a pre-generated assertion.").any_listener()
     .refused(kNoSasl),
 everywhere("sasl.oauthbearer.assertion.private.key.file", string, nullptr, "File of the key that signs the assertion.")
     .any_listener().refused(kNoSasl),
@@ -174,23 +181,24 @@ clients("sasl.oauthbearer.sub.claim.name", string, "sub", "The claim that holds 
 node("sasl.oauthbearer.token.endpoint.url", string, nullptr, "Address of the token issuer.").any_listener()
     .refused(kNoTokenRequests),
 clients("sasl.oauthbearer.token.endpoint.url", string, nullptr,
-        "Where the client gets its tokens for OAUTHBEARER, by its client id and secret.").built(),
+        "Where the client gets its tokens for OAUTHBEARER, using its client id and secret.").built(),
 node("sasl.oauthbearer.jwks.endpoint.url", string, nullptr,
-     "The issuer's keys, as https://login.example/certs or file:/etc/keys.json.").any_listener(),
+     "The issuer's keys, such as https://login.example/certs or file:/etc/keys.json.").any_listener(),
 clients("sasl.oauthbearer.jwks.endpoint.url", string, nullptr, "Address of the issuer's keys.")
     .refused(kNoSasl),
 node("sasl.oauthbearer.jwks.endpoint.refresh.ms", int64, "3600000",
-     "How often the issuer's keys are fetched. A token of an unknown key has them fetched, too.").at_least(1000).any_listener(),
+     "How often the issuer's keys are fetched. A token signed by an unknown key also triggers a fetch.")
+    .at_least(1000).any_listener(),
 clients("sasl.oauthbearer.jwks.endpoint.refresh.ms", int64, "3600000", "How often the issuer's keys are fetched.")
     .refused(kNoSaslToTune),
 node("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", int64, "100",
-     "First pause after the issuer's keys could not be fetched.").at_least(1).any_listener(),
+     "Initial delay after the issuer's keys could not be fetched.").at_least(1).any_listener(),
 clients("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", int64, "100",
-        "First pause after the issuer's keys could not be fetched.").refused(kNoSaslToTune),
+        "Initial delay after the issuer's keys could not be fetched.").refused(kNoSaslToTune),
 node("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", int64, "10000",
-     "Longest pause after the issuer's keys could not be fetched.").at_least(1).any_listener(),
+     "Maximum delay after the issuer's keys could not be fetched.").at_least(1).any_listener(),
 clients("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", int64, "10000",
-        "Longest pause after the issuer's keys could not be fetched.").refused(kNoSaslToTune),
+        "Maximum delay after the issuer's keys could not be fetched.").refused(kNoSaslToTune),
 node("sasl.oauthbearer.clock.skew.seconds", int32, "30",
            "How far clocks may differ when a token's times are checked.").at_least(0).any_listener(),
 clients("sasl.oauthbearer.clock.skew.seconds", int32, "30",
@@ -201,7 +209,8 @@ everywhere("sasl.oauthbearer.allow.unverified.audience", boolean, "false", "Acce
 node("sasl.oauthbearer.expected.audience", list, "", "Audiences that a token can have.").any_listener(),
 clients("sasl.oauthbearer.expected.audience", list, "", "Audiences that a token can have.")
     .refused(kNoSasl),
-everywhere("sasl.oauthbearer.allow.unverified.issuer", boolean, "false", "Accepts tokens of any issuer.").any_listener()
+everywhere("sasl.oauthbearer.allow.unverified.issuer", boolean, "false", "Accepts tokens from any issuer.")
+    .any_listener()
     .refused(kNoSasl),
 node("sasl.oauthbearer.expected.issuer", string, nullptr, "The issuer that tokens must have.").any_listener(),
 clients("sasl.oauthbearer.expected.issuer", string, nullptr, "The issuer that tokens must have.")
@@ -211,7 +220,7 @@ clients("sasl.oauthbearer.header.urlencode", boolean, "false",
 
 node("delegation.token.secret.key", password, nullptr, "Secret for signing delegation tokens.")
     .refused(kNoTokens),
-node("delegation.token.max.lifetime.ms", int64, "604800000", "Longest lifetime of a delegation token.").at_least(1)
+node("delegation.token.max.lifetime.ms", int64, "604800000", "Maximum lifetime of a delegation token.").at_least(1)
     .refused(kNoTokens),
 node("delegation.token.expiry.time.ms", int64, "86400000", "Lifetime of a delegation token that is not renewed.")
     .at_least(1).refused(kNoTokens),

@@ -6,20 +6,20 @@ topic("segment.ms", int64, "604800000", "Age at which a partition starts a new s
     .falls_back_to("log.roll.ms log.roll.hours"),
 topic("segment.jitter.ms", int64, "0", "Maximum random time by which a segment starts earlier.").at_least(0)
     .falls_back_to("log.roll.jitter.ms log.roll.jitter.hours"),
-topic("segment.index.bytes", int32, "10485760", "Largest index of a segment.").at_least(4)
+topic("segment.index.bytes", int32, "10485760", "Maximum size of a segment's index.").at_least(4)
     .falls_back_to("log.index.size.max.bytes"),
 topic("flush.messages", int64, kNever,
       "Number of records after which a partition is synced; 1 makes its durability persisted.")
     .at_least(1).falls_back_to("log.flush.interval.messages"),
 topic("flush.ms", int64, kNever, "Time after which new records of a partition are synced.").at_least(0)
     .falls_back_to("log.flush.interval.ms log.flush.scheduler.interval.ms"),
-topic("retention.bytes", int64, "-1", "Size of a partition from which its oldest segments are deleted; -1: never.")
+topic("retention.bytes", int64, "-1", "Partition size above which the oldest segments are deleted; -1 means never.")
     .falls_back_to("log.retention.bytes"),
-topic("retention.ms", int64, "604800000", "Age from which records may be deleted; -1: never.").at_least(-1)
+topic("retention.ms", int64, "604800000", "Age after which records may be deleted; -1 means never.").at_least(-1)
     .falls_back_to("log.retention.ms log.retention.minutes log.retention.hours"),
-topic("max.message.bytes", int32, "1048588", "Largest batch. It must fit a request, too.").at_least(0)
+topic("max.message.bytes", int32, "1048588", "Maximum size of a batch. It must also fit in a request.").at_least(0)
     .falls_back_to("message.max.bytes"),
-topic("index.interval.bytes", int32, "4096", "Number of bytes of records between two entries of an index.").at_least(0)
+topic("index.interval.bytes", int32, "4096", "Bytes of records between two index entries.").at_least(0)
     .falls_back_to("log.index.interval.bytes"),
 topic("delete.retention.ms", int64, "86400000", "How long compaction keeps the last record of a deleted key.")
     .at_least(0)
@@ -27,12 +27,12 @@ topic("delete.retention.ms", int64, "86400000", "How long compaction keeps the l
 topic("min.compaction.lag.ms", int64, "0", "Minimum age at which compaction can remove a record.").at_least(0)
     .falls_back_to("log.cleaner.min.compaction.lag.ms"),
 topic("max.compaction.lag.ms", int64, kNever,
-      "Age of uncompacted records from which their partition must be compacted.")
+      "Age of uncompacted records after which their partition must be compacted.")
     .at_least(1).falls_back_to("log.cleaner.max.compaction.lag.ms"),
-topic("file.delete.delay.ms", int64, "60000", "Pause before the file of a deleted segment is removed.")
+topic("file.delete.delay.ms", int64, "60000", "Delay before the file of a deleted segment is removed.")
     .at_least(0).falls_back_to("log.segment.delete.delay.ms"),
 topic("min.cleanable.dirty.ratio", float64, "0.5",
-      "Share of a partition that must be new before it is compacted again.").between_reals(0, 1)
+      "Fraction of a partition that must be new before it is compacted again.").between_reals(0, 1)
     .falls_back_to("log.cleaner.min.cleanable.ratio"),
 topic("cleanup.policy", list, "delete",
       "What happens to old records: deleted by age and size, compacted to the last record of each key, or both.")
@@ -42,13 +42,15 @@ topic("unclean.leader.election.enable", boolean, "false",
     .falls_back_to("unclean.leader.election.enable"),
 topic("min.insync.replicas", int32, "1", "Minimum number of in-sync replicas for writes with acks=all.").at_least(1)
     .on_node("2", kTwoCopies).falls_back_to("min.insync.replicas"),
-topic("compression.type", string, "producer", "Compression of stored batches; producer: as the producer sent them.")
+topic("compression.type", string, "producer",
+      "Compression of stored batches; producer keeps them as the producer sent them.")
     .one_of("uncompressed zstd lz4 snappy gzip producer").falls_back_to("compression.type"),
-topic("compression.gzip.level", int32, "-1", "Level of gzip where the broker compresses; -1: the library's default.")
+topic("compression.gzip.level", int32, "-1",
+      "The gzip level when the broker compresses; -1 uses the library's default.")
     .follows(setting_validators::kGzipLevel).falls_back_to("compression.gzip.level"),
-topic("compression.lz4.level", int32, "9", "Level of lz4 where the broker compresses.").between(1, 17)
+topic("compression.lz4.level", int32, "9", "The lz4 level when the broker compresses.").between(1, 17)
     .falls_back_to("compression.lz4.level"),
-topic("compression.zstd.level", int32, "3", "Level of zstd where the broker compresses.").between(-131072, 22)
+topic("compression.zstd.level", int32, "3", "The zstd level when the broker compresses.").between(-131072, 22)
     .falls_back_to("compression.zstd.level"),
 topic("preallocate", boolean, "false", "Reserves the disk space of a segment when it starts.")
     .falls_back_to("log.preallocate"),
@@ -60,11 +62,11 @@ topic("message.timestamp.before.max.ms", int64, kNever, "How far in the past the
 topic("message.timestamp.after.max.ms", int64, "3600000", "How far in the future the timestamp of a new record can be.")
     .at_least(0).falls_back_to("log.message.timestamp.after.max.ms"),
 topic("leader.replication.throttled.replicas", list, "",
-      "Replicas for which the leader is throttled, each as partition:broker; *: all.")
+      "Replicas for which the leader is throttled, each as partition:broker; * means all.")
     .follows(setting_validators::kThrottledReplicas)
     .not_yet(kOneNode),
 topic("follower.replication.throttled.replicas", list, "",
-      "Replicas that are throttled as followers, each as partition:broker; *: all.")
+      "Replicas that are throttled as followers, each as partition:broker; * means all.")
     .follows(setting_validators::kThrottledReplicas)
     .not_yet(kOneNode),
 topic("remote.storage.enable", boolean, "false", "Keeps old segments in remote storage.").refused(kNoTiers),

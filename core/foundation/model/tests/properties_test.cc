@@ -73,7 +73,7 @@ TEST(Properties, errors_name_the_line) {
     const auto properties = parse_properties(text);
     return properties ? "none" : std::to_string(properties.error().line) + ": " + properties.error().text;
   };
-  EXPECT_EQ(error("a=1\n\nb=2\na=3"), "4: \"a\" is set in line 1 and again in line 4");
+  EXPECT_EQ(error("a=1\n\nb=2\na=3"), "4: \"a\" is set on line 1 and again on line 4");
   EXPECT_EQ(error("a=1\\\n2\nb = \\u12g4"), "3: \\u needs four hex digits");
   EXPECT_EQ(error("b=\\u12"), "1: \\u needs four hex digits");
   EXPECT_EQ(error("b=\\u-123"), "1: \\u needs four hex digits");

@@ -40,7 +40,7 @@ TEST(SettingsLoad, accepts_or_explains_every_line) {
             "line 2: unknown node setting \"log.retention.hour\"; the nearest is log.retention.hours");
   EXPECT_EQ(loaded.report.errors[1].code, ErrorCode::unsupported_setting);
   EXPECT_EQ(loaded.report.errors[1].text,
-            "line 4: ssl.allow.dn.changes: \"true\" is refused: this part of TLS is not built yet; the value "
+            "line 4: ssl.allow.dn.changes: \"true\" is refused: this part of TLS is not implemented yet; the value "
             "would suggest a protection that does not exist");
   EXPECT_EQ(loaded.report.errors[2].code, ErrorCode::bad_setting);
   ASSERT_EQ(loaded.report.warnings.size(), 1U);
@@ -112,7 +112,7 @@ TEST(SettingsLoad, refuses_listeners_without_a_protocol_or_with_one_that_nodes_d
             "the links between nodes, and needs no such listener\n");
   EXPECT_EQ(checked("listeners=INSIDE://127.0.0.1:9093\nlistener.security.protocol.map=inside:SASL_PLAINTEXT"), "");
   EXPECT_EQ(checked("listeners=INSIDE://127.0.0.1:9093"),
-            "listeners: INSIDE has no protocol; expects it in listener.security.protocol.map\n");
+            "listeners: INSIDE has no protocol; add it to listener.security.protocol.map\n");
 }
 
 // Only a listener with both is safe there.
@@ -122,13 +122,14 @@ TEST(SettingsLoad, requires_encryption_and_authentication_on_an_untrusted_networ
   EXPECT_NE(checked("listeners=SSL://10.0.0.1:9093\nssl.client.auth=requested"), "");
   EXPECT_NE(
       checked("listeners=SASL_PLAINTEXT://10.0.0.1:9093\nottla.insecure.listeners=true\nsasl.enabled.mechanisms=PLAIN")
-          .find("would show secrets"),
+          .find("would expose secrets"),
       std::string::npos);
-  for (const auto& [protocol, danger] : {std::pair("SASL_PLAINTEXT", "on the way may read and change what is sent"),
-                                         std::pair("SSL", "who can reach it may read and write")}) {
+  for (const auto& [protocol, danger] :
+       {std::pair("SASL_PLAINTEXT", "on the network path may read and change what is sent"),
+        std::pair("SSL", "who can reach it may read and write")}) {
     EXPECT_EQ(checked("listeners=" + std::string(protocol) + "://10.0.0.1:9093"),
               "listeners: " + std::string(protocol) + " is refused: it is " + protocol +
-                  " and not on loopback, so everyone " + danger +
+                  " and not on loopback, so anyone " + danger +
                   "; SASL_SSL is safe, and ottla.insecure.listeners=true allows the others\n");
     EXPECT_EQ(checked("listeners=" + std::string(protocol) + "://127.0.0.1:9093"), "");
   }
@@ -161,7 +162,7 @@ TEST(SettingsLoad, finds_contradictions) {
             "listeners: plaintext is named twice\n");
   EXPECT_EQ(checked("listeners="), "listeners: is empty; expects addresses as NAME://host:port\n");
   EXPECT_EQ(checked("advertised.listeners=OUTSIDE://example.org:1"),
-            "advertised.listeners: OUTSIDE is not one of listeners\n");
+            "advertised.listeners: OUTSIDE is not in listeners\n");
   EXPECT_EQ(checked("node.id=2\nbroker.id=2"), "");
   EXPECT_EQ(checked("node.id=2\nbroker.id=3"),
             "broker.id: differs from node.id; expects the same number, or no broker.id\n");
@@ -200,7 +201,7 @@ TEST(SettingsLoad, finds_roles_that_do_not_fit_the_rest) {
   };
   finds("process.roles=broker\n", "cannot bootstrap a cluster");
   finds("process.roles=broker\ncontroller.quorum.voters=1@localhost:9093\n", "is this node, which never votes");
-  finds("process.roles=broker\nottla.join=a:1\nlisteners=CONTROLLER://localhost:1\n", "is the controller's");
+  finds("process.roles=broker\nottla.join=a:1\nlisteners=CONTROLLER://localhost:1\n", "is a controller listener");
   finds("process.roles=controller\nlisteners=PLAINTEXT://localhost:1\n", "is for clients");
   finds("ottla.join=a:1\ncontroller.quorum.bootstrap.servers=b:1\n", "ottla.join: cannot be combined with");
   std::string servers = "controller.quorum.bootstrap.servers=a:1";

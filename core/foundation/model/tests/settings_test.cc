@@ -159,7 +159,7 @@ TEST(Settings, errors_about_misspelt_names_suggest_the_nearest_one) {
   EXPECT_EQ(error_of(SettingScope::node, "something.else.entirely", "1"),
             "unknown node setting \"something.else.entirely\"");
   EXPECT_EQ(error_of(SettingScope::node, "ssl.key.password:secret", ""),
-            "\"ssl.key.password:\": a setting's name has no blank and no colon");
+            "\"ssl.key.password:\": a setting's name cannot contain a space or a colon");
   EXPECT_EQ(parse_setting_name(SettingScope::node, "log.retention.hour").error().code, ErrorCode::unknown_setting);
 }
 
@@ -205,9 +205,10 @@ TEST(Settings, errors_name_the_right_scope) {
 
 TEST(Settings, names_that_kafka_dropped_are_refused_with_advice) {
   EXPECT_EQ(error_of(SettingScope::node, "zookeeper.connect", "localhost:2181"),
-            "\"zookeeper.connect\" is refused: there is no ZooKeeper; the quorum is named by controller.quorum.voters");
+            "\"zookeeper.connect\" is refused: there is no ZooKeeper; the quorum is configured with "
+            "controller.quorum.voters");
   EXPECT_EQ(error_of(SettingScope::node, "rsm.config.bucket", "b"),
-            "\"rsm.config.bucket\" is refused: tiered storage is not built; data is on local disks only");
+            "\"rsm.config.bucket\" is refused: tiered storage is not implemented; data is on local disks only");
 }
 
 TEST(Settings, errors_show_the_value_and_what_is_expected) {

@@ -23,17 +23,17 @@ ApiError read(const wire::CreateAclsRequest::Creation& requested, StandardAcl& a
   const auto principal = Principal::parse(requested.principal.view());
   if (!principal) return invalid("The principal must be written as User:name.");
   acl.principal = *principal;
-  if (operations_on(acl.resource.type).empty()) return invalid("An ACL needs a type of resource.");
+  if (operations_on(acl.resource.type).empty()) return invalid("An ACL needs a resource type.");
   if (acl.resource.pattern != PatternType::literal && acl.resource.pattern != PatternType::prefixed)
-    return invalid("An ACL names its resource exactly or by a prefix.");
-  if (acl.resource.name.empty()) return invalid("An ACL needs the name of a resource.");
+    return invalid("An ACL's pattern type must be literal or prefixed.");
+  if (acl.resource.name.empty()) return invalid("An ACL needs a resource name.");
   if (acl.resource.type == ResourceType::cluster && acl.resource.name != kClusterResourceName)
     return invalid("The only resource of type CLUSTER is " + std::string(kClusterResourceName) + ".");
   if (acl.host.empty()) return invalid("An ACL needs an address, or * for all.");
   if (acl_operation_name(acl.operation) == "UNKNOWN" || acl.operation == AclOperation::any)
     return invalid("An ACL needs an operation.");
   if (acl.permission != AclPermission::allow && acl.permission != AclPermission::deny)
-    return invalid("An ACL allows or denies.");
+    return invalid("An ACL's permission type must be allow or deny.");
   return {};
 }
 
@@ -82,7 +82,7 @@ wire::CreateAclsResponse create_acls(Operation& operation, const wire::CreateAcl
     const std::string identity = identity_of(acl);
     const bool exists = existing.contains(identity);
     if (!error && !exists && existing.size() >= limits::kAclsMax)
-      error = {ErrorCode::policy_violation, "There are " + std::to_string(existing.size()) + " ACLs already."};
+      error = {ErrorCode::policy_violation, "There are already " + std::to_string(existing.size()) + " ACLs."};
     error.write_to(results[i], operation);
     if (error || exists) continue;
     acl.id = Uuid::random(operation.entropy);

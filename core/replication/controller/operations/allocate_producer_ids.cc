@@ -14,7 +14,7 @@ void allocate_producer_ids(Operation& operation, const AllocateProducerIds& requ
   const BrokerImage* broker = operation.image.find_broker(request.id);
   if (broker == nullptr || broker->epoch != request.epoch) {
     response.error = broker == nullptr ? ErrorCode::broker_id_not_registered : ErrorCode::stale_broker_epoch;
-    response.message = broker == nullptr ? "The broker is not registered." : "The broker has registered again since.";
+    response.message = broker == nullptr ? "The broker is not registered." : "The broker has re-registered since then.";
     return;
   }
   constexpr int64_t kRandomIdMin = int64_t{1} << 40;  // Kafka's clusters count from 0

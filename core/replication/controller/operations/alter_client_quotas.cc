@@ -19,7 +19,7 @@ Result<QuotaEntity, std::string> canonical_entity(const Operation& operation, co
   if (!read.ok()) return Failure(std::string(read.error()));
   for (const auto& part : entry.entity) {
     if (part.entity_name.or_empty().size() <= limits::kQuotaNameSizeMax) continue;
-    return Failure("The name of an entity has at most " + std::to_string(limits::kQuotaNameSizeMax) + " bytes.");
+    return Failure("An entity name can have at most " + std::to_string(limits::kQuotaNameSizeMax) + " bytes.");
   }
   QuotaEntity entity = *read;
   if (!entity.ip || entity.ip == QuotaEntity::kDefault) return entity;
@@ -83,7 +83,7 @@ ApiError change_quotas(Operation& operation, const QuotaEntity& entity, const Qu
   }
   if (count_after > limits::kClientQuotasMax) {
     operation.records.truncate(records_before);
-    return {ErrorCode::policy_violation, "A cluster has at most " + std::to_string(limits::kClientQuotasMax) +
+    return {ErrorCode::policy_violation, "A cluster can have at most " + std::to_string(limits::kClientQuotasMax) +
                                              " quotas. A default can replace many."};
   }
   count = count_after;
@@ -102,7 +102,7 @@ QuotaResponse alter_client_quotas(Operation& operation, const QuotaRequest& requ
   const auto alter = [&](const QuotaRequest::Entry& entry) -> ApiError {
     if (!is_allowed)
       return {ErrorCode::cluster_authorization_failed,
-              "Cluster authorization failed. This needs permission to ALTER_CONFIGS of the cluster."};
+              "Cluster authorization failed. This needs ALTER_CONFIGS on the cluster."};
     const auto entity = canonical_entity(operation, entry);
     if (!entity.ok()) return {ErrorCode::invalid_request, entity.error()};
     if (mentions[entity->record_key({})] > 1)

@@ -34,9 +34,9 @@ ApiError reassign(Operation& operation, ReplicaPlacer& placer, const TopicImage*
     if (ApiError error = check_assignment(operation, wanted, 0)) return error;
     const size_t factor = replicas_without(partition->removing()).size();
     if (!may_change_factor && wanted.size() != factor) {
-      return {ErrorCode::invalid_replication_factor, "The partition has " + std::to_string(factor) +
-                                                         " replica(s) and would have " + std::to_string(wanted.size()) +
-                                                         ", but the request forbids another number."};
+      return {ErrorCode::invalid_replication_factor,
+              "The partition has " + std::to_string(factor) + " replica(s) and would have " +
+                  std::to_string(wanted.size()) + ", but the request does not allow changing the replication factor."};
     }
     const size_t target = target_replication_factor(
         operation, static_cast<size_t>(placer.effective_default_factor(operation.node)), *topic);

@@ -70,7 +70,7 @@ void broker_heartbeat(Operation& operation, const BrokerHeartbeat& request, Cont
   if (broker->epoch != request.epoch) {
     response.error = ErrorCode::stale_broker_epoch;
     response.message =
-        "Broker " + std::to_string(request.id.value()) + " has registered since at " + address_of(*broker) + ".";
+        "Broker " + std::to_string(request.id.value()) + " has since registered at " + address_of(*broker) + ".";
     return;
   }
   HeartbeatResult result;

@@ -32,8 +32,8 @@ ApiError add_partitions(Operation& operation, ReplicaPlacer& placer, const NewPa
     return {ErrorCode::invalid_partitions, "The topic holds the audit log, which has two partitions."};
   if (topic->name == kOffsetsTopic || topic->name == kTransactionStateTopic) {
     return {ErrorCode::invalid_partitions,
-            "Coordinators are found by the number of this topic's partitions. With another number they would "
-            "lose their groups or transactions."};
+            "Coordinators are found by the number of this topic's partitions. Changing it would make them lose their "
+            "groups or transactions."};
   }
   const size_t existing = topic->partitions.size();
   if (requested.count < 0 || static_cast<size_t>(requested.count) < existing) {
@@ -47,8 +47,8 @@ ApiError add_partitions(Operation& operation, ReplicaPlacer& placer, const NewPa
   const size_t more = static_cast<size_t>(requested.count) - existing;
   if (requested.assignments && requested.assignments->size() != more) {
     return {ErrorCode::invalid_replica_assignment,
-            "The topic is to get " + std::to_string(more) + " more partition(s), and " +
-                std::to_string(requested.assignments->size()) + " assignment(s) are given."};
+            "The topic would get " + std::to_string(more) + " more partition(s), but " +
+                std::to_string(requested.assignments->size()) + " assignment(s) were given."};
   }
   if (ApiError error = placer.check_partition_limit(more, existing)) return error;
   if (existing == 0) return {ErrorCode::invalid_partitions, "The topic has no partitions."};

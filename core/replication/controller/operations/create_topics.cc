@@ -86,7 +86,7 @@ class TopicCreator {
     }
     if (operation.disk_ignores_case) {
       collision_rules_.push_back(
-          {other_case, "Their folders would have one name, because the file system ignores case."});
+          {other_case, "Their folders would have the same name, because the file system ignores case."});
     }
     // An internal topic is created at its first use, so no topic may stand in its way before.
     for (CollisionRule& rule : collision_rules_) {
@@ -134,7 +134,7 @@ class TopicCreator {
     }
     record(topic, changes);
     if (operation_.records.byte_size() > limits::kMetadataBatchSizeMax) {
-      return {ErrorCode::policy_violation, "The request asks for more than fits one batch of the metadata log."};
+      return {ErrorCode::policy_violation, "The request is too large for one batch of the metadata log."};
     }
     for (CollisionRule& rule : collision_rules_) rule.add(requested.name);
     if (operation_.is_authorized(AclOperation::describe_configs, ResourceType::topic, topic.name)) {
@@ -155,7 +155,7 @@ class TopicCreator {
               "Authorization failed. This needs permission to CREATE the topic."};
     }
     if (name == kMetadataTopic || (is_protected_topic(name) && !operation_.client->is_internal)) {
-      return {ErrorCode::invalid_request, "The topic " + std::string(name) + " is the cluster's own."};
+      return {ErrorCode::invalid_request, "The topic " + std::string(name) + " is internal to the cluster."};
     }
     if (const auto fault = validate_topic_name(name)) {
       return {ErrorCode::invalid_topic_exception,
@@ -199,10 +199,10 @@ class TopicCreator {
 
   ApiError place_as_assigned(const NewTopic& requested, TopicImage& topic) {
     if (requested.replication_factor != -1) {
-      return {ErrorCode::invalid_request, "With an assignment of replicas the replication factor must be -1."};
+      return {ErrorCode::invalid_request, "With a replica assignment, the replication factor must be -1."};
     }
     if (requested.num_partitions != -1) {
-      return {ErrorCode::invalid_request, "With an assignment of replicas the number of partitions must be -1."};
+      return {ErrorCode::invalid_request, "With a replica assignment, the number of partitions must be -1."};
     }
     const auto refuse = [](std::string message) {
       return ApiError{ErrorCode::invalid_replica_assignment, std::move(message)};
@@ -227,7 +227,7 @@ class TopicCreator {
     }
     for (auto& [index, partition] : placed) {
       if (static_cast<size_t>(index) != topic.partitions.size()) {
-        return refuse("Assigned partitions are numbered from 0 on without gaps.");
+        return refuse("Assigned partitions must be numbered from 0 without gaps.");
       }
       topic.partitions.push_back(std::move(partition));
     }
@@ -319,7 +319,7 @@ class TopicCreator {
   const wire::CreateTopicsRequest& request_;
   ReplicaPlacer placer_;
   std::set<std::string_view> duplicate_names_;
-  std::vector<CollisionRule> collision_rules_{{other_separator, "Their metrics would have one name."}};
+  std::vector<CollisionRule> collision_rules_{{other_separator, "Their metrics would have the same name."}};
   std::map<int16_t, wire::Array<NewTopicConfig>> defaults_;
 };
 

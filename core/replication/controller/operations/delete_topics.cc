@@ -47,7 +47,7 @@ class TopicDeleter {
     result.topic_id = named.id;
     const auto invalid = [](std::string message) { return ApiError{ErrorCode::invalid_request, std::move(message)}; };
     if (!named.name && named.id.is_zero()) return invalid("Neither a name nor an id is given.");
-    if (named.name && !named.id.is_zero()) return invalid("A topic is named by its name or by its id, not by both.");
+    if (named.name && !named.id.is_zero()) return invalid("Specify a topic by name or by id, not both.");
     const TopicImage* topic = nullptr;
     if (named.name) {
       if (names_[named.name->view()] > 1) return invalid("Duplicate topic name. The request names it more than once.");
@@ -57,7 +57,7 @@ class TopicDeleter {
         return {ErrorCode::unknown_topic_or_partition,
                 "This server does not host this topic-partition. No topic has this name."};
       if (!may_delete(topic->name)) return forbidden();
-      if (ids_.contains(topic->id)) return invalid("The request names the topic by its id too.");
+      if (ids_.contains(topic->id)) return invalid("The request also names the topic by its id.");
     } else {
       if (ids_[named.id] > 1) return invalid("The request names the topic id more than once.");
       topic = operation_.image.find_topic(named.id);

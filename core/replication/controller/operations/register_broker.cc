@@ -32,8 +32,8 @@ ApiError check_directories(const MetadataImage& image, const RegisterBroker& req
     if (id <= kLastReserved) return refuse("The data directory id " + id.text() + " is reserved.");
     for (const auto& [number, other] : image.brokers()) {
       if (number != request.id && std::binary_search(other->directories.begin(), other->directories.end(), id)) {
-        return refuse("Broker " + std::to_string(number.value()) + " has the data directory " + id.text() +
-                      " already.");
+        return refuse("Broker " + std::to_string(number.value()) + " already has the data directory " + id.text() +
+                      ".");
       }
     }
   }
@@ -55,7 +55,7 @@ ApiError check_features(const MetadataImage& image, const std::vector<FeatureRan
 
 ApiError check(const Operation& operation, const RegisterBroker& request, BrokerImage& broker) {
   const auto refuse = [](std::string message) { return ApiError{ErrorCode::invalid_registration, std::move(message)}; };
-  if (request.id.value() < 0) return refuse("The number of a broker cannot be negative.");
+  if (request.id.value() < 0) return refuse("A broker id cannot be negative.");
   if (request.incarnation.is_zero()) return refuse("The incarnation of a broker cannot be zero.");
   if (request.listeners.empty()) return refuse("A broker needs at least one listener.");
   for (size_t at = 0; at < request.listeners.size(); ++at) {

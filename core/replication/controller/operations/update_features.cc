@@ -58,10 +58,10 @@ ApiError update(Operation& operation, const FeatureUpdate& requested) {
     return refuse(requested, "level " + std::to_string(existing) + " is finalized, and the nodes may have used it.");
   }
   if (requested.max_version_level < existing && type == kUpgrade) {
-    return refuse(requested, "that is lower than the present level, and the request is an upgrade.");
+    return refuse(requested, "that is lower than the current level, but the request is an upgrade.");
   }
   if (requested.max_version_level > existing && type != kUpgrade) {
-    return refuse(requested, "that is higher than the present level, and the request is a downgrade.");
+    return refuse(requested, "that is higher than the current level, but the request is a downgrade.");
   }
   if (requested.max_version_level == existing) return {};
   wire::FeatureLevelRecord record;

@@ -137,9 +137,10 @@ TEST_F(CreateTopics, names_that_differ_only_in_case_collide_only_if_the_disk_ign
   cluster.disk_ignores_case = true;
   cluster.restart(LeaderEpoch(9));
   EXPECT_EQ(error_of(topic_of("Orders-2")), ErrorCode::none);
-  EXPECT_EQ(message_of(create({topic_of("ordeRs-2")}).topics[0].error_message),
-            "Topic 'ordeRs-2' collides with existing topic: Orders-2. Their folders would have one name, because the "
-            "file system ignores case.");
+  EXPECT_EQ(
+      message_of(create({topic_of("ordeRs-2")}).topics[0].error_message),
+      "Topic 'ordeRs-2' collides with existing topic: Orders-2. Their folders would have the same name, because the "
+      "file system ignores case.");
   for (const std::string_view name : {"TEA", "orders-2", "__Consumer_Offsets", "__CLUSTER_metadata", "__Schemas"})
     EXPECT_EQ(error_of(topic_of(name)), ErrorCode::invalid_topic_exception) << name;
   for (const std::string_view name : {"orders-", "orders-21", "orders_2", "__consumer_offsets"})

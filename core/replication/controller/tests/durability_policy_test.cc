@@ -164,7 +164,7 @@ TEST_F(DurabilityPolicyTest, shared_settings_cannot_differ_between_brokers_nor_g
   EXPECT_EQ(change({{kBroker, "", "unclean.leader.election.enable", {}}}), ErrorCode::invalid_config);
   EXPECT_EQ(
       message,
-      "unclean.leader.election.enable must have a value for the whole cluster. Set it to false to have the default.");
+      "unclean.leader.election.enable must have a value for the whole cluster. Set it to false to use the default.");
   // Without a value, this one follows the number of replicas.
   EXPECT_EQ(change({{kBroker, "", "min.insync.replicas", "1"}}), ErrorCode::none);
   EXPECT_EQ(change({{kBroker, "", "min.insync.replicas", {}}}), ErrorCode::none);

@@ -64,14 +64,15 @@ void Follower::on_stream_response(const StreamResponse& response) {
 void Follower::truncate_to(Offset end) {
   const Offset committed_end = context_.log.known_committed_end();
   if (!may_truncate_to(end, committed_end)) {
-    return context_.fail(
-        "the log of leader " + std::to_string(leader_.value()) + " lacks records that were committed here: " +
-        std::to_string(end.value()) + " to " + std::to_string(committed_end.value()) +
-        ". A voter was probably restored from an older copy while this node was down. This node stays out, and has " +
-        "changed nothing. It may have the only copy of acknowledged records. To keep its metadata and records, stop " +
-        "all nodes and run `ottla quorum recover --data " + std::string(context_.directory.disk.name()) +
-        "`. To give them up for those of the others, move this node's data directories away, and start it with empty " +
-        "ones");
+    return context_.fail("the log of leader " + std::to_string(leader_.value()) +
+                         " lacks records that were committed here: " + std::to_string(end.value()) + " to " +
+                         std::to_string(committed_end.value()) +
+                         ". A voter was probably restored from an older copy while this node was down. This node stays "
+                         "out, and has changed nothing. It may have the only copy of acknowledged records. To keep its "
+                         "metadata and records, stop all nodes and run `ottla quorum recover --data " +
+                         std::string(context_.directory.disk.name()) +
+                         "`. To discard them in favor of the other nodes' data, move this node's data directories "
+                         "away, and start it with empty ones");
   }
   report_event(context_.sink, NodeEvent::metadata_truncated,
                {{"epoch", epoch_.value()}, {"log_end", context_.log.end().value()}, {"end", end.value()}});

@@ -98,7 +98,8 @@ void Leader::on_high_watermark() {
   const bool is_committed = has_begun() && context_.log.high_watermark() >= leader_change_end_;
   OTTLA_ASSERT(is_committed || !is_established_, context_.log.high_watermark(), leader_change_end_);
   if (!is_committed || std::exchange(is_established_, true)) return;
-  context_.sink.info("leads the metadata quorum", {{"epoch", epoch_.value()}, {"log_end", context_.log.end().value()}});
+  context_.sink.info("leading the metadata quorum",
+                     {{"epoch", epoch_.value()}, {"log_end", context_.log.end().value()}});
 }
 
 // --- Liveness

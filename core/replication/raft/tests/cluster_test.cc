@@ -147,7 +147,7 @@ TEST(Quorum, bootstraps_when_all_configured_voters_are_up) {
   cluster.kill(2);
   cluster.run(Duration::from_s(20));
   EXPECT_FALSE(cluster.leader().has_value());
-  EXPECT_EQ(cluster[0].lines.count_of("waits for the other voters"), 2U);
+  EXPECT_EQ(cluster[0].lines.count_of("waiting for the other voters"), 2U);
   cluster.start(2);
   ASSERT_TRUE(cluster.run_until_leader());
   EXPECT_EQ(voters_of(cluster).count(), 3U);

@@ -98,7 +98,7 @@ TEST_F(DataDirectories, must_belong_to_the_given_cluster_and_node) {
   close();
   EXPECT_THAT(open({0}, 1, "another"), HasSubstr("belongs to cluster the-one, not to another"));
   EXPECT_THAT(open({0}, 2), HasSubstr("belongs to node 1, this is node 2"));
-  EXPECT_THAT(open({1}, 1, "no id"), HasSubstr("cannot be a cluster id"));
+  EXPECT_THAT(open({1}, 1, "no id"), HasSubstr("is not a valid cluster id"));
   EXPECT_FALSE(cause_.has_value());
 }
 

@@ -40,7 +40,7 @@ TEST_F(LabGroup, assigns_partitions_and_waits_for_the_session_timeout_of_a_dead_
   execute("kill billing-1");
   execute("run 100");
   const std::string explanation = execute("explain group=billing");
-  EXPECT_NE(explanation.find("its session of 1000 ms times out"), std::string::npos) << explanation;
+  EXPECT_NE(explanation.find("its 1000 ms session times out"), std::string::npos) << explanation;
   execute("run 3000");
   const std::string rest = execute("explain group=billing");
   EXPECT_EQ(rest.find("billing-1"), std::string::npos) << rest;

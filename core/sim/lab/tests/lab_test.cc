@@ -19,7 +19,8 @@ TEST_F(LabTest, keeps_every_acknowledged_record_when_a_leader_dies) {
     execute("restart " + old);
     execute("stop writer-1");
     execute("run 300");
-    EXPECT_NE(execute("explain writer-1").find("waits for nothing"), std::string::npos) << execute("explain writer-1");
+    EXPECT_NE(execute("explain writer-1").find("is not waiting for anything"), std::string::npos)
+        << execute("explain writer-1");
   }
 }
 
@@ -93,18 +94,18 @@ TEST_F(LabTest, explains_an_invalid_command) {
     return done.error().text;
   };
   EXPECT_EQ(error_of("kill 4"), "kill: there is no node 4; the nodes are 1 to 3");
-  EXPECT_EQ(error_of("kill"), "kill: expects the number of a node");
-  EXPECT_EQ(error_of("restart 1"), "node 1 runs already");
+  EXPECT_EQ(error_of("kill"), "kill: expects a node number");
+  EXPECT_EQ(error_of("restart 1"), "node 1 is already running");
   EXPECT_EQ(error_of("cut 1 1"), "cut: expects two nodes, not node 1 twice");
   EXPECT_EQ(error_of("run -5"),
-            "run: expects milliseconds from 0 on, with up to three digits behind the point, not -5");
-  EXPECT_EQ(error_of("explain tea"), "explain: there is no topic tea; there is orders");
+            "run: expects a non-negative number of milliseconds, with up to three decimal places, not -5");
+  EXPECT_EQ(error_of("explain tea"), "explain: there is no topic tea; available: orders");
   EXPECT_EQ(error_of("explain orders partition=1"), "explain: topic orders has no partition 1; the last one is 0");
   EXPECT_EQ(error_of("writer orders acks=2"), "writer: acks expects all, 1 or 0, not 2");
-  EXPECT_EQ(error_of("writer orders ack=1").substr(0, 42), "writer: there is no ack here; it knows eve");
+  EXPECT_EQ(error_of("writer orders ack=1").substr(0, 44), "writer: there is no ack here; it accepts eve");
   EXPECT_EQ(error_of("writer orders acks=1 idempotent=true"), "writer: idempotent=true needs acks=all");
-  EXPECT_EQ(error_of("stop writer-2"), "stop: there is no writer writer-2; there is writer-1");
-  EXPECT_EQ(error_of("jump 5").substr(0, 33), "there is no \"jump\" here; there is");
+  EXPECT_EQ(error_of("stop writer-2"), "stop: there is no writer writer-2; available: writer-1");
+  EXPECT_EQ(error_of("jump 5").substr(0, 44), "there is no command \"jump\"; the commands are");
   EXPECT_EQ(error_of("topic orders"), "Topic 'orders' already exists.");
   const auto later = lab_->rewind(Duration::from_s(9));
   ASSERT_FALSE(later.ok());

@@ -177,7 +177,7 @@ TEST_F(GrayFailure, followers_keep_committed_records_from_a_leader_that_has_lost
     start_all();
     expect_recovery();
     refusal_count += logged("the leader lacks committed records");
-    EXPECT_EQ(logged("gives up records"), 0U);
+    EXPECT_EQ(logged("is discarding records"), 0U);
   });
   EXPECT_GT(refusal_count, 0U);
 }
@@ -252,7 +252,7 @@ TEST_F(GrayFailure, a_cluster_goes_on_from_snapshots_of_different_moments) {
     }
     expect_recovery();
     EXPECT_NE(image().find_topic("before-" + std::to_string(order.back())), nullptr);
-    EXPECT_EQ(logged("gives up records"), 0U);
+    EXPECT_EQ(logged("is discarding records"), 0U);
   });
 }
 
@@ -303,7 +303,7 @@ TEST_F(GrayFailure, records_that_an_unclean_election_takes_are_kept_for_seven_da
   const std::string whole = machine(other).copy_disks()[0].files.at(kSegment);
   elect(stale, true);
   world_->links().heal_all();
-  ASSERT_TRUE(until([&] { return is_in_sync() && logged("gives up records") == 2; }));
+  ASSERT_TRUE(until([&] { return is_in_sync() && logged("is discarding records") == 2; }));
   const DiskImage files = machine(other).copy_disks()[0];
   const std::vector<std::string> kept = files.paths("t-0.", ".log");
   ASSERT_EQ(kept.size(), 1U);
@@ -351,7 +351,7 @@ TEST_F(GrayFailure, a_node_whose_syncs_hang_refuses_to_create_a_topic_at_once) {
   const size_t hung = (controller() + 1) % 3;
   elect(hung);
   machine(hung).slow_down_syncs(Duration::from_s(60), Duration::from_s(60));
-  ASSERT_TRUE(until([&] { return logged("is cut off from the cluster, and") > 0; }));
+  ASSERT_TRUE(until([&] { return logged("cut off from the cluster; redirecting") > 0; }));
   SimClient& client = world_->add_client("admin", {world_->addresses()[hung]});
   std::optional<ErrorCode> result;
   wire::CreateTopicsRequest::Topic topic;
@@ -376,8 +376,8 @@ TEST_F(GrayFailure, storage_that_is_slow_for_all_nodes_causes_no_carousel_of_ele
       machine(node).slow_down_syncs(Duration::from_s(static_cast<int64_t>(1 + 2 * seed)), Duration::from_s(120));
     world_->run(Duration::from_s(120));
     EXPECT_LE(partition().leader_epoch, before + 1);
-    EXPECT_LE(logged("leads the metadata quorum"), 3U);
-    EXPECT_EQ(logged("is cut off"), 0U);
+    EXPECT_LE(logged("leading the metadata quorum"), 3U);
+    EXPECT_EQ(logged("cut off from the cluster;"), 0U);
     EXPECT_TRUE(keeps_writing());
   }
 }
@@ -395,7 +395,7 @@ TEST_F(GrayFailure, an_isolated_leader_sends_its_clients_to_its_successor) {
     world_->run(Duration::from_s(1));
     EXPECT_TRUE(keeps_writing(7));
     EXPECT_TRUE(until([&] { return machine(isolated).broker().readiness() == Readiness::isolated; }, 3));
-    EXPECT_EQ(logged("is cut off from the cluster, and"), 1U);
+    EXPECT_EQ(logged("cut off from the cluster; redirecting"), 1U);
     EXPECT_EQ(list_offset_at(isolated), ErrorCode::not_leader_or_follower) << "the node still acts as the leader";
     world_->links().heal_all();
     EXPECT_TRUE(until([&] { return machine(isolated).broker().readiness() == Readiness::ready; }));
@@ -423,7 +423,7 @@ TEST_F(GrayFailure, neither_an_election_nor_the_end_of_the_other_processes_isola
   machine(0).kill();
   machine(1).kill();
   world_->run(Duration::from_s(20));
-  EXPECT_EQ(logged("is cut off"), 0U);
+  EXPECT_EQ(logged("cut off from the cluster;"), 0U);
 }
 
 // --- A clock that is wrong

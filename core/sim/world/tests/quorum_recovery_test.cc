@@ -91,7 +91,7 @@ TEST_F(ForcedRecovery, keeps_the_records_shuts_the_old_voters_out_and_takes_empt
     const Offset id = recover();
     ASSERT_GT(id, Offset(0));
     ASSERT_TRUE(survivor_leads());
-    EXPECT_EQ(machine(0).log().count_of("starts as the only voter after a forced recovery"), 1U);
+    EXPECT_EQ(machine(0).log().count_of("starting as the only voter after a forced recovery"), 1U);
     ASSERT_TRUE(keeps_writing());
 
     const LeaderEpoch epoch = machine(0).broker().quorum().epoch;

@@ -445,7 +445,7 @@ TEST_F(Repair, rebuilds_the_replicas_of_a_node_that_dies_while_a_move_needs_it) 
   machine(static_cast<size_t>(*kept) - 1).kill();
   ASSERT_TRUE(until([&] { return replica_count(*kept) == 0 && is_in_sync(); }))
       << "a stuck move holds back the rebuild";
-  EXPECT_GT(logged("changes moves that wait for a dead"), 0U);
+  EXPECT_GT(logged("changing moves that are waiting for a dead"), 0U);
   expect_all_records();
 }
 

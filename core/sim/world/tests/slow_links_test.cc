@@ -42,7 +42,7 @@ TEST_F(SlowLinks, a_burst_shrinks_no_isr_and_fences_no_broker) {
   ASSERT_NO_FATAL_FAILURE(begin_with(60));
   for (const TopicPartition& name : partitions_) write(name, 75'000);
   ASSERT_TRUE(until([&] { return is_committed() && is_in_sync(); }, 60));
-  EXPECT_EQ(logged("a follower has left the ISR"), 0U) << "isr_shrunk";
+  EXPECT_EQ(logged("a follower left the ISR"), 0U) << "isr_shrunk";
   for (const PartitionImage& each : image().find_topic("t")->partitions)
     EXPECT_EQ(each.partition_epoch, 0) << "isr_shrunk";
 }

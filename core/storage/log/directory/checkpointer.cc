@@ -35,7 +35,7 @@ int64_t Checkpointer::advance(Instant now) {
   if (!position_.has_value()) {
     if (!journal.is_idle() || !journal.is_durable(last_frame_)) return 0;
     if (is_shutdown && !is_requested_ && has_unsynced_records_) {
-      host_.sink.warn("a failed log could not be synced, so the next start counts as one after a crash",
+      host_.sink.warn("a failed log could not be synced, so the next start is treated as crash recovery",
                       {{"directory", host_.disk.name()}});
       shutdown_ = Shutdown::over;
       return 0;

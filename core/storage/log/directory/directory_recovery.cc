@@ -160,7 +160,7 @@ class DirectoryRecovery {
       host_.sink.warn("the journal is missing or has no intact frame, so deleted records may be back",
                       {{"directory", disk_.name()}});
     }
-    host_.sink.info("imports logs that the journal does not know",
+    host_.sink.info("importing logs that are not in the journal",
                     {{"directory", disk_.name()}, {"partitions", unknown.size()}});
     for (auto& [partition, manifest] : unknown) {
       manifest.id = host_.journal.next_id();

@@ -276,7 +276,7 @@ void Journal::on_failed(std::unique_ptr<FrameJob> frame) {
     failed_ = std::move(frame);
     return;
   }
-  if (failure_count_++ == 0) sink_.warn("cannot write the journal, and tries again", {{"error", what}});
+  if (failure_count_++ == 0) sink_.warn("cannot write the journal; retrying", {{"error", what}});
   const bool is_late = failure_count_ > kFrameFailuresMax;
   if (is_late && error != IoError::no_space && error != IoError::too_many_files) failure_ = what;
   retry_at_ = is_late ? now_ + kFrameRetryDelay : now_;

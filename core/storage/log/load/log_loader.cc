@@ -150,7 +150,7 @@ void LogLoader::announce_truncation(LogManifest manifest) {
 
 void LogLoader::announce_restart() {
   const Offset start = *std::exchange(plan_.restart_at, std::nullopt);
-  host_.sink.info("truncates a log fully", {{"partition", log_.directory()}, {"at", start.value()}});
+  host_.sink.info("truncating a log completely", {{"partition", log_.directory()}, {"at", start.value()}});
   LogManifest manifest = log_.manifest();
   manifest.begin_import(Offset(0));
   manifest.segments = {SegmentEntry::empty(start)};
