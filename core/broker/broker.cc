@@ -130,6 +130,7 @@ Broker::Parts::~Parts() {
   shares.reset();
   purgatory.reset();
   peer_requests->drop_pending();
+  schema_lookup.reset();
   schema_registry.reset();
   transactions.reset();
   groups.reset();

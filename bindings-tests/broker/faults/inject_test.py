@@ -532,6 +532,9 @@ def test_a_commit_without_a_response_is_not_reported_as_failed(cluster):
     settings = {"bootstrap.servers": cluster.bootstrap_servers, "max.block.ms": 1000, "request.timeout.ms": 1200}
     with ottla.connect(settings) as kafka, kafka.transactional("x") as producer:
         cluster.inject("EndTxn", drop="response", times=1)
-        with pytest.raises(ottla.TimedOutError, match="may or may not be committed"), producer.transaction() as out:
+        with (
+            pytest.raises(ottla.TimedOutError, match="may or may not have been committed"),
+            producer.transaction() as out,
+        ):
             out.send("a", b"tea")
     assert [record.value for record in cluster.topic("a").read()] == [b"tea"]

@@ -64,7 +64,7 @@ class LogMaintenance {
   static constexpr size_t kLoadingMax = 4;             // the logs that a round may load at once
 
   struct DirtyLog {
-    bool is_overdue = false;
+    bool is_overdue = false;  // the first sort key
     double ratio = 0;
     int64_t size = 0;
     LogNumber number;

@@ -53,7 +53,7 @@ class Log {
   LogSealer sealer;          // the files beside the segments, and the deletion of released segments
   LogCompaction compaction;  // the replacement of segments by compacted ones
   LogLoader loader;          // loads and truncations
-  LogDurability durability;  // the manifest, the journal's records and the syncs
+  LogDurability durability;  // the manifest, the journal's records and the syncs; last, as it takes the manifest
 
   [[nodiscard]] LogNumber number() const { return number_; }
   [[nodiscard]] const LogManifest& manifest() const { return durability.manifest(); }
