@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/client/partitions_by_topic.h"
 #include "core/protocol/wire/messages/02_list_offsets.h"
 #include "core/protocol/wire/messages/03_metadata.h"
 #include "core/protocol/wire/messages/10_find_coordinator.h"
@@ -39,20 +40,7 @@ ErrorCode lookup_error_of(const ClientTarget& to, ClientMetadata& metadata,
   return found == lookup_errors.end() ? ErrorCode::none : found->second;
 }
 
-// The only partition of a request, or of its response.
-template <class Request>
-typename Request::Partition& only_partition(Request& request, wire::Arena& arena, const TopicPartition& partition) {
-  const auto topics = arena.array<typename Request::Topic>(1);
-  const auto partitions = arena.array<typename Request::Partition>(1);
-  if constexpr (requires { topics[0].name; }) {
-    topics[0].name = std::string_view(partition.topic);
-  } else {
-    topics[0].topic = std::string_view(partition.topic);
-  }
-  topics[0].partitions = partitions;
-  request.topics = topics;
-  return partitions[0];
-}
+// The only partition of a response; null if it has another number of them.
 template <class Response>
 const typename Response::Partition* only_partition(const Response& response) {
   if (response.topics.size() != 1 || response.topics[0].partitions.size() != 1) return nullptr;

@@ -39,6 +39,21 @@ std::span<int32_t> partition_numbers(Iterator first, Iterator end, wire::Arena& 
   return numbers;
 }
 
+// Gives a request one topic with one partition. The caller fills in that partition, including its index.
+template <class Request>
+typename Request::Partition& only_partition(Request& request, wire::Arena& arena, const TopicPartition& partition) {
+  const auto topics = arena.array<typename Request::Topic>(1);
+  const auto partitions = arena.array<typename Request::Partition>(1);
+  if constexpr (requires { topics[0].name; }) {
+    topics[0].name = arena.copy(partition.topic);
+  } else {
+    topics[0].topic = arena.copy(partition.topic);
+  }
+  topics[0].partitions = partitions;
+  request.topics = topics;
+  return partitions[0];
+}
+
 // The topics of a request that commits offsets. They live as long as the arena.
 template <class Topic, class Partition>
 std::span<Topic> topics_to_commit(const std::map<TopicPartition, OffsetAndEpoch>& offsets, wire::Arena& arena) {

@@ -11,14 +11,6 @@ namespace {
 
 using NodeState = LabWorld::NodeState;
 
-std::string node_name(BrokerId node) { return "node " + std::to_string(node.value()); }
-
-std::string listed_nodes(const LabWorld& world, const std::vector<BrokerId>& nodes, const char* last) {
-  std::vector<std::string> names;
-  for (const BrokerId node : nodes) names.push_back(world.describe(node));
-  return join_list(names, last);
-}
-
 // Only members of the ISR and the ELR may be elected: they have every acknowledged record.
 std::string explain_no_leader(const LabWorld& world, const std::string& name, const PartitionImage& image) {
   std::vector<BrokerId> electable(image.isr().begin(), image.isr().end());
@@ -27,8 +19,10 @@ std::string explain_no_leader(const LabWorld& world, const std::string& name, co
   const bool one_runs =
       std::ranges::any_of(electable, [&](BrokerId node) { return world.state(node) == NodeState::running; });
   if (one_runs) return name + " has no leader at this moment: the controller is about to elect one.";
-  return name + " has no leader: only " + listed_nodes(world, electable, "and") +
-         (electable.size() == 1 ? ", is" : ", are") + " guaranteed to have every acknowledged record.";
+  std::vector<std::string> names;
+  for (const BrokerId node : electable) names.push_back(world.describe(node));
+  return name + " has no leader: only " + join_list(names) + (electable.size() == 1 ? ", is" : ", are") +
+         " guaranteed to have every acknowledged record.";
 }
 
 // Empty unless a full disk keeps the leader, which runs, from taking records.
@@ -46,7 +40,7 @@ std::string explain_high_watermark(LabWorld& world, const TopicPartition& partit
   if (now == leader.log_end()) return begin + ", the end of the log: every replica in the ISR has all records.";
   if (!leader.has_min_isr()) {
     std::vector<std::string> names;
-    for (const BrokerId node : image.isr()) names.push_back(node_name(node));
+    for (const BrokerId node : image.isr()) names.push_back(SimTrace::name(node));
     return begin + ": only " + join_list(names) + (names.size() == 1 ? " is" : " are") +
            " in the ISR, and that is too few (min.insync.replicas).";
   }
@@ -56,7 +50,7 @@ std::string explain_high_watermark(LabWorld& world, const TopicPartition& partit
     const bool runs = world.state(node) == NodeState::running;
     const bool is_cut = runs && world.is_cut(node, image.leader);
     std::string who = world.describe(node) + (runs ? "" : ",");
-    if (is_cut) who += ", which " + node_name(image.leader) + " cannot reach,";
+    if (is_cut) who += ", which " + SimTrace::name(image.leader) + " cannot reach,";
     if (runs && !is_cut && world.machine(node).is_slow()) who += ", which is slow,";
     const bool is_there = world.machine(node).running();
     const Replica* replica = is_there ? BrokerView(world.machine(node).broker()).replica(partition) : nullptr;
@@ -88,7 +82,7 @@ std::string explain_partition(LabWorld& world, const TopicPartition& partition, 
   }
   const Replica* replica = BrokerView(world.machine(image.leader).broker()).replica(partition);
   if (replica == nullptr || !replica->ready() || !replica->is_leader()) {
-    return capitalized(node_name(image.leader)) + " was elected to lead " + name + ", and is about to begin.";
+    return capitalized(SimTrace::name(image.leader)) + " was elected to lead " + name + ", and is about to begin.";
   }
   const std::string full = explain_full_disk(world, partition, image.leader);
   return explain_high_watermark(world, partition, image, *replica) + (full.empty() ? "" : " " + full);
@@ -114,7 +108,7 @@ std::string explain_writer(LabWorld& world, const LabWriter& writer) {
     if (found == stored.end()) {
       if (const std::string full = explain_full_disk(world, waits->partition, image.leader); !full.empty())
         return text + full;
-      return text + "It has not yet reached the leader, " + node_name(image.leader) + ".";
+      return text + "It has not yet reached the leader, " + SimTrace::name(image.leader) + ".";
     }
     text += "The leader has it at offset " + std::to_string(found->offset.value());
     const Replica* replica = BrokerView(world.machine(image.leader).broker()).replica(waits->partition);
@@ -170,11 +164,11 @@ std::string explain_member(LabWorld& world, const LabMember& member, const Group
     }
     return name + " has no partition yet: the group is about to assign them.";
   }
-  std::string text = name + " has read all available records from";
-  for (size_t i = 0; i < own.size(); ++i) text += (i == 0 ? " " : i + 1 == own.size() ? " and " : ", ") + own[i].text();
-  text += ".";
+  std::vector<std::string> names;
+  for (const TopicPartition& partition : own) names.push_back(partition.text());
+  std::string text = name + " has read all available records from " + join_list(names) + ".";
   for (const TopicPartition& partition : own) {
-    const PartitionImage& image = *world.image()->find_topic(partition.topic)->find(partition.partition);
+    const PartitionImage& image = *world.image()->find_partition(partition.topic, partition.partition);
     text += " " + explain_partition(world, partition, image);
   }
   return text;

@@ -29,6 +29,19 @@ LabResult<Reply> dispatch(Lab& lab, const auto& entries, std::string_view line) 
                           "there is no command \"" + step.command() + "\"; the commands are " + join_list(names)});
 }
 
+// If no item has the name, rejects the step with a list of the names that exist, or with `hint` if there are none.
+template <class Item>
+Item* find_named(Step& step, std::list<Item>& items, auto name_of, const char* what, const std::string& name,
+                 const std::string& hint) {
+  std::vector<std::string> names;
+  for (Item& item : items) {
+    if (names.emplace_back(std::invoke(name_of, item)) == name) return &item;
+  }
+  step.reject("there is no " + std::string(what) + " " + name +
+              (names.empty() ? hint : "; available: " + join_list(names)));
+  return nullptr;
+}
+
 // A workload runs in a world of its own, so the lab's other steps and tables would describe an empty cluster.
 LabError workload_has_only_events() {
   return {ErrorCode::invalid_argument,
@@ -38,7 +51,31 @@ LabError workload_has_only_events() {
 
 }  // namespace
 
-std::span<const Lab::Entry<Lab::Command>> Lab::commands() {
+LabResult<std::unique_ptr<Lab>> Lab::open(const LabOptions& options) {
+  if (options.node_count < 1 || options.node_count > limits::kProcessNodesMax) {
+    return Failure(LabError{ErrorCode::invalid_argument, "a simulation has 1 to " +
+                                                             std::to_string(limits::kProcessNodesMax) + " nodes, not " +
+                                                             std::to_string(options.node_count)});
+  }
+  // A node warns of a setting without effect. Nobody would read that here, and an experiment with it would mislead.
+  for (const auto& [name, value] : options.settings) {
+    const Setting* setting = find_setting(SettingScope::node, name);
+    const std::string warning = setting == nullptr ? "" : setting_warning(*setting, name);
+    if (!warning.empty()) return Failure(LabError{ErrorCode::unsupported_setting, warning});
+  }
+  std::unique_ptr<Lab> lab(new Lab(options));
+  OTTLA_TRY_DONE(lab->world_.start());
+  for (size_t i = 0; i < options.node_count; ++i) {
+    lab->world_.world().machine(i).on_turn = [&self = *lab, id = BrokerId(static_cast<int32_t>(i) + 1)] {
+      for (TopicHistory& history : self.histories_) history.sample(id);
+      for (GroupHistory& group : self.groups_) group.sample();
+      for (TransactionHistory& transaction : self.transactions_) transaction.sample();
+    };
+  }
+  return lab;
+}
+
+LabResult<std::string> Lab::execute(std::string_view line) {
   static constexpr Entry<Command> kCommands[] = {
       {"topic", &Lab::create_topic},
       {"writer", &Lab::add_writer},
@@ -66,50 +103,18 @@ std::span<const Lab::Entry<Lab::Command>> Lab::commands() {
       {"error", &Lab::last_error},
       {"workload", &Lab::run_workload},
   };
-  return kCommands;
+  if (workload_run_) return Failure(workload_has_only_events());
+  return dispatch<std::string>(*this, kCommands, line);
 }
 
-std::span<const Lab::Entry<Lab::TableQuery>> Lab::table_queries() {
+LabResult<Table> Lab::table(std::string_view line) {
   static constexpr Entry<TableQuery> kTableQueries[] = {
       {"history", &Lab::history}, {"deliveries", &Lab::deliveries}, {"log", &Lab::log},
       {"lost", &Lab::lost},       {"duplicates", &Lab::duplicates}, {"steps", &Lab::steps},
       {"clients", &Lab::clients}, {"handled", &Lab::handled},       {"events", &Lab::events},
   };
-  return kTableQueries;
-}
-
-LabResult<std::unique_ptr<Lab>> Lab::open(const LabOptions& options) {
-  if (options.node_count < 1 || options.node_count > limits::kProcessNodesMax) {
-    return Failure(LabError{ErrorCode::invalid_argument, "a simulation has 1 to " +
-                                                             std::to_string(limits::kProcessNodesMax) + " nodes, not " +
-                                                             std::to_string(options.node_count)});
-  }
-  // A node warns of a setting without effect. Nobody would read that here, and an experiment with it would mislead.
-  for (const auto& [name, value] : options.settings) {
-    const Setting* setting = find_setting(SettingScope::node, name);
-    const std::string warning = setting == nullptr ? "" : setting_warning(*setting, name);
-    if (!warning.empty()) return Failure(LabError{ErrorCode::unsupported_setting, warning});
-  }
-  std::unique_ptr<Lab> lab(new Lab(options));
-  OTTLA_TRY_DONE(lab->world_.start());
-  for (size_t i = 0; i < options.node_count; ++i) {
-    lab->world_.world().machine(i).on_turn = [&self = *lab, id = BrokerId(static_cast<int32_t>(i) + 1)] {
-      for (TopicHistory& history : self.histories_) history.sample(id);
-      for (GroupHistory& group : self.groups_) group.sample();
-      for (TransactionHistory& transaction : self.transactions_) transaction.sample();
-    };
-  }
-  return lab;
-}
-
-LabResult<std::string> Lab::execute(std::string_view line) {
-  if (workload_run_) return Failure(workload_has_only_events());
-  return dispatch<std::string>(*this, commands(), line);
-}
-
-LabResult<Table> Lab::table(std::string_view line) {
   if (workload_run_ && Step(line).command() != "events") return Failure(workload_has_only_events());
-  return dispatch<Table>(*this, table_queries(), line);
+  return dispatch<Table>(*this, kTableQueries, line);
 }
 
 LabResult<std::unique_ptr<Lab>> Lab::rewind(Duration to) const {
@@ -171,14 +176,7 @@ TopicPartition Lab::partition(Step& step) {
 }
 
 LabWriter* Lab::writer(Step& step) {
-  const std::string word = step.word("a writer");
-  std::vector<std::string> names;
-  for (LabWriter& writer : writers_) {
-    if (writer.name() == word) return &writer;
-    names.push_back(writer.name());
-  }
-  step.reject("there is no writer " + word + (names.empty() ? "" : "; available: " + join_list(names)));
-  return nullptr;
+  return find_named(step, writers_, &LabWriter::name, "writer", step.word("a writer"), "");
 }
 
 LabMember* Lab::member(std::string_view name) {
@@ -187,26 +185,12 @@ LabMember* Lab::member(std::string_view name) {
 }
 
 GroupHistory* Lab::group(Step& step, const std::string& name) {
-  std::vector<std::string> names;
-  for (GroupHistory& group : groups_) {
-    if (group.group() == name) return &group;
-    names.push_back(group.group());
-  }
-  step.reject("there is no group " + name +
-              (names.empty() ? std::string("; a reader creates one") : "; available: " + join_list(names)));
-  return nullptr;
+  return find_named(step, groups_, &GroupHistory::group, "group", name, "; a reader creates one");
 }
 
 TransactionHistory* Lab::transaction(Step& step, const std::string& id) {
-  std::vector<std::string> names;
-  for (TransactionHistory& transaction : transactions_) {
-    if (transaction.id() == id) return &transaction;
-    names.push_back(transaction.id());
-  }
-  step.reject(
-      "there is no transactional id " + id +
-      (names.empty() ? std::string("; a worker with exactly_once has one") : "; available: " + join_list(names)));
-  return nullptr;
+  return find_named(step, transactions_, &TransactionHistory::id, "transactional id", id,
+                    "; a worker with exactly_once has one");
 }
 
 // --- Steps: commands that change the simulation
@@ -588,7 +572,7 @@ LabResult<Table> Lab::deliveries(Step& step) {
 }
 
 BrokerId Lab::serving_node(const TopicPartition& partition) {
-  const PartitionImage& image = *world_.image()->find_topic(partition.topic)->find(partition.partition);
+  const PartitionImage& image = *world_.image()->find_partition(partition.topic, partition.partition);
   if (image.leader != kNoBroker) return image.leader;
   std::vector<BrokerId> electable(image.isr().begin(), image.isr().end());
   electable.insert(electable.end(), image.elr().begin(), image.elr().end());

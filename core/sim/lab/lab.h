@@ -65,8 +65,6 @@ class Lab {
     std::string_view name;
     Function function;
   };
-  static std::span<const Entry<Command>> commands();
-  static std::span<const Entry<TableQuery>> table_queries();
 
   // --- Steps
   LabResult<std::string> create_topic(Step& step);

@@ -17,16 +17,20 @@ GroupConsumerOptions LabMember::next_options() {
   return options;
 }
 
-std::vector<LabMember::ProcessedRecord> LabMember::records_of(const CompletedFetch& fetched,
-                                                              DecompressionScratch& scratch) {
-  std::vector<ProcessedRecord> records;
-  const auto read = for_each_record(fetched, scratch, [&](const BatchView&, const RecordView& record) {
-    records.push_back({.partition = fetched.partition,
-                       .offset = record.offset(),
-                       .value = std::string(record.value().value_or(BytesView()).text())});
-  });
-  OTTLA_ASSERT(read.ok());  // nothing is damaged in a lab
-  return records;
+std::deque<LabMember::ProcessedRecord> LabMember::next_records(GroupConsumer& consumer) {
+  for (GroupConsumer::PollResult taken; consumer.poll(taken);) {
+    std::deque<ProcessedRecord> records;
+    std::vector<int64_t> offsets;
+    const auto read = for_each_record(taken.fetched, scratch_, [&](const BatchView&, const RecordView& record) {
+      offsets.push_back(record.offset().value());
+      records.push_back({.partition = taken.fetched.partition,
+                         .offset = record.offset(),
+                         .value = std::string(record.value().value_or(BytesView()).text())});
+    });
+    OTTLA_ASSERT(read.ok());  // nothing is damaged in a lab
+    if (consumer.deliver(offsets) && !records.empty()) return records;
+  }
+  return {};
 }
 
 Table LabMember::handled() const {

@@ -1,6 +1,7 @@
 // What all clients share that read as members of a group: LabReader, which only reads, and LabWorker, which writes too.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <string>
 #include <vector>
@@ -68,12 +69,11 @@ class LabMember {
   }
   // For the next process of this member.
   GroupConsumerOptions next_options();
-  // The records that were fetched.
-  static std::vector<ProcessedRecord> records_of(const CompletedFetch& fetched, DecompressionScratch& scratch);
+  // Polls until the consumer delivers some records. Empty if it has none at the moment.
+  std::deque<ProcessedRecord> next_records(GroupConsumer& consumer);
 
   LabWorld& world_;
   std::vector<ProcessedRecord> processed_;
-  DecompressionScratch scratch_;
 
  private:
   const std::string name_;
@@ -81,6 +81,7 @@ class LabMember {
   State state_ = State::not_started;
   Duration since_{};
   size_t processes_ = 0;
+  DecompressionScratch scratch_;
 };
 
 }  // namespace ottla::sim

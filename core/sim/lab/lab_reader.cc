@@ -57,17 +57,12 @@ void LabReader::poll() {
     return;
   }
   if (std::exchange(has_finished_, false)) finish();
-  GroupConsumer::PollResult taken;
-  while (pending_.empty() && consumer_->poll(taken)) {
-    std::vector<int64_t> offsets;
-    for (ProcessedRecord& record : records_of(taken.fetched, scratch_)) {
-      offsets.push_back(record.offset.value());
-      pending_.push_back(std::move(record));
-    }
-    if (!consumer_->deliver(offsets)) pending_.clear();
+  while (pending_.empty()) {
+    pending_ = next_records(*consumer_);
+    if (pending_.empty()) return;
     while (!pending_.empty() && processing_time_ == Duration()) finish();
   }
-  if (pending_.empty() || std::exchange(is_processing_, true)) return;
+  if (std::exchange(is_processing_, true)) return;
   finish_event_ = world_.world().clock().after(processing_time_, [this] {
     has_finished_ = true;
     client_.wakeup();

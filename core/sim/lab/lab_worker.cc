@@ -125,16 +125,8 @@ void LabWorker::schedule(Process& process, Phase next) {
 void LabWorker::read(Process& process) {
   std::deque<ProcessedRecord>& waiting = process.waiting;
   if (!waiting.empty() && !process.consumer->owns(waiting.front().partition)) waiting.clear();
-  GroupConsumer::PollResult taken;
-  while (waiting.empty()) {
-    if (!process.consumer->poll(taken)) return;
-    std::vector<int64_t> offsets;
-    for (ProcessedRecord& record : records_of(taken.fetched, scratch_)) {
-      offsets.push_back(record.offset.value());
-      waiting.push_back(std::move(record));
-    }
-    if (!process.consumer->deliver(offsets)) waiting.clear();
-  }
+  if (waiting.empty()) waiting = next_records(*process.consumer);
+  if (waiting.empty()) return;
   while (!waiting.empty() && process.pending.size() < options_.batch) {
     process.pending.push_back(std::move(waiting.front()));
     waiting.pop_front();

@@ -30,7 +30,6 @@ class LabWorker final : public LabMember {
   LabWorker(LabWorld& world, std::string name, Membership membership, Options options);
 
   [[nodiscard]] const char* kind() const override { return "worker"; }
-  [[nodiscard]] const Options& options() const { return options_; }
   [[nodiscard]] const GroupConsumer* consumer() const override;
   [[nodiscard]] std::string activity() const override;
   [[nodiscard]] ErrorCode last_error() const override { return last_error_; }

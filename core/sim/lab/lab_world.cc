@@ -31,7 +31,8 @@ WorldOptions options_of(const LabOptions& lab) {
 
 }  // namespace
 
-LabWorld::LabWorld(const LabOptions& options) : world_(options.seed, options_of(options)), nodes_(options.node_count) {
+LabWorld::LabWorld(const LabOptions& options)
+    : world_(options.seed, options_of(options)), nodes_(options.node_count, NodeState::running) {
   session_ = Step::parse_ms(world_.options().machine.settings.at(kSessionTimeout)).value_or(Duration());
   world_.links().set_slow_one_in(0);
   for (size_t i = 0; i < node_count(); ++i) {
@@ -76,16 +77,16 @@ bool LabWorld::wait(const std::function<bool()>& done) {
 }
 
 LabResult<> LabWorld::change(BrokerId node, NodeState next) {
-  Node& state = nodes_[index(node)];
+  NodeState& state = nodes_[World::index_of(node)];
   SimMachine& host = machine(node);
   const auto reject = [&](const char* why) {
     return Failure(LabError{ErrorCode::invalid_state, "node " + std::to_string(node.value()) + " " + why});
   };
-  const bool is_dead = state.state == NodeState::killed || state.state == NodeState::lost_power;
+  const bool is_dead = state == NodeState::killed || state == NodeState::lost_power;
   switch (next) {
     case NodeState::running:
-      if (state.state == NodeState::running) return reject("is already running");
-      if (state.state == NodeState::paused) {
+      if (state == NodeState::running) return reject("is already running");
+      if (state == NodeState::paused) {
         host.resume();
       } else if (!host.start()) {
         return Failure(LabError{ErrorCode::invalid_state, "the node failed to start: " + host.start_error()});
@@ -93,7 +94,7 @@ LabResult<> LabWorld::change(BrokerId node, NodeState next) {
       break;
     case NodeState::paused:
       if (is_dead) return reject("is not running, so it cannot be paused; restart it first");
-      if (state.state == next) return reject("is already paused");
+      if (state == next) return reject("is already paused");
       host.pause(kUntilResumed);
       break;
     case NodeState::killed:
@@ -106,7 +107,7 @@ LabResult<> LabWorld::change(BrokerId node, NodeState next) {
       for (SimClient& client : world_.clients()) client.drop_connections_to(host);
       break;
   }
-  state = {.state = next, .since = now()};
+  state = next;
   return {};
 }
 

@@ -46,9 +46,8 @@ class LabWorld {
 
   // --- Nodes, by their numbers from 1 on
   [[nodiscard]] size_t node_count() const { return nodes_.size(); }
-  [[nodiscard]] NodeState state(BrokerId node) const { return nodes_[index(node)].state; }
-  [[nodiscard]] Duration since(BrokerId node) const { return nodes_[index(node)].since; }
-  SimMachine& machine(BrokerId node) { return world_.machine(index(node)); }
+  [[nodiscard]] NodeState state(BrokerId node) const { return nodes_[World::index_of(node)]; }
+  SimMachine& machine(BrokerId node) { return world_.machine_of(node); }
   LabResult<> change(BrokerId node, NodeState state);
   void cut(BrokerId first, BrokerId second, bool is_cut);
   [[nodiscard]] bool is_cut(BrokerId first, BrokerId second) const {
@@ -68,15 +67,10 @@ class LabWorld {
   const PartitionImage* find(Step& step, const TopicPartition& partition);
 
  private:
-  struct Node {
-    NodeState state = NodeState::running;
-    Duration since{};
-  };
-  static size_t index(BrokerId node) { return static_cast<size_t>(node.value()) - 1; }
   [[nodiscard]] bool is_one_cluster();
 
   World world_;
-  std::vector<Node> nodes_;
+  std::vector<NodeState> nodes_;
   std::set<std::pair<BrokerId, BrokerId>> cuts_;
   ImagePtr image_;
   Duration session_;

@@ -8,28 +8,6 @@
 
 namespace ottla::sim {
 
-namespace {
-
-const char* text(StoredRecord::Kind kind) {
-  switch (kind) {
-    case StoredRecord::Kind::record: return "record";
-    case StoredRecord::Kind::commit: return "commit";
-    case StoredRecord::Kind::abort: return "abort";
-  }
-  OTTLA_UNREACHABLE("a kind without a text");
-}
-
-const char* text(StoredRecord::Status status) {
-  switch (status) {
-    case StoredRecord::Status::open: return "open";
-    case StoredRecord::Status::committed: return "committed";
-    case StoredRecord::Status::aborted: return "aborted";
-  }
-  OTTLA_UNREACHABLE("a status without a text");
-}
-
-}  // namespace
-
 std::vector<StoredRecord> read_stored_log(SimMachine& machine, const TopicPartition& partition) {
   std::vector<StoredRecord> records;
   std::map<ProducerId, std::vector<size_t>> open;  // records of transactions that have no marker yet
@@ -63,6 +41,8 @@ std::vector<StoredRecord> read_stored_log(SimMachine& machine, const TopicPartit
 }
 
 Table table_of(const std::vector<StoredRecord>& records) {
+  constexpr const char* kKinds[] = {"record", "commit", "abort"};
+  constexpr const char* kStatuses[] = {"open", "committed", "aborted"};
   using Kind = Table::Kind;
   Table table({{"offset", Kind::integer},
                {"kind", Kind::text},
@@ -72,10 +52,11 @@ Table table_of(const std::vector<StoredRecord>& records) {
                {"state", Kind::text}});
   for (const StoredRecord& record : records) {
     const bool has_producer = record.producer != kNoProducer;
-    table.add(record.offset, text(record.kind),
+    table.add(record.offset, kKinds[static_cast<size_t>(record.kind)],
               record.kind == StoredRecord::Kind::record ? std::optional(record.value) : std::nullopt,
               has_producer ? std::optional(record.producer.value()) : std::nullopt,
-              has_producer ? std::optional<int64_t>(record.epoch.value()) : std::nullopt, text(record.status));
+              has_producer ? std::optional<int64_t>(record.epoch.value()) : std::nullopt,
+              kStatuses[static_cast<size_t>(record.status)]);
   }
   return table;
 }

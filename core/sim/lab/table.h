@@ -38,7 +38,7 @@ class Table {
   void add(const Cells&... cells) {
     OTTLA_ASSERT(sizeof...(cells) == columns_.size());
     size_t at = 0;
-    (put(columns_[at++], cells), ...);
+    (put_cell(columns_[at++], cells), ...);
     ++size_;
   }
 
@@ -46,30 +46,28 @@ class Table {
   [[nodiscard]] size_t size() const { return size_; }
 
  private:
-  static void put(Column& column, int64_t value, bool is_set);
-  static void put(Column& column, double value, bool is_set);
-  static void put(Column& column, bool value, bool is_set);
-  static void put(Column& column, std::string_view value, bool is_set);
+  static void put(Column& column, int64_t value);
+  static void put(Column& column, double value);
+  static void put(Column& column, bool value);
+  static void put(Column& column, std::string_view value);
 
   template <class Cell>
-  static void put(Column& column, const Cell& cell) {
-    if constexpr (requires { cell.has_value(); }) {
-      using Value = typename Cell::value_type;
-      cell.has_value() ? put(column, *cell) : put_missing(column, Value());
-    } else if constexpr (requires { cell.value(); }) {
-      put(column, static_cast<int64_t>(cell.value()), true);  // an offset or an id
-    } else if constexpr (std::same_as<Cell, bool> || std::floating_point<Cell>) {
-      put(column, cell, true);
-    } else if constexpr (std::integral<Cell>) {
-      put(column, static_cast<int64_t>(cell), true);
-    } else {
-      put(column, std::string_view(cell), true);
-    }
+  static void put_cell(Column& column, const std::optional<Cell>& cell) {
+    put_cell(column, cell.value_or(Cell()));
+    column.is_set.back() = cell.has_value() ? 1 : 0;
   }
   template <class Cell>
-  static void put_missing(Column& column, const Cell& cell) {
-    put(column, cell);
-    column.is_set.back() = 0;
+  static void put_cell(Column& column, const Cell& cell) {
+    column.is_set.push_back(1);
+    if constexpr (requires { cell.value(); }) {
+      put(column, static_cast<int64_t>(cell.value()));  // an offset or an id
+    } else if constexpr (std::same_as<Cell, bool> || std::floating_point<Cell>) {
+      put(column, cell);
+    } else if constexpr (std::integral<Cell>) {
+      put(column, static_cast<int64_t>(cell));
+    } else {
+      put(column, std::string_view(cell));
+    }
   }
 
   std::vector<Column> columns_;

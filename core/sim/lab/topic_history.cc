@@ -4,20 +4,8 @@
 
 namespace ottla::sim {
 
-const char* TopicHistory::text(Role role) {
-  switch (role) {
-    case Role::none: return "none";
-    case Role::starting: return "starting";
-    case Role::follower: return "follower";
-    case Role::leader: return "leader";
-    case Role::failed: return "failed";
-  }
-  OTTLA_UNREACHABLE("a role without a text");
-}
-
 const PartitionImage* TopicHistory::find() const {
-  const TopicImage* topic = image_ == nullptr ? nullptr : image_->find_topic(partition_.topic);
-  return topic == nullptr ? nullptr : topic->find(partition_.partition);
+  return image_ == nullptr ? nullptr : image_->find_partition(partition_.topic, partition_.partition);
 }
 
 void TopicHistory::trace_change(const PartitionImage& image) const {
@@ -73,9 +61,10 @@ void TopicHistory::record_state(BrokerId node) {
 }
 
 void TopicHistory::add(Table& table, const Row& row) {
+  constexpr const char* kRoles[] = {"none", "starting", "follower", "leader", "failed"};
   const State& state = row.state;
-  table.add(ms_of(row.at), row.node, state.alive, text(state.role), state.epoch, state.log_start, state.log_end,
-            state.synced_end, state.high_watermark, state.in_isr);
+  table.add(ms_of(row.at), row.node, state.alive, kRoles[static_cast<size_t>(state.role)], state.epoch, state.log_start,
+            state.log_end, state.synced_end, state.high_watermark, state.in_isr);
 }
 
 Table TopicHistory::table() const {

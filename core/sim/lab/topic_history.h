@@ -38,7 +38,6 @@ class TopicHistory {
     BrokerId node;
     State state;
   };
-  static const char* text(Role role);
   static void add(Table& table, const Row& row);
   void record_state(BrokerId node);
   [[nodiscard]] const PartitionImage* find() const;  // null: it is not there any more

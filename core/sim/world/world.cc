@@ -154,14 +154,11 @@ void SimClient::wakeup() {
 
 void SimClient::pause(Duration duration) {
   if (world_.trace().on()) world_.trace().record(name_, "is paused " + pause_text(duration));
-  paused_until_ = world_.clock().now() + duration;
-  if (turn_event_) world_.clock().cancel(*turn_event_);
-  turn_event_.reset();
-  wakeup();
+  pause_until(world_.clock().now() + duration);
 }
 
-void SimClient::resume() {
-  paused_until_ = Instant();
+void SimClient::pause_until(Instant end) {
+  paused_until_ = end;
   if (turn_event_) world_.clock().cancel(*turn_event_);
   turn_event_.reset();
   wakeup();
@@ -182,8 +179,7 @@ void SimClient::drop_connections(const std::function<bool(const Connection&)>& w
     if (!which(connection)) return false;
     if (world_.trace().on()) world_.trace().record(name_, "loses its connection to " + connection.to.host);
     connection.socket->lost = true;
-    connection.socket->to_client.on_arrival = nullptr;
-    connection.socket->to_broker.on_writable = nullptr;
+    connection.stop_listening();
     if (connection.socket->to_broker.on_arrival) connection.socket->to_broker.on_arrival();
     refused_.push_back(connection.id);
     return true;
@@ -225,8 +221,7 @@ void SimClient::turn() {
       continue;
     }
     const ClientConnectionId id = at->id;
-    at->socket->to_client.on_arrival = nullptr;
-    at->socket->to_broker.on_writable = nullptr;
+    at->stop_listening();
     at->socket->to_broker.end();
     at = connections_.erase(at);
     client_.network().disconnected(id);
@@ -248,8 +243,7 @@ void SimClient::turn() {
     connecting_.erase(id);
     connections_.remove_if([&](Connection& connection) {
       if (connection.id != id) return false;
-      connection.socket->to_client.on_arrival = nullptr;
-      connection.socket->to_broker.on_writable = nullptr;
+      connection.stop_listening();
       connection.socket->to_broker.end();
       return true;
     });

@@ -47,8 +47,8 @@ class SimClient {
   std::function<void()> on_turn;
   // Pauses the client: it reads nothing and sends nothing.
   void pause(Duration duration);
-  void resume();            // before the time is up
-  void drop_connections();  // all
+  void resume() { pause_until(Instant()); }  // before the time is up
+  void drop_connections();                   // all
   void drop_connections_to(const SimMachine& machine);
   [[nodiscard]] uint64_t connection_count() const { return connected_count_; }  // that it has ever had
   struct RequestStats {
@@ -66,8 +66,14 @@ class SimClient {
     SimConnectionPtr socket;
     ClientEndpoint to;
     std::string unsent{};
+
+    void stop_listening() const {
+      socket->to_client.on_arrival = nullptr;
+      socket->to_broker.on_writable = nullptr;
+    }
   };
   void turn();
+  void pause_until(Instant end);
   void connect(ClientConnectionId id, const ClientEndpoint& to);
   void drop_connections(const std::function<bool(const Connection&)>& which);
   void take(Connection& connection);
@@ -109,6 +115,8 @@ class World {
   SimClock& clock() { return clock_; }
   [[nodiscard]] const SimClock& clock() const { return clock_; }
   SimMachine& machine(size_t index = 0) { return *machines_[index]; }
+  SimMachine& machine_of(BrokerId node) { return machine(index_of(node)); }
+  [[nodiscard]] BrokerId id_of(size_t index) const { return machines_[index]->options().node; }
   [[nodiscard]] size_t machine_count() const { return machines_.size(); }
   [[nodiscard]] size_t broker_count() const { return options_.machine_count - options_.controller_count; }
   [[nodiscard]] bool is_broker(size_t index) const { return index < broker_count(); }

@@ -77,7 +77,7 @@ void AimedFaults::fail_over_twice(const PartitionImage& partition) {
 }
 
 void AimedFaults::fail_over_unseen(const PartitionImage& partition) {
-  SimMachine& leader = machine_of(partition.leader);
+  SimMachine& leader = world_.machine_of(partition.leader);
   const BrokerId controller = leader.running() ? leader.broker().quorum().leader : kNoBroker;
   const auto follower = std::ranges::find_if(
       partition.replicas(), [&](BrokerId replica) { return replica != partition.leader && replica != controller; });
@@ -177,7 +177,7 @@ bool AimedFaults::schedule(Fault aim, Moment moment, const Hit& fault, BrokerId 
 }
 
 void AimedFaults::inject(const Hit& fault) {
-  SimMachine& machine = machine_of(fault.victim);
+  SimMachine& machine = world_.machine_of(fault.victim);
   // Most faults are over before any timeout, and some outlast a broker's session.
   const Duration duration = Duration::from_ms(prng_.between(1, prng_.chance(1, 3) ? 3'000 : 300));
   switch (fault.kind) {
@@ -192,7 +192,7 @@ void AimedFaults::inject(const Hit& fault) {
   }
   const Duration isolation = Duration::from_ms(prng_.between(1'500, 3'000));  // the others replace it meanwhile
   for (size_t node = 0; node < world_.machine_count(); ++node) {
-    const BrokerId other = world_.machine(node).options().node;
+    const BrokerId other = world_.id_of(node);
     if (other == fault.victim) continue;
     cut(fault.victim, other, isolation);
     cut(other, fault.victim, isolation);
@@ -206,7 +206,7 @@ void AimedFaults::cut(BrokerId from, BrokerId to, Duration duration) {
 
 BrokerId AimedFaults::other_than(BrokerId node) {
   const size_t count = world_.machine_count();
-  return world_.machine((static_cast<size_t>(node.value()) + prng_.below(count - 1)) % count).options().node;
+  return world_.id_of((static_cast<size_t>(node.value()) + prng_.below(count - 1)) % count);
 }
 
 }  // namespace ottla::sim

@@ -49,7 +49,6 @@ class AimedFaults {
   Hit draw_fault(BrokerId from, BrokerId to, const PeerMessage& message);
   bool schedule(Fault aim, Moment moment, const Hit& fault, BrokerId from, BrokerId to);
   void inject(const Hit& fault);
-  SimMachine& machine_of(BrokerId node) { return world_.machine(World::index_of(node)); }
   void cut(BrokerId from, BrokerId to, Duration duration);
   BrokerId other_than(BrokerId node);
 

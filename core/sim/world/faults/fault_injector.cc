@@ -87,7 +87,7 @@ void FaultInjector::after_turn(size_t node, bool is_new_quorum_epoch) {
   const BrokerId leader = monitor_.take_new_leader();
   const bool has_both_roles = world_.broker_count() == machines_.size();
   if (machines_[node].has_lost_files && has_both_roles && machine.ready() && !machine.broker().quorum().is_voter)
-    invariants_.report_violation(SimTrace::name(id_of(node)) + " serves with a new disk before it votes again");
+    invariants_.report_violation(SimTrace::name(world_.id_of(node)) + " serves with a new disk before it votes again");
   // While the faults last, the operator takes some seconds to notice an offline log.
   if (is_active() ? machine.broker().failed().has_value() : needs_restart(node))
     world_.clock().after(Duration(), [this, node] { restart_if_needed(node); });
@@ -135,7 +135,9 @@ bool FaultInjector::try_inject(Fault fault, size_t node) {
   const auto some_client = [this] {
     return std::next(world_.clients().begin(), prng_.between(0, std::ssize(world_.clients()) - 1));
   };
-  const auto other_node = [&] { return id_of((node + 1 + prng_.below(machines_.size() - 1)) % machines_.size()); };
+  const auto other_node = [&] {
+    return world_.id_of((node + 1 + prng_.below(machines_.size() - 1)) % machines_.size());
+  };
   SimDisk& disk = machine.disk(prng_.below(machine.disk_count()));
   switch (fault) {
     case Fault::kill: kill(node); break;
@@ -148,7 +150,7 @@ bool FaultInjector::try_inject(Fault fault, size_t node) {
     case Fault::dropped_cache: disk.drop_cache(); break;
     case Fault::full_disk: return fill_disk(node);
     case Fault::failed_sync:
-      world_.trace().record(id_of(node), "one of its next syncs fails");
+      world_.trace().record(world_.id_of(node), "one of its next syncs fails");
       disk.faults().add({.operation = IoOperation::sync, .nth = 1 + prng_.below(20), .path_contains = ".log"});
       return false;  // it counts when it has failed
     case Fault::pause: machine.pause(random_ms(1, 3'000)); break;
@@ -169,22 +171,22 @@ bool FaultInjector::try_inject(Fault fault, size_t node) {
       restarting_ = 0;
       break;
     case Fault::one_way_partition:
-      links.cut(id_of(node), other_node());
+      links.cut(world_.id_of(node), other_node());
       heal_later();
       break;
     case Fault::isolation:
       for (size_t other = 0; other < machines_.size(); ++other) {
         if (other == node) continue;
-        links.cut(id_of(node), id_of(other));
-        links.cut(id_of(other), id_of(node));
+        links.cut(world_.id_of(node), world_.id_of(other));
+        links.cut(world_.id_of(other), world_.id_of(node));
       }
       heal_later();
       break;
     case Fault::refused_links:
-      links.refuse(id_of(node), true);
+      links.refuse(world_.id_of(node), true);
       heal_later();
       break;
-    case Fault::dropped_link: links.drop(id_of(node), other_node()); break;
+    case Fault::dropped_link: links.drop(world_.id_of(node), other_node()); break;
     case Fault::wrong_clock: return set_clock_wrong(node);
     case Fault::failed_disk: return fail_disk(node);
     case Fault::lost_disk:
@@ -292,7 +294,7 @@ void FaultInjector::move_folder(size_t node) {
   if (from == files.end()) return;
   DiskImage& to = std::next(from) == files.end() ? files.front() : *std::next(from);
   for (const std::string& path : from->paths(folder + "/", "")) to.files.insert(from->files.extract(path));
-  world_.trace().record(id_of(node), "has " + folder + " moved to another disk");
+  world_.trace().record(world_.id_of(node), "has " + folder + " moved to another disk");
   machine.restore_disks(files);
   machines_[node].io_errors_at_boot = 0;
 }
@@ -349,7 +351,7 @@ void FaultInjector::restart_if_needed(size_t node) {
     invariants_.exempt(Exemption::restart_after_io_error);
     return cut_power(node);
   }
-  const std::string name = SimTrace::name(id_of(node));
+  const std::string name = SimTrace::name(world_.id_of(node));
   if (machine.running() && machine.broker().failed().has_value())
     return invariants_.report_violation(name + " gave up, though no sync failed: " + machine.broker().failed()->text);
   if (needs_restart(node)) return invariants_.report_violation(name + " took a log offline, though no sync failed");
@@ -370,8 +372,9 @@ void FaultInjector::lose_last_messages(size_t node) {
   const Duration duration = random_ms(20, 200);
   for (size_t other = 0; other < machines_.size(); ++other) {
     if (other == node) continue;
-    world_.links().delay(id_of(node), id_of(other), duration + Duration::from_us(1));
-    world_.clock().after(duration, [this, node, other] { world_.links().drop(id_of(node), id_of(other)); });
+    world_.links().delay(world_.id_of(node), world_.id_of(other), duration + Duration::from_us(1));
+    world_.clock().after(duration,
+                         [this, node, other] { world_.links().drop(world_.id_of(node), world_.id_of(other)); });
   }
 }
 
@@ -379,7 +382,7 @@ bool FaultInjector::set_clock_wrong(size_t node) {
   if (std::exchange(has_wrong_clock_, true)) return false;
   // Each machine has its own error. The controller may still have the last victim's time, and two equal ones are a majority.
   const Duration error = Duration::from_s((int64_t{8} * 24 + static_cast<int64_t>(node)) * 3600);
-  world_.trace().record(id_of(node), "its clock is eight days ahead");
+  world_.trace().record(world_.id_of(node), "its clock is eight days ahead");
   world_.machine(node).wall_clock().jump(error);
   world_.clock().after(random_ms(1, 6'000), [this, node, error] {
     world_.machine(node).wall_clock().jump(Duration() - error);
@@ -395,7 +398,7 @@ bool FaultInjector::fill_disk(size_t node) {
   SimDisk& disk = world_.machine(node).disk(index);
   const auto space = disk.space();
   if (!space.ok()) return false;
-  world_.trace().record(id_of(node), "has hardly any space on a disk");
+  world_.trace().record(world_.id_of(node), "has hardly any space on a disk");
   disk.set_capacity(space->capacity - space->available + prng_.between(0, 20'000));
   // Some last until the node has looked at its disk.
   keep_disk_full(node, index, world_.clock().now() + random_ms(5, prng_.chance(1, 3) ? 2'000 : 400));
@@ -421,7 +424,7 @@ bool FaultInjector::fail_disk(size_t node) {
   SimMachine& machine = world_.machine(node);
   if (!world_.is_broker(node) || machine.disk_count() == 1 || spares_last_replica(node, true)) return false;
   machines_[node].has_failed_disk = true;
-  world_.trace().record(id_of(node), "has a failed disk");
+  world_.trace().record(world_.id_of(node), "has a failed disk");
   for (const IoOperation operation : {IoOperation::write, IoOperation::sync, IoOperation::create})
     machine.disk(1).faults().add({.operation = operation, .permanent = true});
   record_losses(node);
@@ -445,7 +448,7 @@ bool FaultInjector::may_lose_files(size_t node) {
 
 bool FaultInjector::is_old_copy_noticeable(size_t node) {
   const JournalPositions& all = monitor_.newest_image()->journal_positions();
-  const auto recorded = all.find(id_of(node));
+  const auto recorded = all.find(world_.id_of(node));
   const auto is_behind = [&](const DirectoryPosition& old) {
     const auto now = std::ranges::find(recorded->second, old.directory, &DirectoryPosition::directory);
     return now != recorded->second.end() && old.position < now->position;
@@ -460,7 +463,7 @@ bool FaultInjector::lose_files(Fault fault, size_t node) {
   Machine& state = machines_[node];
   if (world_.is_broker(node)) last_wiped_ = node;
   if (fault == Fault::disks_lost_in_turn) losses_in_turn_ = kLossesInTurn - 1 - counts_[fault];
-  if (fault == Fault::older_copy) monitor_.restored.insert(id_of(node));
+  if (fault == Fault::older_copy) monitor_.restored.insert(world_.id_of(node));
   state.has_lost_files |= fault != Fault::deleted_folders;
   cut_power(node);
   state.io_errors_at_boot = 0;  // each case makes new disks
@@ -475,7 +478,7 @@ bool FaultInjector::lose_files(Fault fault, size_t node) {
       if (partition == nullptr || partition->replicas().size() < 3 || !partition->on_disk || prng_.chance(1, 3))
         continue;
       for (DiskImage& disk : files) disk.remove_folder(name.text());
-      monitor_.deleted.emplace(name, id_of(node));
+      monitor_.deleted.emplace(name, world_.id_of(node));
     }
   } else {
     files[0].remove_folder(TopicPartition{std::string(kMetadataTopic), PartitionIndex(0)}.text());
@@ -497,7 +500,7 @@ void FaultInjector::flip_bits() {
     if (!flip.has_value()) continue;
     ++counts_[Fault::bit_flip];
     victims[flip->node] |= flip->is_unnoticeable;
-    monitor_.bit_flipped(partition, id_of(flip->node));
+    monitor_.bit_flipped(partition, world_.id_of(flip->node));
   }
   for (const auto& [node, is_unnoticeable] : victims) {
     // A response may wait in the broker behind another one, with a slice of the file that was checked before the flip.

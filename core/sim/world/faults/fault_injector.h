@@ -63,7 +63,6 @@ class FaultInjector {
   [[nodiscard]] Duration random_ms(int64_t least, int64_t most) {
     return Duration::from_ms(prng_.between(least, most));
   }
-  [[nodiscard]] BrokerId id_of(size_t node) { return world_.machine(node).options().node; }
 
   // --- Processes and power
   [[nodiscard]] bool can_crash(size_t node);

@@ -29,7 +29,7 @@ Offset ReplicaDamage::safe_end(const TopicPartition& partition) {
   const TopicImage& topic = *monitor_.newest_image()->find_topic(partition.topic);
   Offset end(INT64_MAX);
   for (const BrokerId id : image->isr()) {
-    SimMachine& machine = machine_of(id);
+    SimMachine& machine = world_.machine_of(id);
     const Replica* replica = machine.ready() ? machine.broker().replica(topic, partition.partition) : nullptr;
     if (replica == nullptr || !replica->ready()) return Offset(0);
     end = std::min({end, replica->log().durability.synced_end(), replica->high_watermark()});
@@ -40,7 +40,7 @@ Offset ReplicaDamage::safe_end(const TopicPartition& partition) {
 std::optional<ReplicaDamage::Flip> ReplicaDamage::inject(const TopicPartition& partition, Prng& prng) {
   const Offset end = safe_end(partition);
   if (end == Offset(0)) return std::nullopt;
-  SimMachine& machine = machine_of(prng.pick(monitor_.find(partition)->isr()));
+  SimMachine& machine = world_.machine_of(prng.pick(monitor_.find(partition)->isr()));
   std::vector<std::optional<LogManifest>> manifests;
   for (size_t disk = 0; disk < machine.disk_count(); ++disk)
     manifests.push_back(read_stored_manifest(machine.disk(disk), partition));

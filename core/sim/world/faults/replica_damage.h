@@ -35,7 +35,6 @@ class ReplicaDamage {
   };
 
   bool has_intact_copy(const TopicPartition& partition, const Damaged& damaged);
-  SimMachine& machine_of(BrokerId id) { return world_.machine(World::index_of(id)); }
   // What is committed, and on the disks of three replicas, ends here.
   Offset safe_end(const TopicPartition& partition);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/replication/replica/follower_lag.h"
+#include "core/sim/trace_hash.h"
 #include "core/storage/log/files/checkpoints.h"
 
 namespace ottla::sim {
@@ -62,7 +63,7 @@ ClusterMonitor::ClusterMonitor(World& world, Invariants& invariants)
     : world_(world), invariants_(invariants), snapshots_(world.machine_count()) {
   for (size_t node = 0; node < world.machine_count(); ++node) {
     world.machine(node).log().on_event = [this, node](NodeEvent kind, std::span<const LogField> fields) {
-      snapshots_[node].events.push_back(read_event(world_.machine(node).options().node, kind, fields));
+      snapshots_[node].events.push_back(read_event(world_.id_of(node), kind, fields));
       snapshots_[node].has_offline_logs |= kind == NodeEvent::log_offline || kind == NodeEvent::disk_failed;
     };
   }
@@ -77,11 +78,11 @@ bool ClusterMonitor::observe(size_t node) {
   const BrokerId id = machine.options().node;
   const Broker& broker = machine.broker();
   const QuorumView quorum = broker.quorum();
-  invariants_.observe_quorum(id, quorum);
+  check_quorum(id, quorum);
   NodeSnapshot& seen = snapshots_[node];
   if (broker.image() != seen.image) {
     seen.image = broker.image();
-    invariants_.observe_image(id, *seen.image);
+    check_image(id, *seen.image);
     if (newest_ == nullptr || seen.image->end() > newest_->end()) {
       count_partition_changes(*seen.image);
       newest_ = seen.image;
@@ -91,6 +92,24 @@ bool ClusterMonitor::observe(size_t node) {
   for (const ReportedEvent& event : std::exchange(seen.events, {})) check_event(event);
   has_formed_ = has_formed_ || disagreement().empty();
   return std::exchange(seen.epoch, quorum.epoch) != quorum.epoch;
+}
+
+void ClusterMonitor::check_quorum(BrokerId node, const QuorumView& quorum) {
+  if (quorum.leader == kNoBroker) return;
+  const BrokerId known = quorum_leaders_.emplace(quorum.epoch, quorum.leader).first->second;
+  if (known == quorum.leader) return;
+  invariants_.report_violation("two nodes lead epoch " + std::to_string(quorum.epoch.value()) + ": " +
+                               std::to_string(known.value()) + " and, as " + SimTrace::name(node) + " reports, " +
+                               std::to_string(quorum.leader.value()));
+}
+
+void ClusterMonitor::check_image(BrokerId node, const MetadataImage& image) {
+  TraceHash hash;
+  hash.add(image.dump());
+  const auto [known_hash, first_node] = images_.try_emplace(image.end(), hash.value(), node).first->second;
+  if (known_hash == hash.value()) return;
+  invariants_.report_violation(SimTrace::name(node) + " has another image at offset " +
+                               std::to_string(image.end().value()) + " than " + SimTrace::name(first_node));
 }
 
 void ClusterMonitor::check_event(const ReportedEvent& event) {
@@ -133,7 +152,7 @@ void ClusterMonitor::check_isr_removal(const ReportedEvent& event) {
   const Instant now = world_.clock().now();
   const auto [last, is_first] = isr_removals_.try_emplace(event, now);
   const Duration since = now - std::exchange(last->second, now);
-  SimMachine& leader = world_.machine(static_cast<size_t>(event.node.value() - 1));
+  SimMachine& leader = world_.machine_of(event.node);
   if (is_first || since >= IsrTimeouts::of(leader.settings()).stall / 2) return;
   invariants_.report_violation("the ISR of " + event.partition.text() + " flaps: " + SimTrace::name(event.follower) +
                                " has left it twice in " + std::to_string(since.ms()) + " ms");
@@ -141,7 +160,7 @@ void ClusterMonitor::check_isr_removal(const ReportedEvent& event) {
 
 std::string ClusterMonitor::disagreement() {
   for (size_t node = 0; node < world_.machine_count(); ++node) {
-    const std::string name = "node " + std::to_string(world_.machine(node).options().node.value());
+    const std::string name = "node " + std::to_string(world_.id_of(node).value());
     if (!world_.machine(node).ready()) return name + " is not ready";
     const Broker& broker = world_.machine(node).broker();
     const Broker& first = world_.machine().broker();
@@ -172,13 +191,12 @@ std::string ClusterMonitor::unhealthy_partition(const MetadataImage& image) {
 }
 
 const PartitionImage* ClusterMonitor::find(const TopicPartition& partition) const {
-  const TopicImage* topic = newest_ == nullptr ? nullptr : newest_->find_topic(partition.topic);
-  return topic == nullptr ? nullptr : topic->find(partition.partition);
+  return newest_ == nullptr ? nullptr : newest_->find_partition(partition.topic, partition.partition);
 }
 
 bool ClusterMonitor::has_replica_on(size_t node, const TopicPartition& partition) const {
   const PartitionImage* found = find(partition);
-  return found != nullptr && found->has_replica(world_.machine(node).options().node);
+  return found != nullptr && found->has_replica(world_.id_of(node));
 }
 
 void ClusterMonitor::count_partition_changes(const MetadataImage& image) {
@@ -205,21 +223,17 @@ void ClusterMonitor::count_partition_changes(const MetadataImage& image) {
 
 void ClusterMonitor::lost_power(size_t node) {
   if (!std::exchange(snapshots_[node].events, {}).empty()) invariants_.exempt(Exemption::events_of_last_turn);
-  const BrokerId id = world_.machine(node).options().node;
+  const BrokerId id = world_.id_of(node);
   const BrokerImage* broker = newest_ == nullptr ? nullptr : newest_->find_broker(id);
   if (broker == nullptr) return;
-  newest_->for_each_topic([&](const TopicImage& topic) {
-    for (size_t i = 0; i < topic.partitions.size(); ++i) {
-      if (!topic.partitions[i].has_replica(id)) continue;
-      const TopicPartition name{topic.name, PartitionIndex(static_cast<int32_t>(i))};
-      lost_[name][id] = broker->epoch;
-      // A replica that is being repaired has no records either, until it is in the ISR again.
-      for (const BrokerId other : topic.partitions[i].replicas()) {
-        if (std::ranges::count(topic.partitions[i].isr(), other) == 0 && under_repair_.contains({name, other}))
-          lost_[name].try_emplace(other, -1);
-      }
+  for_each_partition_of(*newest_, [&](const TopicPartition& name, const PartitionImage& partition) {
+    if (!partition.has_replica(id)) return;
+    lost_[name][id] = broker->epoch;
+    // A replica that is being repaired has no records either, until it is in the ISR again.
+    for (const BrokerId other : partition.replicas()) {
+      if (std::ranges::count(partition.isr(), other) == 0 && under_repair_.contains({name, other}))
+        lost_[name].try_emplace(other, -1);
     }
-    return true;
   });
 }
 
@@ -238,22 +252,17 @@ void ClusterMonitor::forget_recovered_nodes() {
 }
 
 bool ClusterMonitor::has_last_complete_replica(size_t node, bool stays_readable) const {
-  const BrokerId id = world_.machine(node).options().node;
-  const auto depends_on_node = [&](const TopicPartition& name, const PartitionImage& partition) {
+  if (newest_ == nullptr) return false;
+  const BrokerId id = world_.id_of(node);
+  bool found = false;
+  for_each_partition_of(*newest_, [&](const TopicPartition& name, const PartitionImage& partition) {
     const auto is_other_and_intact = [&](BrokerId other) {
       const bool recovers = lost_.contains(name) && lost_.at(name).contains(other);
       return other != id && !is_damaged(name, other) && !(stays_readable && recovers);
     };
-    return partition.on_disk && partition.replicas().size() > 1 && partition.has_replica(id) &&
-           std::ranges::none_of(partition.isr(), is_other_and_intact) &&
-           std::ranges::none_of(partition.elr(), is_other_and_intact);
-  };
-  bool found = false;
-  if (newest_ == nullptr) return false;
-  newest_->for_each_topic([&](const TopicImage& topic) {
-    for (size_t i = 0; i < topic.partitions.size(); ++i)
-      found |= depends_on_node({topic.name, PartitionIndex(static_cast<int32_t>(i))}, topic.partitions[i]);
-    return !found;
+    found |= partition.on_disk && partition.replicas().size() > 1 && partition.has_replica(id) &&
+             std::ranges::none_of(partition.isr(), is_other_and_intact) &&
+             std::ranges::none_of(partition.elr(), is_other_and_intact);
   });
   return found;
 }
@@ -268,7 +277,7 @@ bool ClusterMonitor::tolerates_losses(const TopicPartition& partition) const {
 
 std::map<std::string, uint64_t> ClusterMonitor::counts() const {
   std::map<std::string, uint64_t> all;
-  all["elections"] = invariants_.election_count();
+  all["elections"] = quorum_leaders_.size();
   all["messages between nodes"] = world_.links().delivered_count();
   all["ISR changes"] = isr_changes_;
   all["changes of leaders"] = leader_changes_;

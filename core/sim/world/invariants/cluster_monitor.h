@@ -1,5 +1,8 @@
-// Observes the nodes of a cluster after each of their turns. It checks the invariants of the metadata, and the
-// events that the nodes report (core/foundation/model/node_event.h).
+// Observes the nodes of a cluster after each of their turns, and checks these invariants:
+//
+//   - An epoch of the quorum has at most one leader.
+//   - Images that end at the same offset are equal, on any node and after any fault.
+//   - A node reports damage or a loss (core/foundation/model/node_event.h) only if a fault explains it.
 #pragma once
 
 #include <cstdint>
@@ -10,10 +13,20 @@
 #include <utility>
 #include <vector>
 
-#include "core/sim/world/invariants/cluster_invariants.h"
+#include "core/sim/world/invariants/invariants.h"
 #include "core/sim/world/world.h"
 
 namespace ottla::sim {
+
+// Calls visit(name, partition) for each partition of each topic.
+template <class Visit>
+void for_each_partition_of(const MetadataImage& image, Visit visit) {
+  image.for_each_topic([&](const TopicImage& topic) {
+    for (size_t at = 0; at < topic.partitions.size(); ++at)
+      visit(TopicPartition{topic.name, PartitionIndex(static_cast<int32_t>(at))}, topic.partitions[at]);
+    return true;
+  });
+}
 
 // An event with those of its fields that the checkers need.
 struct ReportedEvent {
@@ -37,7 +50,6 @@ class ClusterMonitor {
   ClusterMonitor(const ClusterMonitor&) = delete;
   ClusterMonitor& operator=(const ClusterMonitor&) = delete;
 
-  ClusterInvariants& invariants() { return invariants_; }
   // Called after a turn of the node. Returns whether the node has come to another epoch of the quorum.
   bool observe(size_t node);
   // Why the nodes are not one cluster at the moment; empty if they are.
@@ -92,13 +104,17 @@ class ClusterMonitor {
     bool has_offline_logs = false;
   };
 
+  void check_quorum(BrokerId node, const QuorumView& quorum);
+  void check_image(BrokerId node, const MetadataImage& image);
   void count_partition_changes(const MetadataImage& image);
   void check_event(const ReportedEvent& event);
   void check_isr_removal(const ReportedEvent& event);
   void forget_recovered_nodes();
 
   World& world_;
-  ClusterInvariants invariants_;
+  Invariants& invariants_;
+  std::map<LeaderEpoch, BrokerId> quorum_leaders_;
+  std::map<Offset, std::pair<uint64_t, BrokerId>> images_;  // the hash of each, and the node that had it first
   std::vector<NodeSnapshot> snapshots_;
   ImagePtr newest_;
   std::set<ReportedEvent> loss_reports_;

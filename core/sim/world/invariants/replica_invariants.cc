@@ -10,7 +10,7 @@ void ReplicaInvariants::observe(size_t node) {
   if (topics_.empty()) return;
   if (image_ != monitor_.newest_image()) take_newest_image();
   if (!world_.is_broker(node)) return;
-  const BrokerId broker = world_.machine(node).options().node;
+  const BrokerId broker = world_.id_of(node);
   // A controller on the leader's own node refuses without a message.
   if (world_.machine(node).broker().quorum().leader == broker) forget_proposals(broker);
   for (Topic& topic : topics_) {
@@ -113,7 +113,7 @@ void ReplicaInvariants::take_newest_image() {
 // A process that has not registered yet may have lost its tail with the power. Its registration takes it out of the
 // ISR.
 const Replica* ReplicaInvariants::trusted_replica(BrokerId broker, const Topic& topic, const Partition& partition) {
-  SimMachine& machine = world_.machine(World::index_of(broker));
+  SimMachine& machine = world_.machine_of(broker);
   if (!machine.running()) return nullptr;
   const Replica* replica = machine.broker().replica(*topic.image, partition.name.partition);
   if (replica == nullptr || !replica->ready()) return nullptr;

@@ -219,36 +219,30 @@ void SimLinks::try_connect(NodePair& pair, uint64_t link) {
   if (pair.link != link || pair.initiator == nullptr) return;
   Endpoint& from = *pair.initiator;
   Endpoint& to = pair.other(from);
+  const auto fail = [&](std::string_view why, PeerCloseReason reason) {
+    pair.initiator = nullptr;
+    discard_packets(from, link);
+    trace_.record(from.node, to.node, why);
+    time_out(pair, to);
+    machine(from).notify([peer = to.node, reason](Broker& broker) { broker.peer_closed(peer, reason); });
+  };
   if (is_cut(from, to) || is_cut(to, from) || !machine(to).has_power()) {
     if (clock_.now() < pair.connecting_since + kConnectTimeout) {
       clock_.after(retry_delay(), [this, &pair, link] { try_connect(pair, link); });
       return;
     }
-    pair.initiator = nullptr;
-    discard_packets(from, link);
-    trace_.record(from.node, to.node, "no link can be opened");
-    time_out(pair, to);
-    return machine(from).notify([peer = to.node](Broker& broker) { broker.peer_closed(peer, PeerCloseReason::link); });
+    return fail("no link can be opened", PeerCloseReason::link);
   }
-  pair.initiator = nullptr;
-  if (!machine(to).running() || refusing_.contains(to.node)) {
-    discard_packets(from, link);
-    trace_.record(from.node, to.node, "the link is refused");
-    time_out(pair, to);
-    return machine(from).notify(
-        [peer = to.node](Broker& broker) { broker.peer_closed(peer, PeerCloseReason::process); });
-  }
+  if (!machine(to).running() || refusing_.contains(to.node))
+    return fail("the link is refused", PeerCloseReason::process);
   const Offset recovery = machine(to).broker().recovery();
   if (const Offset own = machine(from).broker().recovery(); own != recovery) {
-    discard_packets(from, link);
-    trace_.record(from.node, to.node, "the link is refused, because the nodes belong to different recoveries");
-    time_out(pair, to);
-    const bool is_superseded = own < recovery && machine(to).broker().quorum().leader != kNoBroker;
-    return machine(from).notify([peer = to.node, recovery, is_superseded](Broker& broker) {
-      broker.peer_closed(peer, PeerCloseReason::link);
-      if (is_superseded) broker.superseded_by(peer, recovery);
-    });
+    fail("the link is refused, because the nodes belong to different recoveries", PeerCloseReason::link);
+    if (own < recovery && machine(to).broker().quorum().leader != kNoBroker)
+      machine(from).notify([peer = to.node, recovery](Broker& broker) { broker.superseded_by(peer, recovery); });
+    return;
   }
+  pair.initiator = nullptr;
   trace_.record(from.node, to.node, "a link is open");
   for (Endpoint& end : pair.ends) {
     if (end.link != 0) close(pair, end, false);

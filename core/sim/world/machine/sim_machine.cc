@@ -189,7 +189,7 @@ void SimMachine::stop(Duration drain) {
 }
 
 void SimMachine::pause(Duration duration) {
-  if (options_.trace != nullptr && options_.trace->on()) trace("is paused " + pause_text(duration));
+  trace("is paused " + pause_text(duration));
   paused_until_ = clock_.now() + duration;
   reschedule_turn();
 }
@@ -235,12 +235,7 @@ void SimMachine::end_process() {
   job_ids_.clear();
   completed_.clear();
   effects_.clear();
-  for (auto& [id, connection] : connections_) {
-    connection.socket->to_broker.on_arrival = nullptr;
-    connection.socket->to_client.on_writable = nullptr;
-    connection.socket->to_client.end();
-  }
-  connections_.clear();
+  while (!connections_.empty()) remove_connection(connections_.begin()->first);
   for (auto& [id, callback] : std::exchange(http_calls_, {})) {
     clock_.after(Duration(), [lost = std::move(callback)] { lost(std::nullopt); });
   }
@@ -330,14 +325,10 @@ void SimMachine::run_broker() {
   broker_->tick(now(), wall_.at(clock_.now()));
   for (auto& event : std::exchange(events_, {})) event(*broker_);
   deliver_bytes();
-  auto completed = std::move(completed_);
-  completed_.clear();
-  for (auto& [ours, result] : completed) {
-    const auto found = job_ids_.find(ours);
-    OTTLA_ASSERT(found != job_ids_.end());
-    const JobId theirs = found->second;
-    job_ids_.erase(found);
-    broker_->completed(theirs, std::move(result));
+  for (auto& [ours, result] : std::exchange(completed_, {})) {
+    const auto theirs = job_ids_.extract(ours);
+    OTTLA_ASSERT(!theirs.empty());
+    broker_->completed(theirs.mapped(), std::move(result));
   }
   broker_->take_effects(effects_);
 }

@@ -500,7 +500,8 @@ TEST_F(ThreeReplicas, fence_no_producer_from_an_isolated_coordinator) {
   send_to_coordinator<wire::AddPartitionsToTxnRequest, wire::AddPartitionsToTxnResponse>(
       *world_, old_client, key, 3,
       [&](wire::AddPartitionsToTxnRequest& request, wire::Arena& arena) {
-        const auto topics = only_topic<wire::AddPartitionsToTxnRequest::Topic>(arena, "t");
+        const auto topics = arena.array<wire::AddPartitionsToTxnRequest::Topic>(1);
+        topics[0].name = "t";
         const auto partitions = arena.array<int32_t>(1);
         partitions[0] = 0;
         topics[0].partitions = partitions;

@@ -31,6 +31,19 @@ void ClassicMember::reset_and_rejoin(bool keeps_id) {
   if (keeps_id) id_ = id;
 }
 
+void ClassicMember::on_error(const char* what, ErrorCode error) {
+  switch (error) {
+    case ErrorCode::rebalance_in_progress:
+      step_ = Step::joins;
+      next_ = now();
+      return;
+    case ErrorCode::illegal_generation: return reset_and_rejoin(true);
+    case ErrorCode::unknown_member_id: return reset_and_rejoin(false);
+    case ErrorCode::fenced_instance_id: return on_instance_fenced();
+    default: return on_fatal_error(what, error);
+  }
+}
+
 void ClassicMember::send_next_request() {
   if (step_ == Step::member) reconcile();
   if (in_flight_ || now() < next_) return;
@@ -122,14 +135,7 @@ void ClassicMember::on_sync_response(ErrorCode error, const wire::SyncGroupRespo
     next_ = now() + kRetryBackoff;
     return;
   }
-  switch (error) {
-    case ErrorCode::none: break;
-    case ErrorCode::rebalance_in_progress: step_ = Step::joins; return;
-    case ErrorCode::illegal_generation: return reset_and_rejoin(true);
-    case ErrorCode::unknown_member_id: return reset_and_rejoin(false);
-    case ErrorCode::fenced_instance_id: return on_instance_fenced();
-    default: return on_fatal_error("SyncGroup", error);
-  }
+  if (error != ErrorCode::none) return on_error("SyncGroup", error);
   extend_session(wire::SyncGroupRequest::kApi.key, sent);
   confirm();
   assignment_ = decode_assignment(response.assignment.view().text());
@@ -170,17 +176,8 @@ void ClassicMember::send_heartbeat() {
         if (error == ErrorCode::none) error = error_from_wire(response.error_code);
         next_ = now() + kHeartbeatInterval;
         if (should_retry(error)) return;
-        switch (error) {
-          case ErrorCode::none: return extend_session(wire::HeartbeatRequest::kApi.key, sent);
-          case ErrorCode::rebalance_in_progress:
-            step_ = Step::joins;
-            next_ = now();
-            return;
-          case ErrorCode::illegal_generation: return reset_and_rejoin(true);
-          case ErrorCode::unknown_member_id: return reset_and_rejoin(false);
-          case ErrorCode::fenced_instance_id: return on_instance_fenced();
-          default: return on_fatal_error("heartbeat", error);
-        }
+        if (error != ErrorCode::none) return on_error("heartbeat", error);
+        extend_session(wire::HeartbeatRequest::kApi.key, sent);
       });
 }
 

@@ -30,6 +30,8 @@ class ClassicMember final : public GroupMember {
   void confirm();
   void reconcile();
   void reset_and_rejoin(bool keeps_id);
+  // Handles an error of SyncGroup or of a heartbeat that a retry would not fix.
+  void on_error(const char* what, ErrorCode error);
 
   Step step_ = Step::joins;  // the next request
   Instant next_;

@@ -15,7 +15,7 @@ class ClusterWorkload final : public SimulationRun {
 
  private:
   void begin() override {
-    for (uint32_t number = 0; number < 3; ++number) admins_.emplace_back(world_, monitor_.invariants(), number);
+    for (uint32_t number = 0; number < 3; ++number) admins_.emplace_back(world_, invariants_, number);
   }
   [[nodiscard]] uint64_t operations() const override {
     uint64_t sum = 0;
@@ -24,9 +24,11 @@ class ClusterWorkload final : public SimulationRun {
   }
   void quiesce() override {
     for (TopicAdminClient& admin : admins_) admin.quiesce();
-    wait([&] { return std::ranges::all_of(admins_, &TopicAdminClient::idle); }, "some requests get no response");
+    wait([&] { return are_idle(admins_); }, "some requests get no response");
   }
-  void check() override { monitor_.invariants().check_final_state(*world_.machine().broker().image()); }
+  void check() override {
+    for (TopicAdminClient& admin : admins_) admin.check_final_state(*world_.machine().broker().image());
+  }
   void add_counts(RunOutcome&) const override {}
   [[nodiscard]] Duration cluster_fault_interval_max() const override { return Duration::from_ms(1'500); }
 

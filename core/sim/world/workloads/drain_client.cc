@@ -12,15 +12,6 @@ namespace {
 
 constexpr Duration kDrainRequestTimeout = Duration::from_s(5);
 
-template <class Visit>
-void for_each_partition_of(const MetadataImage& image, Visit visit) {
-  image.for_each_topic([&](const TopicImage& topic) {
-    for (size_t at = 0; at < topic.partitions.size(); ++at)
-      visit(TopicPartition{topic.name, PartitionIndex(static_cast<int32_t>(at))}, topic.partitions[at]);
-    return true;
-  });
-}
-
 }  // namespace
 
 DrainClient::DrainClient(World& world, const ClusterMonitor& monitor, Invariants& invariants)
@@ -29,7 +20,7 @@ DrainClient::DrainClient(World& world, const ClusterMonitor& monitor, Invariants
       invariants_(invariants),
       prng_(world.prng().fork()),
       client_(world.add_client("drain")),
-      node_(world.machine(prng_.below(world.broker_count())).options().node),
+      node_(world.id_of(prng_.below(world.broker_count()))),
       start_at_(world.clock().now() + Duration::from_ms(prng_.between(0, 3'000))),
       task_(world, prng_.fork(), Duration::from_ms(1), Duration::from_ms(300), [this] { act(); }) {
   if (prng_.chance(1, 3)) cancel_at_ = start_at_ + Duration::from_ms(prng_.between(200, 2'000));

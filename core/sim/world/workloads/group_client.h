@@ -77,7 +77,6 @@ class GroupClient {
   SimClient& client_;
   GroupConsumer* consumer_ = nullptr;
   std::map<TopicPartition, PartitionWork> work_;
-  DecompressionScratch scratch_;
   Instant down_until_;
   uint64_t processes_ = 0;
   bool leaving_ = false;

@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "core/broker/coordinators/coordinator_shards.h"
+#include "core/client/partitions_by_topic.h"
 #include "core/protocol/wire/messages/01_fetch.h"
 #include "core/sim/world/workloads/group_requests.h"
 
@@ -77,9 +78,8 @@ void GroupMember::act() {
   if (!running_) return;
   send_next_request();
   if (progress_.empty()) return;
-  auto at = progress_.begin();
-  std::advance(at, static_cast<std::ptrdiff_t>(prng_.below(progress_.size())));
-  const auto& [partition, progress] = *at;
+  const auto& [partition, progress] =
+      *std::next(progress_.begin(), static_cast<std::ptrdiff_t>(prng_.below(progress_.size())));
   if (!progress.next) return fetch_committed_offset(partition);
   if (*progress.next > progress.committed && prng_.chance(2, 3)) return commit(partition, *progress.next);
   read(partition);
@@ -191,13 +191,10 @@ void GroupMember::read(const TopicPartition& partition) {
   send_request_to<wire::FetchRequest, wire::FetchResponse>(
       partition, reading_,
       [partition, from](wire::FetchRequest& request, wire::Arena& arena) {
-        const auto topics = only_topic<wire::FetchRequest::Topic>(arena, partition.topic);
-        const auto partitions = arena.array<wire::FetchRequest::Partition>(1);
-        partitions[0].partition = partition.partition.value();
-        partitions[0].fetch_offset = from.value();
-        partitions[0].partition_max_bytes = kReadSize;
-        topics[0].partitions = partitions;
-        request.topics = topics;
+        auto& entry = only_partition(request, arena, partition);
+        entry.partition = partition.partition.value();
+        entry.fetch_offset = from.value();
+        entry.partition_max_bytes = kReadSize;
       },
       [this, partition, from](ErrorCode error, const wire::FetchResponse& response, Instant) {
         if (error != ErrorCode::none) return;

@@ -1,7 +1,6 @@
 // Fills in requests about one partition of a group, and reads their responses.
 #pragma once
 
-#include <span>
 #include <string>
 #include <utility>
 
@@ -14,18 +13,6 @@ namespace ottla::sim {
 
 inline constexpr wire::Version kOffsetsByNameMaxVersion =
     9;  // the last version of both that names topics instead of their ids
-
-// The only topic of a request, with its name filled in.
-template <class Topic>
-std::span<Topic> only_topic(wire::Arena& arena, const std::string& name) {
-  const auto topics = arena.array<Topic>(1);
-  if constexpr (requires { topics[0].name; }) {
-    topics[0].name = arena.copy(name);
-  } else {
-    topics[0].topic = arena.copy(name);
-  }
-  return topics;
-}
 
 void build_offset_commit(const MemberIdentity& as, const TopicPartition& partition, Offset offset,
                          wire::OffsetCommitRequest& request, wire::Arena& arena);

@@ -3,10 +3,10 @@
 // these change their protocol whenever the first member of the new one joins or the last one leaves. In the end all
 // members stay, and each partition has one owner.
 #include <algorithm>
-#include <charconv>
 #include <list>
 #include <memory>
 
+#include "core/foundation/base/parse_integer.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/sim/world/workloads/classic_member.h"
 #include "core/sim/world/workloads/consumer_member.h"
@@ -104,10 +104,7 @@ void GroupWorkload::begin() {
 }
 
 Duration GroupWorkload::session() const {
-  const std::string& session_ms = world_.options().machine.settings.at(kSession);
-  int64_t ms = 0;
-  std::from_chars(session_ms.data(), session_ms.data() + session_ms.size(), ms);
-  return Duration::from_ms(ms);
+  return Duration::from_ms(parse_integer<int64_t>(world_.options().machine.settings.at(kSession)).value_or(0));
 }
 
 void GroupWorkload::add_group(const std::string& name, size_t member_count) {

@@ -1,8 +1,6 @@
 #include "core/sim/world/workloads/offset_committers.h"
 
 #include "core/protocol/wire/messages/22_init_producer_id.h"
-#include "core/protocol/wire/messages/26_end_txn.h"
-#include "core/protocol/wire/messages/28_txn_offset_commit.h"
 #include "core/sim/world/workloads/group_requests.h"
 
 namespace ottla::sim {
@@ -97,10 +95,9 @@ void StaleCoordinatorProbe::fetch_offset(const std::string& group, BrokerId at) 
 
 TxnOffsetCommitter::TxnOffsetCommitter(World& world, Invariants& invariants, std::string name, TopicPartition partition)
     : invariants_(invariants),
-      name_(std::move(name)),
-      partition_(std::move(partition)),
       prng_(world.prng().fork()),
-      client_(world.add_client(name_)),
+      client_(world.add_client(name)),
+      fields_{.id = name, .partition = std::move(partition), .group = std::move(name)},
       task_(world, prng_.fork(), Duration::from_ms(5), Duration::from_ms(60), [this] { act(); }) {}
 
 template <class Request, class Response>
@@ -132,35 +129,23 @@ void TxnOffsetCommitter::act() {
 void TxnOffsetCommitter::begin() {
   client_.client().admin().refresh_metadata();  // something may have failed because the cached coordinator is stale
   send_request<wire::InitProducerIdRequest, wire::InitProducerIdResponse>(
-      CoordinatorKey::of_transactions(name_),
+      CoordinatorKey::of_transactions(fields_.id),
       [this](wire::InitProducerIdRequest& request, wire::Arena&) {
-        request.transactional_id = std::string_view(name_);
+        request.transactional_id = std::string_view(fields_.id);
         request.transaction_timeout_ms = 60'000;
       },
       [this](ErrorCode error, const wire::InitProducerIdResponse& response) {
         if (error != ErrorCode::none || response.error_code != 0) return;
-        producer_ = response.producer_id;
-        epoch_ = response.producer_epoch;
+        fields_.producer = {ProducerId(response.producer_id), ProducerEpoch(response.producer_epoch)};
         step_ = Step::fetches;
       });
 }
 
 void TxnOffsetCommitter::commit_offset() {
-  pending_offset_ = Offset(prng_.between(0, 1'000'000));
+  fields_.offset = Offset(prng_.between(0, 1'000'000));
   send_request<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse>(
-      CoordinatorKey::of_group(name_),
-      [this](wire::TxnOffsetCommitRequest& request, wire::Arena& arena) {
-        const auto topics = only_topic<wire::TxnOffsetCommitRequest::Topic>(arena, partition_.topic);
-        const auto partitions = arena.array<wire::TxnOffsetCommitRequest::Partition>(1);
-        partitions[0].partition_index = partition_.partition.value();
-        partitions[0].committed_offset = pending_offset_.value();
-        topics[0].partitions = partitions;
-        request.transactional_id = std::string_view(name_);
-        request.group_id = std::string_view(name_);
-        request.producer_id = producer_;
-        request.producer_epoch = epoch_;
-        request.topics = topics;
-      },
+      CoordinatorKey::of_group(fields_.group),
+      [this](wire::TxnOffsetCommitRequest& request, wire::Arena& arena) { fields_.fill(request, arena); },
       [this](ErrorCode error, const wire::TxnOffsetCommitResponse& response) {
         const bool done = error == ErrorCode::none && response.topics[0].partitions[0].error_code == 0;
         step_ = done ? Step::waits : Step::begins;
@@ -170,9 +155,9 @@ void TxnOffsetCommitter::commit_offset() {
 
 void TxnOffsetCommitter::fetch_offset() {
   send_request<wire::OffsetFetchRequest, wire::OffsetFetchResponse>(
-      CoordinatorKey::of_group(name_),
+      CoordinatorKey::of_group(fields_.group),
       [this](wire::OffsetFetchRequest& request, wire::Arena& arena) {
-        build_offset_fetch(name_, partition_, request, arena);
+        build_offset_fetch(fields_.group, fields_.partition, request, arena);
       },
       [this](ErrorCode error, const wire::OffsetFetchResponse& response) {
         if (error != ErrorCode::none) return;
@@ -183,7 +168,7 @@ void TxnOffsetCommitter::fetch_offset() {
 }
 
 void TxnOffsetCommitter::on_offset_fetched(ErrorCode error, Offset offset) {
-  const std::string where = partition_.text() + " of " + name_;
+  const std::string where = fields_.partition.text() + " of " + fields_.group;
   if (step_ == Step::waits) {
     if (error == ErrorCode::none)
       invariants_.report_violation(where + ": a lookup found a stable offset while a transaction may change it");
@@ -204,23 +189,17 @@ void TxnOffsetCommitter::on_offset_fetched(ErrorCode error, Offset offset) {
 }
 
 void TxnOffsetCommitter::end() {
-  const bool commits = prng_.chance(2, 3);
-  if (commits) possible_offsets_.insert(pending_offset_);
+  fields_.commit = prng_.chance(2, 3);
+  if (fields_.commit) possible_offsets_.insert(fields_.offset);
   send_request<wire::EndTxnRequest, wire::EndTxnResponse>(
-      CoordinatorKey::of_transactions(name_),
-      [this, commits](wire::EndTxnRequest& request, wire::Arena&) {
-        request.transactional_id = std::string_view(name_);
-        request.producer_id = producer_;
-        request.producer_epoch = epoch_;
-        request.committed = commits;
-      },
-      [this, commits](ErrorCode error, const wire::EndTxnResponse& response) {
+      CoordinatorKey::of_transactions(fields_.id),
+      [this](wire::EndTxnRequest& request, wire::Arena& arena) { fields_.fill(request, arena); },
+      [this](ErrorCode error, const wire::EndTxnResponse& response) {
         step_ = Step::begins;  // if this failed, a lookup after a new start shows what became of it
         if (error != ErrorCode::none || response.error_code != 0) return;
         ++operations_;
-        if (commits) possible_offsets_ = {pending_offset_};
-        producer_ = response.producer_id;
-        epoch_ = response.producer_epoch;
+        if (fields_.commit) possible_offsets_ = {fields_.offset};
+        fields_.producer = {ProducerId(response.producer_id), ProducerEpoch(response.producer_epoch)};
         step_ = Step::fetches;
       });
 }

@@ -8,6 +8,7 @@
 
 #include "core/sim/world/invariants/group_invariants.h"
 #include "core/sim/world/workloads/record_clients.h"
+#include "core/sim/world/workloads/transaction_requests.h"
 
 namespace ottla::sim {
 
@@ -17,7 +18,6 @@ class ZombieCommitter {
   ZombieCommitter(World& world, Invariants& invariants, const GroupInvariants& groups,
                   std::vector<TopicPartition> partitions);
   [[nodiscard]] uint64_t refused_count() const { return refused_; }
-  void quiesce() { task_.stop(); }
 
  private:
   void act();
@@ -76,17 +76,13 @@ class TxnOffsetCommitter {
                     std::function<void(ErrorCode, const Response&)> done, wire::Version highest = wire::kVersionLast);
 
   Invariants& invariants_;
-  std::string name_;  // the group's id, and the transactional id
-  TopicPartition partition_;
   Prng prng_;
   SimClient& client_;
   Step step_ = Step::begins;  // the next step
   bool in_flight_ = false;
   bool quiescing_ = false;
-  int64_t producer_ = -1;
-  int16_t epoch_ = -1;
+  TransactionRequestFields fields_;                   // of the request in flight
   std::set<Offset> possible_offsets_ = {Offset(-1)};  // the offsets that a lookup may find
-  Offset pending_offset_{0};
   uint64_t operations_ = 0;
   PeriodicTask task_;
 };

@@ -2,6 +2,7 @@
 
 #include <numeric>
 
+#include "core/client/partitions_by_topic.h"
 #include "core/protocol/wire/messages/45_alter_partition_reassignments.h"
 
 namespace ottla::sim {
@@ -71,14 +72,10 @@ void ReassignmentClient::act() {
   client_.call<Request, Response>(
       Duration::from_s(20),
       [partition, replicas](Request& request, wire::Arena& arena) {
-        const auto topics = arena.array<Request::Topic>(1);
-        const auto partitions = arena.array<Request::Partition>(1);
-        partitions[0].partition_index = partition.partition.value();
-        partitions[0].replicas = wire::null;
-        if (!replicas.empty()) partitions[0].replicas = arena.copy_array(replicas);
-        topics[0].name = std::string_view(partition.topic);
-        topics[0].partitions = partitions;
-        request.topics = topics;
+        auto& entry = only_partition(request, arena, partition);
+        entry.partition_index = partition.partition.value();
+        entry.replicas = wire::null;
+        if (!replicas.empty()) entry.replicas = arena.copy_array(replicas);
       },
       [this, partition, replicas](ErrorCode error, const Response& response) {
         in_flight_ = false;

@@ -32,13 +32,8 @@ void VerifiableProducer::act() {
   const ClientTopic* topic = partitioner_ ? client_.client().metadata().find(partition.topic) : nullptr;
   if (partitioner_ && (topic == nullptr || topic->partitions.empty())) return;
   const size_t count = 1 + prng_.below(prng_.chance(1, 10) ? 20 : 4);
-  Group group{0, count};
-  RecordNumber first = 0;
-  for (size_t i = 0; i < count; ++i) {
-    group.last = append(partition, topic);
-    if (i == 0) first = group.last;
-  }
-  groups_.emplace(first, group);
+  groups_.emplace(append(partition, topic), Group{count});
+  for (size_t i = 1; i < count; ++i) append(partition, topic);
   client_.wakeup();
 }
 

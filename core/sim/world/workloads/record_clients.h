@@ -31,7 +31,6 @@ class VerifiableProducer {
 
  private:
   struct Group {
-    RecordNumber last;
     size_t left;
     bool failed = false;
   };

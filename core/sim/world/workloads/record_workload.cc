@@ -139,9 +139,6 @@ void RecordWorkload::quiesce() {
   for (VerifiableConsumer& consumer : consumers_) consumer.quiesce();
   for (TopicLifecycleClient& topic_client : topic_clients_) topic_client.quiesce();
   for (DeleteRecordsClient& deleter : deleters_) deleter.quiesce();
-  const auto are_idle = [](const auto& clients) {
-    return std::ranges::all_of(clients, [](const auto& each) { return each.idle(); });
-  };
   wait([&] { return are_idle(producers_) && are_idle(topic_clients_) && are_idle(deleters_); },
        "some requests get no response");
   // In some runs log cleanup finishes.
@@ -186,7 +183,7 @@ void RecordWorkload::check_replicas(const TopicPartition& partition, Offset star
   if (!is_cluster() || partition.topic == kCompacted || partition.topic == kExpiring) return;
   std::vector<StoredReplica> replicas;
   for (const BrokerId id : monitor_.find(partition)->isr())
-    replicas.push_back(read_stored_replica(world_.machine(World::index_of(id)), partition));
+    replicas.push_back(read_stored_replica(world_.machine_of(id), partition));
   const Offset different = first_difference(replicas, start, end);
   if (different >= Offset(0)) {
     invariants_.report_violation(partition.text() + " at " + std::to_string(different.value()) +

@@ -43,7 +43,8 @@ class SchemaWorkload final : public SimulationRun {
     // This node learns late that the topic exists.
     const size_t late = prng_.below(world_.broker_count());
     for (size_t other = 0; other < world_.machine_count(); ++other) {
-      if (other != late) world_.links().delay(id_of(other), id_of(late), Duration::from_ms(prng_.between(100, 400)));
+      if (other != late)
+        world_.links().delay(world_.id_of(other), world_.id_of(late), Duration::from_ms(prng_.between(100, 400)));
     }
     const auto repeat = [this](int64_t shortest_ms, int64_t longest_ms, std::function<void()> act) {
       tasks_.emplace_back(world_, prng_.fork(), Duration::from_ms(shortest_ms), Duration::from_ms(longest_ms),
@@ -81,8 +82,6 @@ class SchemaWorkload final : public SimulationRun {
   [[nodiscard]] Duration cluster_fault_interval_max() const override { return Duration::from_s(4); }
 
   // --- Requests
-
-  BrokerId id_of(size_t node) { return world_.machine(node).options().node; }
 
   size_t random_node() {
     const size_t node = prng_.below(world_.broker_count());

@@ -1,11 +1,11 @@
 // The share workload: consumers of one share group work through one topic. The seed chooses the group's settings, and
 // what else happens to the topic's log. A run has few records and many faults, so that a test can afford many seeds.
 #include <algorithm>
-#include <charconv>
 #include <list>
 
 #include "core/broker/runtime/metrics.h"
 #include "core/foundation/base/endian.h"
+#include "core/foundation/base/parse_integer.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/protocol/wire/messages/44_incremental_alter_configs.h"
 #include "core/replication/replica/replica.h"
@@ -236,8 +236,8 @@ void ShareWorkload::observe(size_t node) {
 void ShareWorkload::disturb_link() {
   const size_t count = world_.machine_count();
   const size_t node = prng_.below(count);
-  const BrokerId from = world_.machine(node).options().node;
-  const BrokerId to = world_.machine((node + 1 + prng_.below(count - 1)) % count).options().node;
+  const BrokerId from = world_.id_of(node);
+  const BrokerId to = world_.id_of((node + 1 + prng_.below(count - 1)) % count);
   const Duration duration = Duration::from_ms(prng_.between(5, 100));
   world_.links().delay(from, to, duration + Duration::from_us(1));
   if (prng_.chance(1, 2)) world_.clock().after(duration, [this, from, to] { world_.links().drop(from, to); });
@@ -269,8 +269,7 @@ void ShareWorkload::quiesce() {
     configure(Resource::topic, kLetters, {{kTakesLetters, "true"}});
     shares_.count("dead-letter topics repaired");
   }
-  wait([&] { return producer_->idle() && std::ranges::all_of(transaction_clients_, &TransactionClient::idle); },
-       "some requests get no response");
+  wait([&] { return producer_->idle() && are_idle(transaction_clients_); }, "some requests get no response");
   // The last fault would cure a share-partition that is stuck. So in most runs the group has to finish before it.
   if (prng_.chance(2, 3)) wait_until_caught_up();
 }
@@ -333,12 +332,7 @@ void ShareWorkload::read_letter(const RecordView& record) {
     }
     return std::string_view();
   };
-  const auto number = [&](const std::string& name) {
-    const std::string_view digits = text(name);
-    int32_t value = -1;
-    std::from_chars(digits.data(), digits.data() + digits.size(), value);
-    return value;
-  };
+  const auto number = [&](const std::string& name) { return parse_integer<int32_t>(text(name)).value_or(-1); };
   ShareInvariants::DeadLetter letter{text("message") == "Offset rejected by client.", number("delivery.count")};
   if (record.has_value() && record.value()->size() >= sizeof(RecordNumber))
     letter.record = load_be<RecordNumber>(record.value()->data());

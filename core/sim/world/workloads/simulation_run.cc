@@ -71,10 +71,8 @@ bool SimulationRun::wait(const std::function<bool()>& done, const char* what) {
 }
 
 std::vector<TopicPartition> SimulationRun::partitions_of(std::string_view topic) const {
-  std::vector<TopicPartition> partitions;
-  for (const TopicPartition& partition : partitions_) {
-    if (partition.topic == topic) partitions.push_back(partition);
-  }
+  std::vector<TopicPartition> partitions = partitions_;
+  std::erase_if(partitions, [&](const TopicPartition& partition) { return partition.topic != topic; });
   return partitions;
 }
 
@@ -167,7 +165,7 @@ void SimulationRun::start_faults() {
   if (plan_.has(Fault::reassignment))
     reassigner_.emplace(world_, invariants_, std::move(all), static_cast<size_t>(profile_.replication_factor));
   if (plan_.has(Fault::drain)) drain_.emplace(world_, monitor_, invariants_);
-  if (plan_.has(Fault::voter_change)) voter_admin_.emplace(world_, monitor_.invariants());
+  if (plan_.has(Fault::voter_change)) voter_admin_.emplace(world_, invariants_);
 }
 
 // Some crashes follow the clients' progress, so that even a short run has them.

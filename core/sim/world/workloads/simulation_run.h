@@ -2,6 +2,7 @@
 // (record_workload.cc is one) derives from this class, adds its clients, and defines the final check.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <optional>
@@ -65,6 +66,9 @@ class SimulationRun {
   bool request_until(SimClient& client, const std::function<void(Request&, wire::Arena&)>& build,
                      const std::function<bool(const Response&)>& accepts, const char* what,
                      wire::Version highest = wire::kVersionLast, const ClientTarget& to = {});
+  [[nodiscard]] static bool are_idle(const auto& clients) {
+    return std::ranges::all_of(clients, [](const auto& each) { return each.idle(); });
+  }
   [[nodiscard]] bool violated() const { return !invariants_.violation().empty(); }
   void check_responses();
   // Replicas of the topic that have been compacted.

@@ -11,7 +11,7 @@ constexpr size_t kTopicsMax = 8;
 
 }  // namespace
 
-TopicAdminClient::TopicAdminClient(World& world, ClusterInvariants& invariants, uint32_t number)
+TopicAdminClient::TopicAdminClient(World& world, Invariants& invariants, uint32_t number)
     : invariants_(invariants),
       name_("topics-" + std::to_string(number)),
       prng_(world.prng().fork()),
@@ -26,7 +26,6 @@ void TopicAdminClient::act() {
       operation_ = Operation::deletion;
       topic_ = topics_.front();
       topics_.pop_front();
-      invariants_.delete_requested(topic_);
     } else {
       operation_ = Operation::creation;
       topic_ = name_ + "-" + std::to_string(topic_count_++);
@@ -60,10 +59,19 @@ void TopicAdminClient::on_response(ErrorCode error) {
   ++operations_;
   if (operation == Operation::creation) {
     topics_.push_back(topic_);
-    invariants_.created(topic_);
     look_up();
   } else {
-    invariants_.deleted(topic_);
+    deleted_.insert(topic_);
+  }
+}
+
+void TopicAdminClient::check_final_state(const MetadataImage& image) {
+  for (const std::string& topic : topics_) {
+    if (image.find_topic(topic) == nullptr) invariants_.report_violation("topic " + topic + " was created and is lost");
+  }
+  for (const std::string& topic : deleted_) {
+    if (image.find_topic(topic) != nullptr)
+      invariants_.report_violation("topic " + topic + " was deleted and still exists");
   }
 }
 

@@ -1,5 +1,7 @@
 #include "core/sim/world/workloads/transaction_requests.h"
 
+#include "core/client/partitions_by_topic.h"
+
 namespace ottla::sim {
 
 void TransactionRequestFields::fill(wire::ProduceRequest& request, wire::Arena& arena) const {
@@ -33,13 +35,9 @@ void TransactionRequestFields::fill(wire::AddOffsetsToTxnRequest& request, wire:
 }
 
 void TransactionRequestFields::fill(wire::TxnOffsetCommitRequest& request, wire::Arena& arena) const {
-  const auto topic = arena.array<wire::TxnOffsetCommitRequest::Topic>(1);
-  const auto partitions = arena.array<wire::TxnOffsetCommitRequest::Partition>(1);
-  partitions[0].partition_index = partition.partition.value();
-  partitions[0].committed_offset = offset.value();
-  topic[0].name = std::string_view(partition.topic);
-  topic[0].partitions = partitions;
-  request.topics = topic;
+  auto& entry = only_partition(request, arena, partition);
+  entry.partition_index = partition.partition.value();
+  entry.committed_offset = offset.value();
   request.transactional_id = std::string_view(id);
   request.group_id = std::string_view(group);
   request.producer_id = producer.producer.value();

@@ -183,9 +183,6 @@ void TransactionWorkload::quiesce() {
   for (VerifiableConsumer& consumer : consumers_) consumer.quiesce();
   for (RawTransactionalProducer& producer : producers_) producer.quiesce();
   for (TransactionClient& client : clients_) client.quiesce();
-  const auto are_idle = [](const auto& clients) {
-    return std::ranges::all_of(clients, [](const auto& each) { return each.idle(); });
-  };
   wait([&] { return are_idle(input_producers_) && are_idle(producers_) && are_idle(clients_); },
        "some transactions do not end");
 }

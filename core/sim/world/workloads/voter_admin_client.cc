@@ -14,7 +14,7 @@ constexpr size_t kVotersMin = 2;
 
 }  // namespace
 
-VoterAdminClient::VoterAdminClient(World& world, ClusterInvariants& invariants)
+VoterAdminClient::VoterAdminClient(World& world, Invariants& invariants)
     : world_(world),
       invariants_(invariants),
       prng_(world.prng().fork()),

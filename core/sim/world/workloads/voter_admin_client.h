@@ -6,17 +6,15 @@
 #include <vector>
 
 #include "core/replication/raft/voters.h"
-#include "core/sim/world/invariants/cluster_invariants.h"
 #include "core/sim/world/workloads/record_clients.h"
 
 namespace ottla::sim {
 
 class VoterAdminClient {
  public:
-  VoterAdminClient(World& world, ClusterInvariants& invariants);
+  VoterAdminClient(World& world, Invariants& invariants);
 
   [[nodiscard]] uint64_t change_count() const { return changes_; }  // acknowledged
-  [[nodiscard]] bool idle() const { return !in_flight_; }
   void quiesce() { quiescing_ = true; }
   // To be called after quiesce(), when the nodes agree: checks that all changes hold. Returns true when that is done.
   bool check();
@@ -28,7 +26,7 @@ class VoterAdminClient {
   void on_response(const Voter& voter, bool adds, ErrorCode error);
 
   World& world_;
-  ClusterInvariants& invariants_;
+  Invariants& invariants_;
   Prng prng_;
   SimClient& client_;
   bool in_flight_ = false;
