@@ -894,8 +894,7 @@ std::vector<BrokerId> Broker::voters() const {
   return ids;
 }
 int64_t Broker::turn_work() const {
-  int64_t work = 0;
-  work += parts_->replicas->turn_work() + parts_->shares->turn_work();
+  int64_t work = parts_->replicas->turn_work() + parts_->shares->turn_work();
   work += parts_->request_work + parts_->budget.spent() + parts_->groups->shards().turn_work() +
           parts_->transactions->shards().turn_work();
   work += parts_->quorum->turn_work() + parts_->controller->turn_work() + parts_->metadata_cache->budget.spent();

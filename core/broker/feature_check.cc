@@ -41,8 +41,7 @@ void read_feature_levels(BytesView batches, Offset from, FeatureMap& levels) {
 IoResult<FeatureMap> read_finalized_features(Disk& disk) {
   const std::string directory = TopicPartition{std::string(kMetadataTopic), PartitionIndex(0)}.text();
   QuorumFilesRead files(disk, directory);
-  while (files.step() != Job::Step::done) {
-  }
+  run_to_completion(files);
   if (files.error().has_value()) return Failure(*files.error());
   FeatureMap levels;
   const auto snapshot = files.take_snapshot();

@@ -13,6 +13,7 @@
 #include "core/metadata/delta.h"
 #include "core/metadata/features.h"
 #include "core/metadata/records.h"
+#include "core/metadata/snapshot.h"
 #include "core/protocol/record/record_iterator.h"
 #include "core/protocol/wire/records/metadata_security.h"
 #include "core/replication/raft/control_batches.h"
@@ -283,13 +284,6 @@ void add_topic_from_folders(const MetadataImage& image, const TopicId& id, const
     partition.leader_epoch = partition.partition_epoch = 0;
     records.add(partition);
   }
-}
-
-void add_feature_level(std::string_view name, int16_t level, RecordList& records) {
-  wire::FeatureLevelRecord feature;
-  feature.name = name;
-  feature.feature_level = level;
-  records.add(feature);
 }
 
 void add_denials(const MetadataImage& image, RecordList& records) {

@@ -189,12 +189,7 @@ PartitionImage recovered_partition(PartitionImage partition, BrokerId node) {
 
 MetadataResult<ImagePtr> recovered_image(const ImagePtr& image, const RecoveryPlan& plan) {
   RecordList records;
-  if (plan.raises_version) {
-    wire::FeatureLevelRecord version;
-    version.name = kOttlaVersion;
-    version.feature_level = ottla_version::kQuorumRecovery;
-    records.add(version);
-  }
+  if (plan.raises_version) add_feature_level(kOttlaVersion, ottla_version::kQuorumRecovery, records);
   wire::ProducerIdsRecord producer_ids;
   producer_ids.broker_id = -1;
   producer_ids.next_producer_id = image->next_producer_id().value() + kRecoveryProducerIdSkip;

@@ -6,6 +6,8 @@
 
 #include "core/access/bearer.h"
 #include "core/client/membership/classic_assignment.h"
+#include "core/foundation/base/ascii.h"
+#include "core/foundation/base/split.h"
 #include "core/foundation/model/client_settings_handles.h"
 #include "core/foundation/model/settings/rules.h"
 
@@ -45,9 +47,8 @@ Duration milliseconds(const SettingValues& values, const settings::IntegerSettin
 
 int16_t acks_of(std::string_view text) { return text == "0" ? 0 : text == "1" ? 1 : -1; }
 
-CompressionType compression_of(std::string_view name) {
-  constexpr std::string_view kNames[] = {"none", "gzip", "snappy", "lz4", "zstd"};
-  return static_cast<CompressionType>(std::ranges::find(kNames, name) - std::begin(kNames));
+Failure<SettingError> bad_setting(std::string why) {
+  return Failure(SettingError{ErrorCode::bad_setting, std::move(why)});
 }
 
 // The names of Java's classes mean the same assignors.
@@ -93,8 +94,7 @@ std::optional<std::string> read_jaas(std::string_view text, std::string_view nam
 
 // "SASL_SSL" in any case.
 bool has_word(std::string_view protocol, std::string_view word) {
-  const auto same = [](char a, char b) { return (a | 0x20) == (b | 0x20); };
-  return std::search(protocol.begin(), protocol.end(), word.begin(), word.end(), same) != protocol.end();
+  return lower_case(protocol).find(lower_case(word)) != std::string::npos;
 }
 
 bool is_security_setting(std::string_view name) { return name.starts_with("ssl.") || name.starts_with("sasl."); }
@@ -127,9 +127,7 @@ Result<void, SettingError> ClientSettings::set(std::string_view name, std::strin
 
 Result<void, SettingError> ClientSettings::check() const {
   if (producer_.source(settings::kBootstrapServers.name) == ConfigSource::default_config) {
-    return Failure(
-        SettingError{ErrorCode::bad_setting,
-                     "bootstrap.servers is missing; expects the addresses of some brokers, each as host:port"});
+    return bad_setting("bootstrap.servers is missing; expects the addresses of some brokers, each as host:port");
   }
   if (producer_.find(settings::kTransactionalId)) {
     return Failure(SettingError{
@@ -139,53 +137,50 @@ Result<void, SettingError> ClientSettings::check() const {
   if (producer_.source(settings::kSecurityProtocol.name) == ConfigSource::default_config) {
     for (const auto& [name, value] : producer_.values_from(ConfigSource::static_broker)) {
       if (!is_security_setting(name)) continue;
-      return Failure(SettingError{ErrorCode::bad_setting, name + " needs security.protocol: without it there is "
-                                                                 "neither TLS nor authentication"});
+      return bad_setting(name + " needs security.protocol: without it there is neither TLS nor authentication");
     }
   }
   const bool sets_idempotence = producer_.source(settings::kEnableIdempotence.name) != ConfigSource::default_config;
   if (sets_idempotence && producer_.get(settings::kEnableIdempotence) &&
       acks_of(producer_.get(settings::kAcks)) != -1) {
-    return Failure(SettingError{ErrorCode::bad_setting, "enable.idempotence=true needs acks=all"});
+    return bad_setting("enable.idempotence=true needs acks=all");
   }
   const bool has_sasl = has_word(producer_.get(settings::kSecurityProtocol), "SASL");
   if (has_sasl && producer_.get(settings::kSaslMechanism) == kBearerMechanism) return check_tokens();
   if (token_endpoint()) {
-    return Failure(SettingError{
-        ErrorCode::bad_setting,
-        "sasl.oauthbearer.token.endpoint.url needs sasl.mechanism=OAUTHBEARER, and a security.protocol with SASL"});
+    return bad_setting(
+        "sasl.oauthbearer.token.endpoint.url needs sasl.mechanism=OAUTHBEARER, and a security.protocol with SASL");
   }
   if (!has_sasl) return {};
   const std::string_view jaas = producer_.find(settings::kSaslJaasConfig).value_or("");
   if (!read_jaas(jaas, "username") || !read_jaas(jaas, "password")) {
-    return Failure(
-        SettingError{ErrorCode::bad_setting,
-                     "sasl.jaas.config must have a username and a password: org.apache.kafka.common.security.scram."
-                     "ScramLoginModule required username=\"alice\" password=\"...\";"});
+    return bad_setting(
+        "sasl.jaas.config must have a username and a password: org.apache.kafka.common.security.scram."
+        "ScramLoginModule required username=\"alice\" password=\"...\";");
   }
   return {};
 }
 
 Result<void, SettingError> ClientSettings::check_tokens() const {
-  const auto refuse = [](const char* why) { return Failure(SettingError{ErrorCode::bad_setting, why}); };
   const std::string_view jaas = producer_.find(settings::kSaslJaasConfig).value_or("");
   const std::optional<TokenEndpoint> endpoint = token_endpoint();
   const bool has_token = read_jaas(jaas, "token").has_value();
   if (!endpoint) {
     if (has_token && !producer_.find(settings::kLoginCallbackHandler)) return {};
-    return refuse(
+    return bad_setting(
         "OAUTHBEARER needs sasl.oauthbearer.token.endpoint.url, or sasl.jaas.config must have the token: "
         "token=\"...\";");
   }
   if (has_token)
-    return refuse("sasl.jaas.config has a token, and sasl.oauthbearer.token.endpoint.url is set; use only one of them");
+    return bad_setting(
+        "sasl.jaas.config has a token, and sasl.oauthbearer.token.endpoint.url is set; use only one of them");
   if (endpoint->client_id.empty() || endpoint->client_secret.empty()) {
-    return refuse(
+    return bad_setting(
         "sasl.oauthbearer.token.endpoint.url needs sasl.oauthbearer.client.credentials.client.id and "
         "sasl.oauthbearer.client.credentials.client.secret");
   }
   if (jaas.find("extension_") != jaas.npos)
-    return refuse("sasl.jaas.config has SASL extensions, which this client does not send");
+    return bad_setting("sasl.jaas.config has SASL extensions, which this client does not send");
   return {};
 }
 
@@ -297,7 +292,8 @@ ProducerOptions ClientSettings::producer() const {
   // A user who has chosen batch.size, or a longer linger.ms, expects a full batch to leave at once.
   options.grows_busy_batches = producer_.source(settings::kBatchSize.name) == ConfigSource::default_config &&
                                options.linger <= milliseconds(ClientSettings().producer_, settings::kLingerMs);
-  options.compression = compression_of(producer_.get(settings::kProducerCompressionType));
+  options.compression =
+      find_compression(producer_.get(settings::kProducerCompressionType)).value_or(CompressionType::none);
   options.batches_in_flight_max =
       static_cast<size_t>(std::clamp<int64_t>(producer_.get(settings::kMaxInFlightRequests), 1, 5));
   options.buffer_size_max = static_cast<size_t>(producer_.get(settings::kBufferMemory));
@@ -330,8 +326,7 @@ GroupConsumerOptions ClientSettings::group_consumer() const {
   if (const auto instance = consumer_.find(settings::kGroupInstanceId)) member.instance = *instance;
   if (const std::string_view rack = consumer_.get(settings::kClientRack); !rack.empty()) member.rack = rack;
   member.rebalance_timeout = milliseconds(consumer_, settings::kMaxPollIntervalMs);
-  member.classic = std::ranges::equal(consumer_.get(settings::kGroupProtocol), std::string_view("classic"), {},
-                                      [](char c) { return c | 0x20; });  // in any case
+  member.classic = equals_ignore_case(consumer_.get(settings::kGroupProtocol), "classic");
   member.assignors = assignors_of(consumer_.get(settings::kPartitionAssignmentStrategy));
   member.session_timeout = milliseconds(consumer_, settings::kSessionTimeoutMs);
   member.pattern_refresh_interval = milliseconds(producer_, settings::kMetadataMaxAgeMs);
@@ -361,11 +356,9 @@ Result<ClientRegistryOptions, SettingError> ClientSettings::registry() const {
   } else if (const auto token = producer_.find(settings::kBearerAuthToken)) {
     options.credentials = Credentials{.secret = std::string(*token)};
   } else if (const auto info = producer_.find(settings::kBasicAuthUserInfo)) {
-    const size_t colon = info->find(':');
-    if (colon == info->npos) {
-      return Failure(SettingError{ErrorCode::bad_setting, "basic.auth.user.info has no colon; expects USER:PASSWORD"});
-    }
-    options.credentials = Credentials{std::string(info->substr(0, colon)), std::string(info->substr(colon + 1))};
+    const auto pair = split_once(*info, ':');
+    if (!pair) return bad_setting("basic.auth.user.info has no colon; expects USER:PASSWORD");
+    options.credentials = Credentials{std::string(pair->first), std::string(pair->second)};
   }
   return options;
 }

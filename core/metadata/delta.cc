@@ -17,6 +17,12 @@ Failure<MetadataError> metadata_error(Offset offset, const std::string& text) {
   return metadata_error("metadata log, offset " + std::to_string(offset.value()) + ": " + text);
 }
 
+MetadataResult<> decode_body(const wire::RecordEnvelope& record, wire::Arena& arena, auto& into) {
+  const auto read = wire::decode(record.body, record.version, arena, into);
+  if (!read.ok()) return metadata_error(read.error().text());
+  return {};
+}
+
 // A new partition looks for equal sets in so many places of the table, to share them. A cluster with few brokers has
 // few different sets, so nearly all of its partitions share. With a hundred brokers hardly two are equal.
 constexpr size_t kSetsProbesMax = 4;
@@ -173,16 +179,11 @@ MetadataResult<> MetadataDelta::apply_record(const wire::RecordEnvelope& record,
   bool found = false;
   MetadataResult<> result;
   arena_.reset();
-  const auto decoded = [&](auto& into) -> MetadataResult<> {
-    const auto read = wire::decode(record.body, record.version, arena_, into);
-    if (!read.ok()) return metadata_error(read.error().text());
-    return {};
-  };
   const auto take = [&]<class Record>(Record) {
     if (found || &message != &wire::message_of<Record>()) return;
     found = true;
     Record into;
-    result = decoded(into);
+    result = decode_body(record, arena_, into);
     if (result.ok()) result = replay(into);
   };
   take(wire::PartitionRecord());
@@ -651,11 +652,6 @@ MetadataResult<> MetadataDelta::replay(const wire::ProducerIdsRecord& record) {
 // Stores an opaque record under its key. A later record with the same key replaces it.
 MetadataResult<> MetadataDelta::store_opaque(const wire::RecordEnvelope& record, BytesView bytes) {
   const wire::Message& message = *record.message;
-  const auto decoded = [&](auto& into) -> MetadataResult<> {
-    const auto read = wire::decode(record.body, record.version, arena_, into);
-    if (!read.ok()) return metadata_error(read.error().text());
-    return {};
-  };
   bool found = false;
   MetadataResult<> result;
   std::string key;
@@ -663,32 +659,25 @@ MetadataResult<> MetadataDelta::store_opaque(const wire::RecordEnvelope& record,
   const auto take = [&]<class Record>(Record into, auto key_of) {
     if (found || &message != &wire::message_of<Record>()) return;
     found = true;
-    result = decoded(into);
+    result = decode_body(record, arena_, into);
     if (result.ok()) key_of(into);
   };
-  const auto acl_key = [](const Uuid& id) { return std::string(kAclKeyPrefix) + id.text(); };
-  take(wire::AccessControlEntryRecord(), [&](const auto& entry) { key = acl_key(entry.id); });
-  take(wire::RemoveAccessControlEntryRecord(), [&](const auto& entry) {
-    key = acl_key(entry.id);
-    removes = true;
-  });
-  const auto scram_key = [](const auto& entry) { return credential_key(entry.mechanism, entry.name.view()); };
-  take(wire::UserScramCredentialRecord(), [&](const auto& entry) { key = scram_key(entry); });
-  take(wire::RemoveUserScramCredentialRecord(), [&](const auto& entry) {
-    key = scram_key(entry);
-    removes = true;
-  });
-  take(wire::DelegationTokenRecord(), [&](const auto& entry) { key = "token " + std::string(entry.token_id.view()); });
-  take(wire::RemoveDelegationTokenRecord(), [&](const auto& entry) {
-    key = "token " + std::string(entry.token_id.view());
-    removes = true;
-  });
-  take(wire::RegisterControllerRecord(),
-       [&](const auto& entry) { key = "controller " + std::to_string(entry.controller_id); });
-  take(wire::UnregisterControllerRecord(), [&](const auto& entry) {
-    key = "controller " + std::to_string(entry.controller_id);
-    removes = true;
-  });
+  // One type of record stores an entry, and another one removes it.
+  const auto take_pair = [&](auto stored, auto removal, auto key_of) {
+    take(stored, [&](const auto& entry) { key = key_of(entry); });
+    take(removal, [&](const auto& entry) {
+      key = key_of(entry);
+      removes = true;
+    });
+  };
+  take_pair(wire::AccessControlEntryRecord(), wire::RemoveAccessControlEntryRecord(),
+            [](const auto& entry) { return std::string(kAclKeyPrefix) + entry.id.text(); });
+  take_pair(wire::UserScramCredentialRecord(), wire::RemoveUserScramCredentialRecord(),
+            [](const auto& entry) { return credential_key(entry.mechanism, entry.name.view()); });
+  take_pair(wire::DelegationTokenRecord(), wire::RemoveDelegationTokenRecord(),
+            [](const auto& entry) { return "token " + std::string(entry.token_id.view()); });
+  take_pair(wire::RegisterControllerRecord(), wire::UnregisterControllerRecord(),
+            [](const auto& entry) { return "controller " + std::to_string(entry.controller_id); });
   take(wire::ClientQuotaRecord(), [&](const auto& entry) {
     const auto entity = read_quota_entity(entry.entity);
     if (entity.ok() && (entry.remove || entry.value > 0)) {

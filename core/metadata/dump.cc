@@ -8,18 +8,12 @@ namespace ottla {
 
 namespace {
 
-void add_list(std::string& out, std::string_view name, std::span<const BrokerId> brokers) {
-  out += " ";
-  out += name;
-  out += " [";
-  for (const BrokerId broker : brokers) out += (out.back() == '[' ? "" : " ") + std::to_string(broker.value());
-  out += "]";
-}
-void add_list(std::string& out, std::string_view name, std::span<const Uuid> ids) {
-  out += " ";
-  out += name;
-  out += " [";
-  for (const Uuid& id : ids) out += (out.back() == '[' ? "" : " ") + id.text();
+std::string id_text(BrokerId broker) { return std::to_string(broker.value()); }
+std::string id_text(const Uuid& directory) { return directory.text(); }
+
+void add_list(std::string& out, std::string_view name, const auto& ids) {
+  out.append(" ").append(name).append(" [");
+  for (const auto& id : ids) out += (out.back() == '[' ? "" : " ") + id_text(id);
   out += "]";
 }
 
@@ -28,13 +22,13 @@ void add_broker(std::string& out, const BrokerImage& broker) {
   out += " incarnation " + broker.incarnation.text() + " rack " + (broker.rack ? "'" + *broker.rack + "'" : "none");
   out += broker.fenced ? " fenced" : " unfenced";
   if (broker.shutting_down) out += " shutting down";
-  add_list(out, "directories", std::span(broker.directories));
+  add_list(out, "directories", broker.directories);
   if (!broker.machine.empty()) out += " machine '" + broker.machine + "'";
   if (broker.admitted != 0) out += " admitted=" + std::to_string(broker.admitted);
-  if (!broker.cordoned.empty()) add_list(out, "cordoned", std::span(broker.cordoned));
-  if (!broker.full.empty()) add_list(out, "full", std::span(broker.full));
-  if (!broker.stalled.empty()) add_list(out, "stalled", std::span(broker.stalled));
-  if (!broker.restored.empty()) add_list(out, "restored", std::span(broker.restored));
+  if (!broker.cordoned.empty()) add_list(out, "cordoned", broker.cordoned);
+  if (!broker.full.empty()) add_list(out, "full", broker.full);
+  if (!broker.stalled.empty()) add_list(out, "stalled", broker.stalled);
+  if (!broker.restored.empty()) add_list(out, "restored", broker.restored);
   out += "\n";
   for (const ListenerImage& listener : broker.listeners) {
     out += "  listener " + listener.name + " " + listener.host + ":" + std::to_string(listener.port);

@@ -25,19 +25,21 @@ class BrokerIdList {
 };
 
 void add_features(const MetadataImage& image, RecordList& records) {
-  const auto add = [&](std::string_view name, int16_t level) {
-    wire::FeatureLevelRecord record;
-    record.name = name;
-    record.feature_level = level;
-    records.add(record);
-  };
-  if (const int16_t level = image.feature(kMetadataVersion); level != 0) add(kMetadataVersion, level);
+  if (const int16_t level = image.feature(kMetadataVersion); level != 0)
+    add_feature_level(kMetadataVersion, level, records);
   for (const auto& [name, level] : image.features()) {
-    if (name != kMetadataVersion) add(name, level);
+    if (name != kMetadataVersion) add_feature_level(name, level, records);
   }
 }
 
 }  // namespace
+
+void add_feature_level(std::string_view name, int16_t level, RecordList& records) {
+  wire::FeatureLevelRecord record;
+  record.name = name;
+  record.feature_level = level;
+  records.add(record);
+}
 
 void add_broker(const BrokerImage& broker, RecordList& records) {
   std::vector<wire::RegisterBrokerRecord::Endpoint> points(broker.listeners.size());

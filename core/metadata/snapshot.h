@@ -39,7 +39,8 @@ class SnapshotEncoder {
   BatchBuilder builder_;
 };
 
-// Add the records that fully describe one broker or partition.
+// Add the records that fully describe one feature, broker or partition.
+void add_feature_level(std::string_view name, int16_t level, RecordList& records);
 void add_broker(const BrokerImage& broker, RecordList& records);
 void add_partition(const TopicId& topic, PartitionIndex index, const PartitionImage& partition, RecordList& records);
 void add_positions(const JournalPositions& positions, RecordList& records);  // adds nothing if there are none

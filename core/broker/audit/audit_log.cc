@@ -23,18 +23,6 @@ constexpr Duration kAuditRetryDelay = Duration::from_ms(200);
 constexpr Duration kAuditWarningInterval = Duration::from_s(60);
 constexpr Duration kAuditBurst = Duration::from_s(limits::kAuditBurstSize / limits::kAuditBytesPerSecond);
 
-class DelayedAuditTopic final : public DelayedOperation {
- public:
-  explicit DelayedAuditTopic(std::function<void()> done) : done_(std::move(done)) {}
-  bool wake(Wake, LogNumber) override {
-    done_();
-    return true;
-  }
-
- private:
-  const std::function<void()> done_;
-};
-
 // "2027-01-01T16:20:00.123Z"
 std::string utc_text(Timestamp time) {
   constexpr int64_t kDayMs = 86'400'000;
@@ -245,12 +233,12 @@ bool AuditLog::send() {
       send_batch(topic->id, partition);
       continue;
     }
-    const auto done = [this, &queue] {
+    const auto done = [this, &queue](bool) {
       if (find_internal_topic(broker_, kAuditTopic) != nullptr) return void(queue.send_at = broker_.now);
       on_response(queue, ErrorCode::unknown_topic_or_partition);
     };
     purgatory_.send_to_controller({make_internal_topic_request(broker_, "audit-log", kAuditTopic)},
-                                  std::make_unique<DelayedAuditTopic>(done), broker_.now + kInternalTopicWait);
+                                  std::make_unique<DelayedInternalTopic>(done), broker_.now + kInternalTopicWait);
   }
   return has_sent;
 }

@@ -57,31 +57,22 @@ HttpAuthenticator::Pending HttpAuthenticator::authenticate(const HttpRequest& re
                                                            const ClientAddress& address,
                                                            std::function<void(Outcome)> done) {
   const BrokerListener& listener = (*broker_.listeners)[listener_id.value()];
+  const auto end_with = [&](Outcome outcome) {
+    done(std::move(outcome));
+    return nullptr;
+  };
   if (listener.mechanisms.empty()) {
     const std::string& name = address.certificate_subject;
-    if (name.empty()) {
-      done({Outcome::What::authenticated, Principal::anonymous()});
-      return nullptr;
-    }
+    if (name.empty()) return end_with({Outcome::What::authenticated, Principal::anonymous()});
     const auto certified = principal_of_certificate(*broker_.image, listener, name);
-    if (!certified.ok()) {
-      done(refuse(name, address.text, certified.error()));
-      return nullptr;
-    }
-    done({Outcome::What::authenticated, *certified});
-    return nullptr;
+    if (!certified.ok()) return end_with(refuse(name, address.text, certified.error()));
+    return end_with({Outcome::What::authenticated, *certified});
   }
   const std::optional<std::string_view> header = request.header("authorization");
   // Many clients send their credentials only after a refusal, so this one is not logged.
-  if (!header.has_value()) {
-    done({});
-    return nullptr;
-  }
+  if (!header.has_value()) return end_with({});
   const auto credentials = read_credentials(listener, *header);
-  if (!credentials.ok()) {
-    done(refuse({}, address.text, credentials.error()));
-    return nullptr;
-  }
+  if (!credentials.ok()) return end_with(refuse({}, address.text, credentials.error()));
 
   ++*pending_count_;
   const std::shared_ptr<SaslAuthenticator> sasl(new SaslAuthenticator(address.text),
@@ -97,8 +88,7 @@ HttpAuthenticator::Pending HttpAuthenticator::authenticate(const HttpRequest& re
   if (!sasl->waits()) return nullptr;
   // Clients that know no password must not take the places of those whose passwords are cached.
   if (*pending_count_ <= limits::kHttpPasswordChecksMax) return sasl;
-  done({Outcome::What::overloaded});
-  return nullptr;
+  return end_with({Outcome::What::overloaded});
 }
 
 HttpAuthenticator::Outcome HttpAuthenticator::conclude(const SaslStep& step, std::string user,

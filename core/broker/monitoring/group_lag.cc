@@ -144,7 +144,7 @@ void GroupLagMonitor::request_ends(Round& round) {
     Watched& watched = at->second;
     const bool is_first = std::exchange(watched.round, round_number_) != round_number_;
     watched.least_committed = is_first ? commit.offset : std::min(watched.least_committed, commit.offset);
-    const PartitionImage* image = broker_.image->find_topic(commit.partition.topic)->find(commit.partition.index);
+    const PartitionImage* image = broker_.image->find_partition(commit.partition.topic, commit.partition.index);
     if (image != nullptr && !round.unresponsive.contains(image->leader))
       by_leader[image->leader].push_back(commit.partition);
   }

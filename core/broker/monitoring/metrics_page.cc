@@ -115,11 +115,15 @@ void write_disks(PrometheusPage& page, const ReplicaManager& replicas) {
 void write_logs(PrometheusPage& page, const ReplicaManager& replicas, size_t partitions_max) {
   size_t log_count = 0;
   size_t failed_count = 0;
+  size_t waiting_count = 0;
+  size_t open_count = 0;
   std::vector<std::pair<std::string, const Log*>> listed;  // each with its labels
   for (const OpenDirectory& directory : replicas.logs().directories()) {
     LogDirectory& logs = *directory.logs;
     log_count += logs.log_count;
     failed_count += logs.failed_log_count;
+    waiting_count += logs.waiting_load_count();
+    open_count += logs.files.open_count();
     for (const Log* log = logs.next_after({}); log != nullptr && listed.size() < partitions_max;
          log = logs.next_after(log->partition())) {
       const TopicPartition& partition = log->partition();
@@ -132,12 +136,6 @@ void write_logs(PrometheusPage& page, const ReplicaManager& replicas, size_t par
   page.one("ottla_logs_offline", "gauge", "Logs that are damaged or whose disk failed.", failed_count);
   page.one("ottla_replicas_in_use", "gauge", "Partitions in use; the others cost next to nothing.",
            replicas.table().all().size());
-  size_t waiting_count = 0;
-  size_t open_count = 0;
-  for (const OpenDirectory& directory : replicas.logs().directories()) {
-    waiting_count += directory.logs->waiting_load_count();
-    open_count += directory.logs->files.open_count();
-  }
   page.one("ottla_logs_waiting", "gauge", "Logs that are waiting to be loaded.", waiting_count);
   page.one("ottla_segment_files_open", "gauge", "Segment files that are open.", open_count);
   if (partitions_max == 0) return;
@@ -173,9 +171,8 @@ void write_metrics_page(std::string& text, const Metrics& metrics, const Metadat
   page.describe("ottla_turn_duration_seconds", "histogram",
                 "Duration of one turn of the event loop, during which all clients wait.");
   page.histogram("ottla_turn_duration_seconds", "", metrics.turns());
-  page.describe("ottla_turn_longest_seconds", "gauge",
-                "The longest turn since startup, or since a scrape of /metrics?reset=turn.");
-  page.value("ottla_turn_longest_seconds", "", metrics.longest_turn());
+  page.one("ottla_turn_longest_seconds", "gauge",
+           "The longest turn since startup, or since a scrape of /metrics?reset=turn.", metrics.longest_turn());
 }
 
 void write_replication_metrics(std::string& text, const Services& services, bool is_controller) {

@@ -21,16 +21,9 @@ Duration timeout_of(const ControllerRequest& request) {
 
 bool is_of_client(const ControllerRequest& request) { return std::holds_alternative<ForwardedRequest>(request.what); }
 
-ControllerResponse refusal(ErrorCode error, std::string_view why) {
-  ControllerResponse response;
-  response.error = error;
-  response.message = why;
-  return response;
-}
-
 ControllerResponse lost_link() {
-  return refusal(ErrorCode::request_timed_out,
-                 "The connection to the controller was lost. The request may have taken effect.");
+  return error_response(ErrorCode::request_timed_out,
+                        "The connection to the controller was lost. The request may have taken effect.");
 }
 
 }  // namespace
@@ -54,9 +47,9 @@ void ControllerRouter::tick(Instant now) {
     const auto& [id, pending] = *at++;
     if (std::min(pending.deadline, pending.attempt_deadline) > now) continue;
     if (pending.sent_to == kNoBroker) {
-      complete_request(id, refusal(ErrorCode::not_controller, "No controller was found in time."));
+      complete_request(id, error_response(ErrorCode::not_controller, "No controller was found in time."));
     } else {
-      complete_request(id, refusal(ErrorCode::request_timed_out, "The controller did not answer in time."));
+      complete_request(id, error_response(ErrorCode::request_timed_out, "The controller did not answer in time."));
     }
   }
 }
@@ -76,8 +69,8 @@ ControllerRequestId ControllerRouter::send(ControllerRequest request) {
   const uint64_t id = ++last_id_;
   if (pending_.size() >= waiting_max(request)) {
     if (options_.sink != nullptr) report_limit(*options_.sink, Limit::controller_requests);
-    replies_.push_back({ControllerRequestId(id),
-                        refusal(ErrorCode::request_timed_out, "Too many requests are waiting for the controller.")});
+    replies_.push_back({ControllerRequestId(id), error_response(ErrorCode::request_timed_out,
+                                                                "Too many requests are waiting for the controller.")});
   } else {
     const Instant deadline = now_ + timeout_of(request);
     pending_.emplace(id, PendingRequest{.request = std::move(request), .deadline = deadline, .next_try = now_});
@@ -120,7 +113,7 @@ void ControllerRouter::send_to(BrokerId controller, uint64_t id, PendingRequest&
     if (outcome.error() == PeerFailure::timeout) return;  // tick() ends the request
     PendingRequest& lost = pending_.at(id);
     lost.may_be_done = is_of_client(lost.request);
-    take(id, lost.may_be_done ? refusal(ErrorCode::not_controller, "") : lost_link());
+    take(id, lost.may_be_done ? error_response(ErrorCode::not_controller, "") : lost_link());
   };
   pending.attempt = options_.peers->send<ControllerResponse>(
       controller,
@@ -130,12 +123,12 @@ void ControllerRouter::send_to(BrokerId controller, uint64_t id, PendingRequest&
 
 void ControllerRouter::serve(const Requester& requester, ControllerRequest request) {
   if (requester.quorum_epoch != kNoLeaderEpoch && requester.quorum_epoch != options_.controller->epoch()) {
-    return options_.peers->respond(requester,
-                                   refusal(ErrorCode::not_controller, "The request was for another controller."));
+    return options_.peers->respond(
+        requester, error_response(ErrorCode::not_controller, "The request was for another controller."));
   }
   const bool is_client = is_of_client(request);
   if (is_client && is_stopping_)
-    return options_.peers->respond(requester, refusal(ErrorCode::not_controller, "The controller is stopping."));
+    return options_.peers->respond(requester, error_response(ErrorCode::not_controller, "The controller is stopping."));
   senders_[options_.controller->send(std::move(request))] = {requester, is_client};
 }
 
@@ -147,7 +140,8 @@ bool ControllerRouter::stop_serving() {
   is_stopping_ = true;
   stopped_epoch_ = options_.controller->epoch();
   if (serves_a_client()) return false;
-  options_.peers->notify_requesters({.quorum_epoch = stopped_epoch_, .what = refusal(ErrorCode::not_controller, "")});
+  options_.peers->notify_requesters(
+      {.quorum_epoch = stopped_epoch_, .what = error_response(ErrorCode::not_controller, "")});
   return true;
 }
 
@@ -156,7 +150,7 @@ void ControllerRouter::on_controller_stopping(const Requester& controller) {
   for (auto& [id, pending] : pending_) {
     if (pending.sent_to != controller.node || !is_of_client(pending.request)) continue;
     options_.peers->cancel(pending.attempt);
-    take(id, refusal(ErrorCode::not_controller, ""));
+    take(id, error_response(ErrorCode::not_controller, ""));
   }
 }
 

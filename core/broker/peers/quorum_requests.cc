@@ -18,13 +18,6 @@ namespace {
 constexpr uint64_t kFirstRequest = uint64_t{1} << 63;
 constexpr Duration kRetryMax = Duration::from_s(5);
 
-ControllerResponse error_response(ErrorCode error, std::string why) {
-  ControllerResponse response;
-  response.error = error;
-  response.message = std::move(why);
-  return response;
-}
-
 ControllerResponse encoded(const auto& message, wire::Version version) {
   BytesBuffer out;
   const auto written = wire::encode(message, version, out);

@@ -4,25 +4,6 @@
 #include "core/foundation/model/topic_name.h"
 
 namespace ottla {
-namespace {
-
-class DelayedSchemasTopic final : public DelayedOperation {
- public:
-  explicit DelayedSchemasTopic(std::function<void(bool)> callback) : callback_(std::move(callback)) {}
-  bool wake(Wake, LogNumber) override {
-    callback_(false);
-    return true;
-  }
-  bool on_response(const ControllerResponse& response) override {
-    callback_(response.error == ErrorCode::none);
-    return true;
-  }
-
- private:
-  const std::function<void(bool)> callback_;
-};
-
-}  // namespace
 
 // --- The topic
 
@@ -43,7 +24,7 @@ void RegistryRouter::confirm_topic(Duration timeout, std::function<void(bool)> c
 
 void RegistryRouter::ask_controller(bool validate_only, Duration timeout, std::function<void(bool)> callback) {
   purgatory_.send_to_controller({make_internal_topic_request(broker_, "schema-registry", kSchemasTopic, validate_only)},
-                                std::make_unique<DelayedSchemasTopic>(std::move(callback)), broker_.now + timeout);
+                                std::make_unique<DelayedInternalTopic>(std::move(callback)), broker_.now + timeout);
 }
 
 // --- Requests

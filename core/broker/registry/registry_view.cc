@@ -126,7 +126,8 @@ void RegistryView::begin_attempt() {
   if (partition == nullptr) {
     // This node's image may lag, and another node may have acknowledged a write already.
     return router_.confirm_topic(kRegistryFetchTimeout, [this, number](bool is_confirmed) {
-      if (attempt_.has_value() && number == attempt_count_) on_topic_confirmed(is_confirmed);
+      // If the topic has appeared meanwhile, on_leader_changed() has ended the attempt.
+      if (attempt_.has_value() && number == attempt_count_) is_confirmed ? complete_attempt() : fail_attempt();
     });
   }
   (void)state();
@@ -138,9 +139,6 @@ void RegistryView::begin_attempt() {
 }
 
 void RegistryView::begin_load(LeaderEpoch epoch) { loading_ = std::make_unique<Contents>(environment_, epoch); }
-
-// If the topic has appeared meanwhile, on_leader_changed() has ended the attempt.
-void RegistryView::on_topic_confirmed(bool is_confirmed) { is_confirmed ? complete_attempt() : fail_attempt(); }
 
 void RegistryView::on_response(RegistryResponse response) {
   if (response.error == ErrorCode::offset_out_of_range) {

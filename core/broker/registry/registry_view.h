@@ -74,7 +74,6 @@ class RegistryView {
   Contents& fetching() { return loading_ != nullptr ? *loading_ : *contents_; }
   void begin_attempt();
   void begin_load(LeaderEpoch epoch);
-  void on_topic_confirmed(bool is_confirmed);
   void on_response(RegistryResponse response);
   void replay_records();
   void end_attempt();

@@ -1,10 +1,11 @@
 // The internal topics and their configurations. Each is created when it is first needed.
 #pragma once
 
+#include <functional>
 #include <string_view>
 
 #include "core/broker/runtime/broker_state.h"
-#include "core/replication/controller/channel.h"
+#include "core/broker/runtime/delayed_operation.h"
 
 namespace ottla {
 
@@ -22,5 +23,22 @@ bool can_create_internal_topic(const BrokerState& state, std::string_view topic)
 // replication factor is that of its setting, capped at the number of machines or of voters, whichever is higher.
 ForwardedRequest make_internal_topic_request(const BrokerState& state, std::string_view client_id,
                                              std::string_view topic, bool validate_only = false);
+
+// Waits for the response to such a request. The callback gets false if the request failed as a whole, or timed out.
+class DelayedInternalTopic final : public DelayedOperation {
+ public:
+  explicit DelayedInternalTopic(std::function<void(bool)> callback) : callback_(std::move(callback)) {}
+  bool wake(Wake, LogNumber) override {
+    callback_(false);
+    return true;
+  }
+  bool on_response(const ControllerResponse& response) override {
+    callback_(response.error == ErrorCode::none);
+    return true;
+  }
+
+ private:
+  const std::function<void(bool)> callback_;
+};
 
 }  // namespace ottla

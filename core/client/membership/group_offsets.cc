@@ -22,14 +22,9 @@ bool is_stale_epoch_error(ErrorCode error) {
 
 void GroupOffsets::tick() {
   std::vector<Retry> due;
-  for (size_t at = 0; at < retries_.size();) {
-    if (retries_[at].at > coordinator_.now()) {
-      ++at;
-      continue;
-    }
-    due.push_back(std::move(retries_[at]));
-    retries_.erase(retries_.begin() + static_cast<std::ptrdiff_t>(at));
-  }
+  const auto is_due = [&](const Retry& retry) { return retry.at <= coordinator_.now(); };
+  std::ranges::copy_if(retries_, std::back_inserter(due), is_due);
+  std::erase_if(retries_, is_due);
   for (const Retry& retry : due) retry.run();
 }
 

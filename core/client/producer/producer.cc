@@ -551,10 +551,7 @@ void Producer::fail_transaction(ErrorCode error) {
 }
 
 void Producer::cancel_end_transaction(ErrorCode error) {
-  if (!pending_end_) return;
-  const auto done = std::move(pending_end_->done);
-  pending_end_.reset();
-  done(error);
+  if (pending_end_) std::exchange(pending_end_, std::nullopt)->done(error);
 }
 
 void Producer::end_if_possible() {

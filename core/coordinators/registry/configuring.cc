@@ -9,17 +9,8 @@
 namespace ottla::registry {
 namespace {
 
-JsonValue mode_json(Mode mode) {
-  JsonValue object = JsonValue::object();
-  object.add("mode", JsonValue::of_string(mode_name(mode)));
-  return object;
-}
-
-JsonValue floor_json(int32_t floor) {
-  JsonValue object = JsonValue::object();
-  object.add("floor", JsonValue::of_integer(floor));
-  return object;
-}
+JsonValue mode_json(Mode mode) { return object_of("mode", JsonValue::of_string(mode_name(mode))); }
+JsonValue floor_json(int32_t floor) { return object_of("floor", JsonValue::of_integer(floor)); }
 
 Failure<Refusal> not_configured(const Operation& operation, Code code, std::string_view what) {
   return refuse(code, subject_text(operation.subject) + " does not have subject-level " + std::string(what) +

@@ -216,6 +216,12 @@ JsonValue config_json(const Config& config, std::string_view level_member) {
   return object;
 }
 
+JsonValue object_of(std::string_view name, JsonValue value) {
+  JsonValue object = JsonValue::object();
+  object.add(name, std::move(value));
+  return object;
+}
+
 const JsonValue* find_member(const JsonValue& object, std::string_view name) {
   const JsonValue* member = object.find(name);
   return member == nullptr || member->is_null() ? nullptr : member;

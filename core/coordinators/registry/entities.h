@@ -94,6 +94,8 @@ const JsonValue* find_member(const JsonValue& object, std::string_view name);
 // Empty, or nothing, if the member is missing or has another type.
 std::string_view text_member(const JsonValue& object, std::string_view name);
 std::optional<int32_t> int_member(const JsonValue& object, std::string_view name);
+// An object with a single member.
+JsonValue object_of(std::string_view name, JsonValue value);
 // A value that is written as this text, without quotes.
 inline JsonValue verbatim_json(std::string text) { return JsonValue::of_digits(std::move(text)); }
 

@@ -28,12 +28,6 @@ void add_scope_record(CoordinatorRecords& records, std::string_view type, std::s
   add_json_record(records, record_key(type, "subject", scope_json(scope)), value);
 }
 
-JsonValue object_of(std::string_view name, JsonValue value) {
-  JsonValue object = JsonValue::object();
-  object.add(name, std::move(value));
-  return object;
-}
-
 }  // namespace
 
 void write_version(CoordinatorRecords& records, const Version& version) {

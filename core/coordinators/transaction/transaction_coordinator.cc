@@ -459,7 +459,9 @@ void TransactionCoordinator::on_prepare_committed(const std::string& id) {
 void TransactionCoordinator::send_markers(const std::string& id, const TransactionPtr& transaction) {
   if (!is_committed(id, transaction)) return schedule_at(id, now_ + kMarkerBackoffMax);
   PendingMarkers& pending = soft_state_.pending_markers.find(id)->second;
-  std::erase_if(pending.unwritten, [&](const TopicPartition& partition) { return is_deleted(partition); });
+  std::erase_if(pending.unwritten, [&](const TopicPartition& partition) {
+    return context_.image->find_partition(partition.topic, partition.partition) == nullptr;  // it was deleted
+  });
   if (pending.unwritten.empty()) return complete(id);
   // Another replica may have the completion, and may lead next. It would write no marker that fences ours, which could then
   // end the producer's next transaction in the same epoch. A committed record of this coordinator rules that out.
@@ -476,11 +478,6 @@ void TransactionCoordinator::send_markers(const std::string& id, const Transacti
   schedule_at(id, Instant::never());
   // The results may come from inside the call, which destroys `pending`.
   context_.markers->write_markers(markers, std::make_unique<MarkerHandler>(self_, id, pending.request_id));
-}
-
-bool TransactionCoordinator::is_deleted(const TopicPartition& partition) const {
-  const TopicImage* topic = context_.image->find_topic(partition.topic);
-  return topic == nullptr || topic->find(partition.partition) == nullptr;
 }
 
 void TransactionCoordinator::on_marker_result(const std::string& id, uint64_t request_id,
@@ -508,8 +505,7 @@ void TransactionCoordinator::on_marker_request_ended(const std::string& id, uint
 void TransactionCoordinator::complete(const std::string& id) {
   const TransactionPtr txn = find(id);
   Transaction next = *txn;
-  const bool commit = txn->status == TransactionStatus::prepare_commit;
-  next.status = commit ? TransactionStatus::complete_commit : TransactionStatus::complete_abort;
+  next.status = complete_status(txn->status == TransactionStatus::prepare_commit);
   next.partitions.clear();
   if (txn->next_producer != kNoProducer) {
     next.producer = txn->next_producer;

@@ -167,7 +167,6 @@ class TransactionCoordinator final : public CoordinatorShard {
   // Markers
   void on_prepare_committed(const std::string& id);
   void send_markers(const std::string& id, const TransactionPtr& transaction);
-  [[nodiscard]] bool is_deleted(const TopicPartition& partition) const;
   void on_marker_result(const std::string& id, uint64_t request_id, const TopicPartition& partition, ErrorCode error);
   void on_marker_request_ended(const std::string& id, uint64_t request_id);
   void complete(const std::string& id);

@@ -148,6 +148,10 @@ struct ControllerResponse {
   bool has_written = false;  // the request has changed the metadata
 };
 
+inline ControllerResponse error_response(ErrorCode error, std::string_view why) {
+  return {.error = error, .message = std::string(why), .body = {}, .what = {}};
+}
+
 // An election that a test asks for. It is no ControllerRequest, so it cannot come from a client or another node.
 // The new leader also becomes the preferred one, or the next leader balance would undo the election.
 struct ForcedElection {

@@ -21,13 +21,6 @@ constexpr int64_t kReadBytesPerWork = 16;                      // a record has a
 // Publishing a changed partition frees a chunk of the image before, and the node's modules look at it.
 constexpr size_t kPublishingWork = 2;
 
-ControllerResponse error_response(ErrorCode code, std::string_view why) {
-  ControllerResponse response;
-  response.error = code;
-  response.message = why;
-  return response;
-}
-
 // How long a request may wait for its commit. Requests of brokers have no timeout and are repeated at once.
 constexpr int64_t kBrokerRequestTimeoutMs = 30'000;
 constexpr int64_t kTimeoutMinMs = 1'000;  // some clients send 0 and mean "not long"

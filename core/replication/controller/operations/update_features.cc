@@ -4,6 +4,7 @@
 
 #include "core/foundation/model/settings_handles.h"
 #include "core/metadata/features.h"
+#include "core/metadata/snapshot.h"
 #include "core/protocol/wire/records/metadata_settings.h"
 #include "core/replication/controller/operations/operations.h"
 
@@ -64,10 +65,7 @@ ApiError update(Operation& operation, const FeatureUpdate& requested) {
     return refuse(requested, "that is higher than the current level, but the request is a downgrade.");
   }
   if (requested.max_version_level == existing) return {};
-  wire::FeatureLevelRecord record;
-  record.name = requested.feature;
-  record.feature_level = requested.max_version_level;
-  operation.records.add(record);
+  add_feature_level(requested.feature.view(), requested.max_version_level, operation.records);
   return {};
 }
 
