@@ -61,7 +61,7 @@ R& Quorum::transition_to(Arguments&&... arguments) {
   if (const auto* follower = as<raft::Follower>()) last_leader_.high_watermark = follower->leader_high_watermark();
   if (as<raft::Leader>() != nullptr) {
     OTTLA_ASSERT((std::is_same_v<R, Unattached>));
-    context_.sink.info("no longer leading the metadata quorum", {{"epoch", epoch().value()}});
+    context_.sink.info("stepped down as the leader of the metadata quorum", {{"epoch", epoch().value()}});
     last_leader_.id = kNoBroker;
   }
   return role_.emplace<R>(std::forward<Arguments>(arguments)...);

@@ -34,8 +34,8 @@ TEST_F(LabGroup, assigns_partitions_and_waits_for_the_session_timeout_of_a_dead_
   execute("reader orders group=billing");
   execute("run 1500");
   const std::string both = execute("explain group=billing");
-  EXPECT_NE(both.find("billing-1 reads"), std::string::npos) << both;
-  EXPECT_NE(both.find("billing-2 reads"), std::string::npos) << both;
+  EXPECT_NE(both.find("billing-1 has been reading"), std::string::npos) << both;
+  EXPECT_NE(both.find("billing-2 has been reading"), std::string::npos) << both;
   EXPECT_EQ(column(table("history group=billing"), "lag").integers.back(), 0);
   execute("kill billing-1");
   execute("run 100");
