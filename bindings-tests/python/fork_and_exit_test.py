@@ -167,6 +167,24 @@ def test_a_blocked_daemon_thread_does_not_break_the_exit(script, read):
     program.end(0)
 
 
+def test_a_daemon_thread_that_frees_a_client_does_not_break_the_exit(script):
+    """The main thread keeps the GIL until the exit, so the other one waits for it inside the client's destructor."""
+    script("""
+import sys, threading, time
+from ottla import _native
+clients = [_native.Client([("bootstrap.servers", "127.0.0.1:1")], lambda level, line: None)]
+class Lingering:
+    def __del__(self, sleep=time.sleep):
+        sleep(0.1)  # releases the GIL while the interpreter finalizes
+sys.lingering = Lingering()
+sys.setswitchinterval(2)
+threading.Thread(target=clients.clear, daemon=True).start()
+end = time.monotonic() + 0.3
+while time.monotonic() < end:
+    pass
+""").end(0)
+
+
 def test_an_idle_fork_exits_cleanly(script):
     program = script("""
 import os, ottla, sys

@@ -1,5 +1,7 @@
 #include "python/src/log_target.h"
 
+#include <unistd.h>
+
 namespace py = pybind11;
 
 namespace ottla::python {
@@ -28,12 +30,16 @@ constexpr int kLevelStep = 10;  // logging.DEBUG is 10, INFO 20, WARNING 30, ERR
 }  // namespace
 
 LogTarget::~LogTarget() {
-  if (is_finalizing()) {
-    (void)callable_.release();
-    return;
+  PyObject* const callable = callable_.release().ptr();
+  if (is_finalizing()) return;
+  // The interpreter may begin to finalize while this thread waits for the GIL. See GilRelease for what follows.
+  try {
+    const PyGILState_STATE state = PyGILState_Ensure();
+    Py_XDECREF(callable);
+    PyGILState_Release(state);
+  } catch (...) {
+    while (true) ::pause();
   }
-  const py::gil_scoped_acquire lock;
-  callable_ = py::object();
 }
 
 bool LogTarget::is_in_callback() { return callback_depth > 0; }
