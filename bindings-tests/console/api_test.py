@@ -78,7 +78,7 @@ def test_the_reference_has_every_operation_with_its_arguments(api):
         ("view_topics", {"count": 501}, 400, "count: expects a number from 1 to 500"),
         ("view_group", {"group": "missing"}, 404, 'there is no group "missing"'),
         ("read_records", {"topic": "T", "from": "soon"}, 400, "from soon: expects earliest"),
-        ("read_records", {"topic": "T", "cursor": "1 0 5"}, 400, "cursor: expects the text"),
+        ("read_records", {"topic": "T", "cursor": "1 0 5"}, 400, "cursor: expects the cursor from"),
         ("read_records", {"topic": "T", "pattern": "(a"}, 400, "missing )"),
         ("read_records", {"topic": "T", "field": "a ~ 1"}, 400, "customer.name = ann"),
         ("read_records", {"topic": "T", "partition": 3}, 404, "has no partition 3"),

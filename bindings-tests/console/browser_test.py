@@ -441,7 +441,7 @@ def test_a_simulation_goes_back_in_time_and_takes_other_steps(open_tab):
     tab.click(f"Cut off node {follower}").sees(f"cut {follower} {first.number}").lacks(f"kill {first.number}")
     tab.click("Play").sees("230 ms of 230", within="output").sees("cannot reach")
     tab.click(f"Heal node {follower}").sees(f"heal {follower}")
-    tab.fill("form", step="melt").click("Take").sees('there is no "melt"', within="#toasts")
+    tab.fill("form", step="melt").click("Take").sees('there is no command "melt"', within="#toasts")
     tab.click("Run 200 ms more").sees("630 ms of 630").lacks("cannot reach")
     tab.page.reload()
     tab.sees(f"heal {follower}", "no acknowledged record lost").audit()

@@ -214,7 +214,7 @@ def test_the_encoder_takes_the_branch_that_keeps_the_value(driver, definition, v
     [
         (record(a="int"), '{"a":1,"b":2}', 'has the unknown member "b"'),
         (record(a="int"), "{}", "the field a is missing"),
-        (record(a=array("int")), '{"a":[1,1.5]}', "the field a[1] is 1.5; expects an integer"),
+        (record(a=array("int")), '{"a":[1,1.5]}', "the field a[1] is 1.5; expects a 32-bit integer"),
         (["null", record(a="int")], '{"a":2147483648}', "the field a is 2147483648; expects a 32-bit integer"),
         ("double", str(2**53 + 1), "that a double holds exactly"),
         ("double", str(2**64 + 1), "that a double holds exactly"),

@@ -51,7 +51,7 @@ def test_clients_cannot_damage_the_topic():
         return {"resources": [{"resourceType": 2, "resourceName": TOPIC, "configs": configs}]}
 
     with ottla.Cluster() as cluster:
-        with pytest.raises(ottla.Error, match="the cluster's own"):
+        with pytest.raises(ottla.Error, match="internal to the cluster"):
             cluster.create_topic(TOPIC)
         registry = Rest(cluster.schema_registry_url)
         assert registry.register("a", record("A")).status == 200

@@ -132,7 +132,7 @@ void describe_topics(const TopicOptions& options) {
 // ---- create and delete
 
 void print_change(const TopicOptions& options, const admin::ChangedTopic& topic, const char* what) {
-  options.json ? print_json(topic) : void(std::printf("Topic %s was %s.\n", topic.name.c_str(), what));
+  options.json ? print_json(topic) : void(std::printf("Topic %s %s.\n", topic.name.c_str(), what));
 }
 
 void create_topics(const TopicOptions& options) {
@@ -145,7 +145,7 @@ void create_topics(const TopicOptions& options) {
   for (const std::string& name : options.topics) {
     topic.name = name;
     print_change(options, client.call(admin::create_topic, topic, options.if_needed),
-                 options.if_needed ? "present" : "created");
+                 options.if_needed ? "exists" : "was created");
   }
 }
 
@@ -161,7 +161,7 @@ void delete_topics(const TopicOptions& options) {
   ClusterClient client(options);
   for (const std::string& name : options.topics)
     print_change(options, client.call(admin::delete_topic, name, options.if_needed),
-                 options.if_needed ? "absent" : "deleted");
+                 options.if_needed ? "does not exist" : "was deleted");
 }
 
 // ---- delete-records

@@ -104,7 +104,7 @@ def test_two_foundings_refuse_and_report_each_other(tmp_path, settings):
             eventually(lambda: first.probe("live")[0] == 200 and first.metrics()["ottla_foreign_nodes"] > 0)
             eventually(lambda: nodes[2].metrics()["ottla_foreign_nodes"] + nodes[3].metrics()["ottla_foreign_nodes"])
             eventually(lambda: "belongs to a different cluster than node 1" in words(first.run("cluster").stdout))
-            assert re.search("[Aa]nother cluster", words(nodes[2].run("cluster").stdout))
+            assert re.search("Another cluster|a different cluster", words(nodes[2].run("cluster").stdout))
             refused = first.run(
                 "produce", "t", "--set", "delivery.timeout.ms=2000", "--set", "request.timeout.ms=1000", input="100"
             )
