@@ -67,8 +67,8 @@ class Fields : public Json {
 
 class JsonArray : public Json {
  public:
-  // Pass the elements in braces: JsonArray({1, "two"}).
-  explicit JsonArray(std::initializer_list<Json> elements = {});
+  // Write JsonArray({1, "two"}). The constructor is explicit, so that bare braces always mean an object.
+  explicit JsonArray(std::initializer_list<Json> elements = {});  // NOLINT(google-explicit-constructor)
   // Has convert(element) for each element of the range.
   template <class Range, class Convert>
   JsonArray(const Range& range, Convert convert) : JsonArray() {

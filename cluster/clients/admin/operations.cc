@@ -152,7 +152,7 @@ auto run_abort_transaction(Admin admin, std::optional<std::string> id, std::opti
 
 auto run_create_acl(Admin admin, const std::string& user, const std::string& operation, const std::string& type,
                     const std::string& name, const std::string& host, bool denies) {
-  const AclInfo acl{read_acl({user, operation, type, name, host}, denies ? AclPermission::deny : AclPermission::allow)};
+  AclInfo acl{read_acl({user, operation, type, name, host}, denies ? AclPermission::deny : AclPermission::allow)};
   return create_acls(admin, {acl}).then([acl](Done) { return acl; });
 }
 

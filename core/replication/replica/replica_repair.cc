@@ -557,7 +557,7 @@ std::vector<DamageReport> ReplicaRepair::reports(size_t directory) {
   for (const auto& [number, diverged] : diverged_) {
     const Replica* replica = directory_of(number) == directory ? table_.find(number) : nullptr;
     const BlockedTruncation* blocked = blocked_truncation_of(replica);
-    if (blocked == nullptr || all.size() >= kDamageReportsMax) continue;
+    if (replica == nullptr || blocked == nullptr || all.size() >= kDamageReportsMax) continue;
     all.push_back({replica->partition().text(), DamageState::ahead,
                    "node " + std::to_string(replica->leader().value()) + " leads without the records from offset " +
                        std::to_string(blocked->offset.value()) + " on"});
