@@ -86,6 +86,23 @@ def test_each_type_comes_back_from_avro_and_the_table_can_be_discovered(kafka):
     assert read(kafka, found)[0][:12] == expected[0][:12]
 
 
+@pytest.mark.parametrize("format", ["avro", "json"])
+def test_infinite_times_and_numbers_come_back(kafka, format):
+    times = ("DATE", "TIMESTAMP", "TIMESTAMP_MS", "TIMESTAMP_NS", "TIMESTAMP WITH TIME ZONE")
+    columns = tuple(Column(f"c{at}", type) for at, type in enumerate([*times, "FLOAT", "DOUBLE", "DATE[]"]))
+    relation = Relation("t", "table", "t", columns, key=("c0", "c1"), key_format=format, value_format=format)
+    given = dict.fromkeys(times, "t") | {"DATE[]": "[t]"}
+    values = ", ".join(f"{given.get(type, 'n')}::{type} AS {name}" for name, type in columns)
+    texts = "VALUES ('infinity', 'inf'), ('-infinity', '-inf'), ('2026-01-31', 'nan'), (NULL, NULL)"
+    select = f"SELECT {values}, false AS _deleted FROM ({texts}) AS texts(t, n)"
+    write(kafka, relation, select)
+    expected = database.connect().execute(f"SELECT COLUMNS(* EXCLUDE _deleted)::VARCHAR FROM ({select})").fetchall()
+    assert read(kafka, relation) == expected
+    if format == "avro":
+        largest_int, largest_long = b"\xfe\xff\xff\xff\x0f", b"\xfe" + b"\xff" * 8 + b"\x01"
+        assert next(iter(kafka.topic("t", key="bytes").read())).key[5:] == b"\2" + largest_int + b"\2" + largest_long
+
+
 @pytest.mark.parametrize(("format", "schema"), [("avro", AVRO), ("protobuf", PROTOBUF), ("json_sr", JSON)])
 @pytest.mark.thorough
 def test_a_typed_topic_is_discovered_read_and_written_by_its_own_schema(kafka, format, schema):
@@ -140,11 +157,11 @@ def test_new_columns_give_a_new_version_of_the_schema(kafka):
     write(kafka, relation, "SELECT 2 AS a, DATE '2026-01-31' AS b, false AS _deleted")
     assert [field["name"] for field in json.loads(kafka.subject("t-value").schema(2).text)["fields"]] == ["a", "b"]
     assert read(kafka, relation) == [("1", None), ("2", "2026-01-31")]
-    with pytest.raises(duckdb.Error, match="a schema cannot hold the time infinity"):
+    with pytest.raises(duckdb.Error, match="a schema cannot hold the time 10000-01-01"):
         database.connect().execute(
             formats.encode(
                 relation,
-                "(SELECT 3 a, DATE 'infinity' b, false _deleted, NULL _key, NULL _timestamp, 0 _partition)",
+                "(SELECT 3 a, DATE '10000-01-01' b, false _deleted, NULL _key, NULL _timestamp, 0 _partition)",
                 keyed=False,
             )
         ).fetchall()

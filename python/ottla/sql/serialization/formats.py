@@ -142,8 +142,9 @@ def _write(relation: Relation, what: str, values: dict[Column, str]) -> str:
             for text in (_unquoted(type, value, form, is_ksqldb) for (_, type), value in values.items())
         ]
         return f"encode(concat_ws({literal(delimiter)}, {', '.join(texts or [literal('')])}))"
+    is_avro = _format(relation, what) == "avro"
     fields = [
-        (field_name(relation, name), json_values.write(type, it, form, is_ksqldb=is_ksqldb))
+        (field_name(relation, name), json_values.write(type, it, form, is_ksqldb=is_ksqldb, is_avro=is_avro))
         for (name, type), it in values.items()
     ]
     text = json_values.write_object(fields) if layout == "object" else fields[0][1]

@@ -70,13 +70,13 @@ def write_object(fields: Sequence[tuple[str, str]]) -> str:
     return "concat('{', " + "".join(piece + ", " for piece in pieces) + "'}')"
 
 
-def write(type: str, value: str, form: Form, depth: int = 0, *, is_ksqldb: bool = False) -> str:
-    """`value` as a VARCHAR with JSON, or NULL. ksqlDB has its times as numbers."""
+def write(type: str, value: str, form: Form, depth: int = 0, *, is_ksqldb: bool = False, is_avro: bool = False) -> str:
+    """`value` as a VARCHAR with JSON, or NULL. ksqlDB has its times as numbers, and Avro the infinite ones."""
     kind, parts, size = shape(type)
     variable = f"_one{depth}"
 
     def part(index: int, value: str) -> str:
-        return write(parts[index].type, value, form, depth + 1, is_ksqldb=is_ksqldb)
+        return write(parts[index].type, value, form, depth + 1, is_ksqldb=is_ksqldb, is_avro=is_avro)
 
     def joined(start: str, items: str, text: str, end: str) -> str:
         # array_to_string() is a macro that repeats its argument, so its cost would double with each level.
@@ -101,6 +101,10 @@ def write(type: str, value: str, form: Form, depth: int = 0, *, is_ksqldb: bool 
         number = f"epoch_ms(date_trunc('millisecond', {value}))" if kind != "TIME" else f"epoch_us({value}) // 1000"
         number = f"{value} - DATE '1970-01-01'" if kind == "DATE" else number
         return f"CASE WHEN {is_wrong} THEN error('ksqlDB has no time ' || {value}) ELSE ({number})::VARCHAR END"
+    if is_avro and kind.startswith(("DATE", "TIMESTAMP")):
+        most = 2**31 - 1 if kind == "DATE" else 2**63 - 1  # DuckDB reads these numbers as infinite
+        finite = write(type, value, form, depth)
+        return f"CASE {value} WHEN 'infinity' THEN '{most}' WHEN '-infinity' THEN '{-most}' ELSE {finite} END"
     if form == "key":
         value = normal(type, value)
     if form in ("key", "typed") and kind == "JSON":
