@@ -502,7 +502,8 @@ def test_delimited_fields_have_the_quotes_of_csv(db):
     [
         ("yyyy-MM-dd'T'HH:mm:ssX", "2026-01-31T12:00:00Z"),
         ("yyyy-MM-dd'T'HH:mm:ss.SSSZ", "2026-01-31T13:30:00.000+0130"),
-        ("d MMM yyyy '{at}' h a z", "31 Jan 2026 {at} 5 AM PDT"),
+        ("d MMM yyyy '{at}' h a z", "31 Jan 2026 {at} 4 AM PST"),
+        ("d MMM yyyy '{at}' h a z", "31 Jan 2026 {at} 11 PM AEST"),  # it is summer there
     ],
 )
 def test_timestamp_format_reads_the_event_time(db, pattern, text):

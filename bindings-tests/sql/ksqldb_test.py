@@ -350,6 +350,55 @@ def test_expressions_have_the_values_of_ksqldb():
         assert {sql: db.execute(translated(f"SELECT {sql} FROM s")).fetchall()[0][0] for sql in VALUES} == VALUES
 
 
+ZONED = {  # a local time in 2021, and the time in UTC
+    "07-15 12:00 PST": "07-15 19:00",
+    "01-15 12:00 pdt": "01-15 20:00",
+    "07-15 12:00 CET": "07-15 10:00",
+    "07-15 12:00 AST": "07-15 15:00",
+    "01-15 12:00 NST": "01-15 15:30",
+    "01-15 12:00 AEST": "01-15 01:00",
+    "07-15 12:00 GMT": "07-15 12:00",
+    "07-15 12:00 GMT+02:00": "07-15 10:00",
+    "07-15 12:00 -03:00": "07-15 15:00",
+    "07-15 12:00 Z": "07-15 12:00",
+    "07-15 12:00 Japan": "07-15 03:00",
+    "03-14 02:30 PST": "03-14 10:30",  # the clocks skip this hour
+    "11-07 01:30 PST": "11-07 09:30",  # and repeat this one
+    "11-07 01:30 PDT": "11-07 08:30",
+    "11-07 01:30 America/Los_Angeles": "11-07 08:30",
+    "11-07 02:30 America/Los_Angeles": "11-07 10:30",
+    "07-15 12:00 ART": None,  # ICU takes it for Egypt, and Java for Argentina
+}
+TIMES = {
+    "STRINGTOTIMESTAMP('2018-05-11T21:58:33 PST', 'yyyy-MM-dd''T''HH:mm:ss zzz')": "1526101113000",
+    "PARSE_TIMESTAMP('Thu Jul 15 12:00:00 EST 2021', 'EEE MMM dd HH:mm:ss z yyyy', 'Japan')": "2021-07-15 16:00:00",
+    "PARSE_TIMESTAMP('2021-10-31 02:30', 'yyyy-MM-dd HH:mm', 'Europe/Oslo')": "2021-10-31 00:30:00",
+    "PARSE_TIMESTAMP('2021-10-31 02:30', 'yyyy-MM-dd HH:mm', '+02:00')": "2021-10-31 00:30:00",
+    "PARSE_TIMESTAMP('10:00 PST', 'HH:mm z')": "1970-01-01 18:00:00",
+    "PARSE_TIMESTAMP(CAST(NULL AS STRING), 'HH:mm z')": None,
+    "PARSE_TIMESTAMP('1 Oct +02:00', 'd MMM z')": "1970-09-30 22:00:00",
+    "PARSE_TIME('10:00 PST', 'HH:mm z')": "10:00:00",
+    "STRINGTODATE('1970-01-02T23:00-08:00', 'yyyy-MM-dd''T''HH:mmXXX')": "1",
+    "CONVERT_TZ(CAST('2021-03-14T05' AS TIMESTAMP), 'America/Los_Angeles', 'UTC')": "2021-03-14 13:00:00",
+}
+
+
+def test_times_in_a_zone_follow_the_rules_of_java():
+    with database.connect() as db:
+        db.execute("CREATE TABLE s AS SELECT '2021-' || unnest(?) AS s", [list(ZONED)])
+        parsed = translated("SELECT FORMAT_TIMESTAMP(PARSE_TIMESTAMP(s, 'yyyy-MM-dd HH:mm z'), 'MM-dd HH:mm') FROM s")
+        assert {text: time for text, (time,) in zip(ZONED, db.execute(parsed).fetchall())} == ZONED
+        selects = {sql: f"SELECT #1::VARCHAR FROM ({translated(f'SELECT {sql} FROM s')})" for sql in TIMES}
+        assert {sql: db.execute(select).fetchall()[0][0] for sql, select in selects.items()} == TIMES
+
+
+def test_an_event_time_with_an_abbreviation_follows_daylight_saving_time(ksql):
+    timed = ", TIMESTAMP='ts', TIMESTAMP_FORMAT='yyyy-MM-dd''T''HH:mm:ss z'"
+    ksql.sql(declared("s", "ts VARCHAR", timed) + inserted("s", "'2018-05-11T21:58:33 PST'"))
+    ksql.sql("CREATE STREAM result AS SELECT ROWTIME AS ms FROM s").wait()
+    assert written(ksql) == [(None, {"MS": 1526101113000})]
+
+
 @pytest.mark.parametrize("text", REFUSED, ids=lambda text: text[:60])
 def test_what_has_no_translation_is_refused(text):
     with pytest.raises(ottla.SqlError, match=REFUSED[text]):

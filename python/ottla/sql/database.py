@@ -54,7 +54,7 @@ def connect(*, directory: str | None = None, memory_limit: int | None = None, sq
     db.execute("SET GLOBAL TimeZone = 'UTC';" + WINDOWS)
     if db.execute("SELECT current_setting('enable_progress_bar')").fetchall()[0][0]:
         db.execute("SET enable_progress_bar = false")  # this raises in a notebook without ipywidgets, where it is off
-    define(db, sql)
+    define(db, None if sql is None else f"{sql} zoned_time")  # the timestamp_format of a source may need that one
     if directory is not None:
         db.execute(f"SET allowed_directories = [{literal(directory)}]; SET enable_external_access = false")
         db.execute("SET lock_configuration = true")

@@ -14,6 +14,17 @@ _URL = (  # the groups are the protocol, host, port, path, query and fragment
     r"([^?#]*)(?:\?([^#]*))?(?:#(.*))?', {}), '')"
 )
 _OFFSET = "try(TIMESTAMP '2000-01-01' - strptime('2000' || {}, '%Y%z')::TIMESTAMP)".format  # of a zone such as +0200
+_REGIONS = dict(  # the abbreviation of standard time comes first
+    region.split("=")
+    for region in "America/Los_Angeles=PST,PDT,PT America/Denver=MST,MDT,MT America/Chicago=CST,CDT,CT "
+    "America/New_York=EST,EDT,ET America/Anchorage=AKST,AKDT Pacific/Honolulu=HST America/Halifax=AST,ADT "
+    "America/St_Johns=NST,NDT Europe/Lisbon=WET,WEST Europe/Paris=CET,CEST Europe/Bucharest=EET,EEST Europe/Moscow=MSK "
+    "Africa/Johannesburg=SAST Asia/Kolkata=IST Asia/Singapore=SGT Asia/Hong_Kong=HKT Asia/Seoul=KST Asia/Tokyo=JST "
+    "Australia/Perth=AWST Australia/Adelaide=ACST,ACDT Australia/Sydney=AEST,AEDT Pacific/Auckland=NZST,NZDT "
+    "UTC=UTC,UT,GMT,Z".split()
+)
+ZONES = {name: region for region, names in _REGIONS.items() for name in names.split(",")}
+"""As in Java, an abbreviation stands for a region and not for an offset. So PST in July is daylight saving time."""
 
 AGGREGATES = {  # each has one form, as the planner inlines them
     "latest_by_offset": "(x) AS last(x) FILTER (x IS NOT NULL)",
@@ -38,6 +49,17 @@ MACROS = {
     f"timezone(regexp_replace(source, '^[-+].*', 'UTC'), x::TIMESTAMP)) + if(target[1] IN ('+', '-'), "
     f"{_OFFSET('target')}, "
     f"INTERVAL 0 DAY) - if(source[1] IN ('+', '-'), {_OFFSET('source')}, INTERVAL 0 DAY)",
+    "java_convert_tz": "(x, source, target) AS x + to_microseconds(epoch_us(convert_tz(x, 'UTC', target))"
+    " - epoch_us(convert_tz(x, 'UTC', source)))",
+    # An hour comes twice when the clocks go back. convert_tz takes the second one, and Java the first.
+    "utc_time": "(x, zone) AS [[if(convert_tz(_first, 'UTC', zone) = _local, _first, convert_tz(_local, zone, 'UTC'))"
+    " FOR _first IN [convert_tz(_local - INTERVAL 1 DAY, zone, 'UTC') + INTERVAL 1 DAY]][1] FOR _local IN [x]][1]",
+    # The second group of `pattern` finds the zone in `text`. Only the name of standard time means the second hour.
+    "zoned_time": "(x, text, pattern) AS [[if("
+    f"upper(_name) IN {tuple(names.split(',')[0] for names in _REGIONS.values())}, "
+    "convert_tz(x, _zone, 'UTC'), utc_time(x, _zone))"
+    f" FOR _zone IN [coalesce((MAP {ZONES})[upper(_name)], nullif(_name, ''), 'UTC')]][1]"
+    " FOR _name IN [regexp_extract(text, pattern, 2)]][1]",
     # Texts
     "initcap": "(x) AS array_to_string([upper(_w[1]) || lower(_w[2:])"
     " FOR _w IN regexp_extract_all(x, '\\S+|\\s+')], '')",
@@ -128,7 +150,8 @@ MACROS = {
 """For each name, what follows it in CREATE MACRO."""
 
 
-INTERNAL = ("instr_from", "java_double", "json_joined", "subsets", "wrapped_integer", "wrapped_bigint")
+INTERNAL: tuple[str, ...] = ("instr_from", "java_double", "json_joined", "subsets", "wrapped_integer", "wrapped_bigint")
+INTERNAL += ("java_convert_tz", "utc_time", "zoned_time")
 """Only rewritten calls use these."""
 
 

@@ -294,7 +294,11 @@ def _call(reader: Reader, name: Token, group: Token) -> Tokens:
             raise reader.error("the pattern must be a quoted string", arguments[1][0])
         try:
             pattern = arguments[1][0].text[1:-1].replace("''", "'")
-            sql = (patterns.printing if time else patterns.parsing)(pattern, has_zone=len(arguments) > 2)
+            if time:
+                sql = patterns.printing(pattern, has_zone=len(arguments) > 2)
+            else:
+                is_local = word in ("PARSE_TIME", "STRINGTODATE")
+                sql = patterns.parsing(pattern, has_zone=len(arguments) > 2, is_local=is_local)
         except ValueError as error:
             raise reader.error(str(error), arguments[1][0]) from None
         return _make(name, result.replace("@", sql.replace("{0}", time or "{0}")), arguments[0], *arguments[2:])

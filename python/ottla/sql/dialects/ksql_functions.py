@@ -215,6 +215,9 @@ _add("split", lambda s, delimiter: _when(f"{delimiter} NOTNULL", f"split({s}, {d
 _add("uuid", lambda: "uuid()::VARCHAR")
 _add("uuid", lambda data: f"hex({data})::UUID::VARCHAR")
 
+# ksqlDB looks up both offsets as if the time were in UTC, which matters in the hours around a change of the clocks.
+_add("convert_tz", lambda x, source, target: f"java_convert_tz({x}::TIMESTAMP, {source}, {target})")
+
 _add("json_array_length", lambda s: _if_json(s, "ARRAY", f"json_array_length({s})::INTEGER"))
 _add("json_keys", lambda s: _if_json(s, "OBJECT", f"json_keys({s})"))
 _add("to_json_string", lambda x: f"to_json_string(to_base64({x}))", "BLOB")

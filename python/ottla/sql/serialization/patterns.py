@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 
 from ottla.sql.database import literal
+from ottla.sql.functions import ZONES
 
 _LETTERS = dict(
     pair.split("=")
@@ -16,8 +17,9 @@ _LETTERS = dict(
     "hh=%I h=%-I a=%p mm=%M m=%-M ss=%S s=%-S SSS=%g SSSSSS=%f SSSSSSSSS=%n".split()
 )
 _ONLY_PARSED = {"z": "%z", "zz": "%z", "zzz": "%z", "S": "%g", "SS": "%g"}
-_ZONES = {"+00": "UTC|GMT", "+01": "CET", "+02": "CEST", "+09": "JST", "-04": "EDT", "-05": "EST|CDT"}
-_ZONES |= {"-06": "CST|MDT", "-07": "MST|PDT", "-08": "PST"}
+_ABBREVIATION = "|".join(sorted(ZONES, key=len, reverse=True))
+_REGION = r"[a-z]+/[\w/+-]+|[a-z]\w{4,}"  # ICU also knows shorter names, but with other meanings: BST is Bangladesh
+_MATCHES = {"%": "%", "z": r"\S+", "p": "[ap]m", **dict.fromkeys("AaBb", "[a-z]+")}  # other specifiers are numbers
 _OFFSETS = ("X", "XX", "XXX", "x", "xx", "xxx", "Z", "ZZ", "ZZZ")
 
 
@@ -42,24 +44,44 @@ def _text(text: str) -> str:
     return re.sub("[{}]", lambda found: f"' || chr({ord(found[0])}) || '", literal(text))
 
 
-def parsing(pattern: str, *, has_zone: bool = False, may_raise: bool = True) -> str:
+def _start(format: str) -> str:
+    """A regular expression for the texts that begin as the format does. Its first group has that part."""
+
+    def part(found: re.Match[str]) -> str:
+        if found[1]:
+            return _MATCHES.get(found[1], r"\d+")
+        return r"\s+" if found[0].isspace() else re.escape(found[0])
+
+    return r"(?i)^(\s*" + re.sub(r"%-?(.)|\s+|.", part, format) + ")"
+
+
+def parsing(pattern: str, *, has_zone: bool = False, is_local: bool = False, may_raise: bool = True) -> str:
     """A TIMESTAMP in UTC. The zone applies only if the text has none.
 
-    may_raise   a text may name any zone. For an unknown one DuckDB raises an error that try() does not catch
+    is_local    the result is the time as it is written, whatever its zone
+    may_raise   a text may name any region. For an unknown one DuckDB raises an error that try() does not catch
     """
     pieces = _pieces(pattern)
-    text, has_name = "{0}", any(letters[0] == "z" for letters in pieces[1::2])
-    for offset, names in _ZONES.items() if has_name else ():
-        text = f"regexp_replace({text}, '({names})( |$)', '{offset}\\2')"
-    pieces[1::2] = [_ONLY_PARSED.get(letters, "%z") for letters in pieces[1::2]]
-    specifiers = re.findall("%.", format := "".join(pieces))
-    text = rf"regexp_replace({text}, '(\d ?)[Zz]', '\1+00')" if "%z" in specifiers else text
-    formats = [format, *[format.replace("%z", "%Z")] * (has_name and may_raise)]
-    time = f"strptime({text}, [{', '.join(map(_text, formats))}])"
+    parts = [_ONLY_PARSED.get(piece, "%z") if at % 2 else piece for at, piece in enumerate(pieces)]
+    specifiers = re.findall("%.", format := "".join(parts))
+    text, named = "{0}", None
+    for at in (at for at in range(1, len(parts), 2) if parts[at] == "%z"):  # strptime gets +00 in place of a name
+        start, zones = _start("".join(parts[:at])), "Z"
+        if pieces[at][0] == "z":
+            zones = f"{_REGION}|{_ABBREVIATION}" if may_raise else _ABBREVIATION
+            text = rf"regexp_replace({text}, {_text(start + '(?:UTC|GMT)([-+])')}, '\1\2')"
+            named = f"{text}, {_text(f'{start}({zones})')}"
+        zones += r"|[-+]\d\d(:?\d\d)?" * is_local
+        text = rf"regexp_replace({text}, {_text(f'{start}({zones})')}, '\1+00')"
+    if not {"%Y", "%y"} & {*specifiers}:  # strptime would take 1900
+        text, format = f"regexp_replace({text}, '^', '1970 ')", f"%Y {format}"
+    time = f"strptime({text}, {_text(format)})"
     time = f"make_timestamp(epoch_ns({time}) // 1000)" if "%n" in specifiers else f"{time}::TIMESTAMP"
     if "%y" in specifiers:  # Java counts from 2000
         time = f"({time} + to_years(100 * (year({time}) < 2000)::INTEGER))"
-    return f"convert_tz({time}, {{1}}, 'UTC')" if has_zone and "%z" not in specifiers else time
+    if named and not is_local:
+        return f"zoned_time({time}, {named})"
+    return f"utc_time({time}, {{1}})" if has_zone and "%z" not in specifiers else time
 
 
 def printing(pattern: str, *, has_zone: bool = False) -> str:
