@@ -238,14 +238,14 @@ def test_raw_json_headers_and_records_without_a_value(ksql):
         assert [row[1:3] for row in records] == [("a", '{"N":7,"A":"1","ID":"y","COUNT":2}'), ("b", None)]
 
 
-def test_insert_needs_the_names_of_its_stream_and_a_schema_that_exists(ksql):
+def test_insert_needs_the_names_of_its_stream_and_types_that_its_format_holds(ksql):
     ksql.sql(
-        f"{SALES} CREATE STREAM p (a INT) WITH (VALUE_FORMAT='PROTOBUF'); {declared('t', 'id INT KEY, a INT, b INT')}"
+        f"{SALES} CREATE STREAM p (a DATE) WITH (VALUE_FORMAT='PROTOBUF'); {declared('t', 'id INT KEY, a INT, b INT')}"
     )
     with pytest.raises(ottla.SqlError, match="has the columns ID, B, A, but T has ID, A, B"):
         ksql.sql("INSERT INTO t SELECT id, amount AS b, 0 AS a FROM sales")
-    with pytest.raises(ottla.SqlError, match="needs a schema in the subject P-value"):
-        ksql.sql("INSERT INTO p VALUES (1)")
+    with pytest.raises(ottla.SqlError, match="column A: Protobuf cannot hold DATE the way ksqlDB writes it"):
+        ksql.sql("INSERT INTO p VALUES ('2026-01-01')")
 
 
 def test_a_windowed_table_is_read_again_by_its_key(ksql):
@@ -271,6 +271,21 @@ def test_avro_has_the_schemas_of_ksqldb_and_a_query_over_it_writes_avro(ksql):
     assert "timestamp-millis" in ksql.subject("RESULT-value").schema().text
     with ksql.sql("PRINT visits FROM BEGINNING LIMIT 1") as records:
         assert json.loads(next(records).value)["BEGAN"] == "2026-01-01T12:00:00Z"
+
+
+@pytest.mark.parametrize("format", ["PROTOBUF", "JSON_SR"])
+def test_a_query_over_protobuf_or_json_schema_registers_the_schemas_of_its_result(ksql, format):
+    ksql.sql(
+        f"CREATE STREAM s (id INT KEY, began TIMESTAMP, tags ARRAY<STRING>) WITH (FORMAT='{format}');"
+        "INSERT INTO s (id, began) VALUES (7, '2026-01-01T12:00:00')"
+    )
+    ksql.sql("CREATE STREAM result AS SELECT * FROM s").wait()
+    [record] = ksql.topic("RESULT", key="registry", value="registry").read()
+    if format == "PROTOBUF":
+        assert (record.key, record.value["BEGAN"].timestamp() * 1000, record.value["TAGS"]) == ({"ID": 7}, NOON, [])
+    else:
+        assert (record.key, record.value) == (7, {"BEGAN": NOON, "TAGS": None})
+    assert list(ksql.sql("SELECT id, UNIX_TIMESTAMP(began) FROM result")) == [(7, NOON)]
 
 
 def test_a_query_keeps_its_dialect_and_starts_at_the_end(kafka, other):

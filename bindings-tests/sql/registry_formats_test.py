@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import contextlib
 import dataclasses
 import datetime
@@ -10,6 +11,11 @@ import json
 import duckdb
 import ottla
 import pytest
+from confluent_kafka.schema_registry import SchemaRegistryClient
+from confluent_kafka.schema_registry.json_schema import JSONDeserializer
+from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer
+from confluent_kafka.serialization import SerializationContext
+from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory, timestamp_pb2
 from ottla.sql import database
 from ottla.sql.model import Column, Relation
 from ottla.sql.runtime import worker
@@ -264,7 +270,11 @@ def test_a_query_that_could_not_write_its_format_is_refused_before_anything_chan
     query.wait()
     kafka.subject("theirs-value").register(ottla.Schema(record(k="string")))
     for arguments, reason in [
-        (("new", "protobuf", "count(*) AS n"), "needs a schema in the subject new-value"),
+        (("new", "protobuf", "max(1.5) AS n"), r"column n: Protobuf cannot hold DECIMAL\(2,1\) exactly"),
+        (("new", "protobuf", "list([k]) AS n"), r"cannot hold VARCHAR\[\] inside a list"),
+        (("new", "protobuf", "count(*)"), "not a valid Protobuf field name"),
+        (("new", "protobuf", "count(*) AS a_b, max(k) AS aB"), "cannot distinguish the field aB from a_b"),
+        (("new", "json_sr", "sum(1.5) AS n"), r"JSON Schema cannot hold DECIMAL\(38,1\) exactly"),
         (("theirs", "avro", "count(*) AS n"), "it has no field n"),
     ]:
         with pytest.raises(ottla.SqlError, match=reason):
@@ -280,3 +290,126 @@ def test_a_query_that_could_not_write_its_format_is_refused_before_anything_chan
     query = kafka.sql(create("t", "avro", "max(k) AS n"))
     query.wait()
     assert list(query) == [("a", "a")]
+
+
+HELD = {  # by Protobuf and by JSON Schema
+    **{type: value for type, value in VALUES.items() if not type.startswith(("DECIMAL", "DOUBLE", "MAP"))},
+    "HUGEINT": "9223372036854775807",
+    "DOUBLE": "0.1::DOUBLE + 0.2::DOUBLE",
+    "INTEGER": "0",
+    "STRUCT(l BLOB[], m MAP(INTEGER, STRUCT(t TIMESTAMP)))": "{'l': ['a', ''], 'm': MAP {1: {'t': '1969-01-01'}}}",
+}
+ONLY_JSON = {"DECIMAL(15,9)": "'-999999.000000001'", "DOUBLE[][]": "[[NULL, 1e-300], NULL]"}
+
+
+@pytest.mark.parametrize("format", ["protobuf", "json_sr"])
+def test_each_type_comes_back_from_a_schema_of_its_own(kafka, format):
+    held = HELD | (ONLY_JSON if format == "json_sr" else {})
+    columns = tuple(Column(f"c{at}", type) for at, type in enumerate(held))
+    key = tuple(name for name, type in columns if type in ("BIGINT", "BLOB", "TIMESTAMP", "HUGEINT"))
+    relation = Relation("t", "table", "t", columns, key=key, key_format=format, value_format=format)
+    full = ", ".join(f"({held[type]})::{type} AS {name}" for name, type in columns)
+    select = f"SELECT {full}, false AS _deleted UNION ALL BY NAME SELECT unnest([false, true]) AS _deleted"
+    expected = database.connect().execute(f"SELECT COLUMNS(* EXCLUDE _deleted)::VARCHAR FROM ({select})").fetchall()
+    for _ in range(2):
+        write(kafka, relation, select)
+    assert read(kafka, relation) == expected * 2
+    assert kafka.subject("t-key").versions() == kafka.subject("t-value").versions() == [1]
+    assert [name for name, _ in discover(kafka, "t").columns] == [name for name, _ in columns]
+
+
+@pytest.mark.parametrize(
+    ("format", "type", "bad", "reason"),
+    [
+        ("protobuf", "INTEGER[]", "NULL", "a list or a map that is NULL"),
+        ("protobuf", "INTEGER[]", "[1, NULL]", "a NULL in a list"),
+        ("protobuf", "MAP(VARCHAR, STRUCT(a INTEGER))", "MAP {'a': NULL}", "a NULL in a list or a map"),
+        ("protobuf", "TIMESTAMP", "'9999-12-31'", "cannot hold the time 9999-12-31"),
+        ("protobuf", "HUGEINT", "9223372036854775808", "9223372036854775808"),
+        ("json_sr", "DOUBLE", "'nan'", "cannot hold the number nan"),
+    ],
+)
+def test_a_value_that_its_format_cannot_hold_fails_its_row(format, type, bad, reason):
+    relation = Relation("t", "stream", "t", (Column("a", type),), value_format=format)
+    rows = f"(SELECT ({bad})::{type} a, false _deleted, NULL _key, NULL _timestamp, 0 _partition)"
+    with pytest.raises(duckdb.Error, match=reason):
+        database.connect(sql="").execute(formats.encode(relation, rows, keyed=False)).fetchall()
+
+
+@pytest.mark.parametrize("format", ["protobuf", "json_sr"])
+def test_a_schema_of_its_own_follows_new_wider_and_dropped_columns(kafka, format):
+    def stream(**types):
+        return Relation("t", "stream", "t", tuple(Column(*item) for item in types.items()), value_format=format)
+
+    kafka.create_topic("t")
+    kafka.subject("t-value").set_compatibility("BACKWARD_TRANSITIVE")
+    every = stream(n="BIGINT", x="DOUBLE", old="VARCHAR", new="VARCHAR", s="STRUCT(a INTEGER, b INTEGER)")
+    first = stream(n="INTEGER", x="FLOAT", old="VARCHAR", s="STRUCT(a INTEGER)")
+    versions = [
+        (first, "1 n, 0.5::FLOAT x, 'o' AS old, {'a': 1} s"),
+        (stream(new="VARCHAR", n="BIGINT", x="DOUBLE"), "'n' AS new, 5000000000 n, 1e300 x"),
+        (stream(s="STRUCT(b INTEGER, a INTEGER)"), "{'b': 3, 'a': 2} s"),
+        (first, "4 n, NULL::FLOAT x, '' AS old, {'a': 0} s"),
+    ]
+    running = stream(n="BIGINT")
+    db, codec, numbers = database.connect(), formats.Codec(kafka, running), []
+    with kafka.consumer() as consumer:
+        consumer.assign([("t", 0)])
+        for relation, row in versions:
+            formats.Codec(kafka, relation).check_subjects()
+            write(kafka, relation, f"SELECT {row}, false AS _deleted")
+            records = codec.prepare(consumer.poll_arrow(timeout=30).topics["t"])
+            numbers += db.execute(f"SELECT n FROM ({Decoder(running, ['n']).rows(db, records, 'records')})").fetchall()
+    assert numbers == [(1,), (5000000000,), (None,), (4,)]
+    assert read(kafka, every) == [
+        ("1", "0.5", "o", None, "{'a': 1, 'b': NULL}"),
+        ("5000000000", "1e+300", None, "n", None),
+        (None, None, None, None, "{'a': 2, 'b': 3}"),
+        ("4", None, "", None, "{'a': 0, 'b': NULL}"),
+    ]
+    assert kafka.subject("t-value").versions() == [1, 2, 3]
+    for changed in (
+        stream(old="BLOB"),
+        stream(n="BOOLEAN"),
+        stream(x="BIGINT"),
+        stream(N="BIGINT"),
+        stream(s="INTEGER[]"),
+    ):
+        with pytest.raises(ottla.SqlError, match="do not fit the subject t-value"):
+            formats.Codec(kafka, changed).check_subjects()
+
+
+def confluent_values(registry, topic, what, payloads):
+    """A Protobuf deserializer needs a class. It is made from what the registry has."""
+    subject = f"{topic}-{what}"
+    latest, context = registry.get_latest_version(subject, fmt="serialized").schema, SerializationContext(topic, what)
+    if latest.schema_type == "JSON":
+        return [JSONDeserializer(None, schema_registry_client=registry)(data, context) for data in payloads]
+    pool = descriptor_pool.DescriptorPool()
+    pool.AddSerializedFile(timestamp_pb2.DESCRIPTOR.serialized_pb)
+    file = descriptor_pb2.FileDescriptorProto.FromString(base64.b64decode(latest.schema_str))
+    message = pool.AddSerializedFile(file.SerializeToString()).message_types_by_name[file.message_type[0].name]
+    deserializer = ProtobufDeserializer(message_factory.GetMessageClass(message), {}, registry)
+    return [json_format.MessageToDict(deserializer(data, context)) for data in payloads]
+
+
+@pytest.mark.parametrize("format", ["protobuf", "json_sr"])
+@pytest.mark.thorough
+def test_confluent_reads_what_a_query_writes_with_a_schema_of_its_own(format):
+    with ottla.Cluster() as kafka:
+        create = f"CREATE OR REPLACE STREAM t WITH (format = '{format}') AS SELECT {{}} FROM s PARTITION BY id".format
+        kafka.sql(f"CREATE STREAM s (id INT, began TIMESTAMP, tags VARCHAR[]) WITH (value_format = '{format}')")
+        kafka.sql("INSERT INTO s VALUES (0, '2026-01-31 12:00:00.25', ['a'])")
+        kafka.sql(create("id, began, tags")).wait()
+        query = kafka.sql(create("id, {'n': id + 1} AS more, began, tags"))
+        kafka.sql("INSERT INTO s VALUES (7, NULL, ['b', 'c'])")
+        query.wait()
+        records = list(kafka.topic("t", key="bytes", value="bytes").read())
+        registry = SchemaRegistryClient({"url": kafka.schema_registry_url})
+        assert confluent_values(registry, "t", "key", [record.key for record in records]) == [{"id": 0}, {"id": 7}]
+        first, second = confluent_values(registry, "t", "value", [record.value for record in records])
+        began = datetime.datetime(2026, 1, 31, 12, 0, 0, 250000)
+        assert datetime.datetime.fromisoformat(first.pop("began")) == began.replace(tzinfo=datetime.timezone.utc)
+        assert first == {"id": 0, "tags": ["a"]} and second.pop("began", None) is None
+        assert second == {"id": 7, "more": {"n": 8}, "tags": ["b", "c"]}
+        assert list(query) == [(0, None, began, ["a"]), (7, {"n": 8}, None, ["b", "c"])]

@@ -24,14 +24,22 @@ _NUMBERS = ("int", "long", "float", "double")  # each is promoted to the later o
 _LOGICAL = {"DATE": ("int", "date"), "TIME": ("long", "time-micros"), "UUID": ("string", "uuid")}
 
 
+def check_name(field: str, format: str) -> None:
+    if not re.fullmatch("[A-Za-z_][A-Za-z0-9_]*", field):
+        raise SqlError(
+            f"{field} is not a valid {format} field name; rename it with AS, using only letters, digits and _"
+        )
+
+
+def is_own(text: str) -> bool:
+    return json.dumps(NAMESPACE) in text
+
+
 def schema(name: str, columns: Sequence[Column], dialect: Dialect = "duckdb") -> dict[str, Any]:
     """A record in which every value may be null. It takes what `json_values.write` gives in the form "typed"."""
     fields = []
     for at, (field, type) in enumerate(columns, 1):
-        if not re.fullmatch("[A-Za-z_][A-Za-z0-9_]*", field):
-            raise SqlError(
-                f"{field} is not a valid Avro field name; rename it with AS, using only letters, digits and _"
-            )
+        check_name(field, "Avro")
         fields.append({"name": field, "type": ["null", _type(f"{name}_{at}", type, dialect)], "default": None})
     return {"type": "record", "name": name, "namespace": NAMESPACE, "fields": fields}
 

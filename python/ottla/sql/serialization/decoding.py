@@ -52,8 +52,8 @@ class Payload(NamedTuple):
     small_letters: dict[str, str]
 
 
-def _field(name: str, type: str, is_printed: bool) -> Field:
-    """`is_printed`: DuckDB has printed the JSON, from what a schema has decoded."""
+def _field(name: str, type: str, has_bytes: bool) -> Field:
+    """`has_bytes`: a schema has decoded each BLOB, and DuckDB has printed it in the JSON."""
     kind, parts, size = json_values.shape(type)
     if bits := _INTEGER_BITS.get(kind.removeprefix("U") if kind != "UBIGINT" else kind):
         low = 0 if kind[0] == "U" else -(2 ** (bits - 1))
@@ -66,9 +66,9 @@ def _field(name: str, type: str, is_printed: bool) -> Field:
         return Field(name, "timestamp", _PLACES.get(kind, 6), json_values.has_zone(kind))
     if kind in ("TIME", "TIME_NS"):
         return Field(name, "time", _PLACES.get(kind, 6))
-    if kind not in _KINDS or (kind == "BLOB" and is_printed):
+    if kind not in _KINDS or (kind == "BLOB" and has_bytes):
         return Field(name, "string", 6 if kind.startswith(("INTERVAL", "TIME")) else -1, kind.startswith("TIME"))
-    fields = [_field(part.name or f"_{at}", part.type, is_printed) for at, part in enumerate(parts)]
+    fields = [_field(part.name or f"_{at}", part.type, has_bytes) for at, part in enumerate(parts)]
     return Field(name, _KINDS[kind], -1 if size is None else size, parts=fields)
 
 
@@ -123,7 +123,8 @@ class Decoder:
             layout, hint = "kafka number", f" as {size} bytes, big-endian"
             hint += " (key_format = 'json' reads digits)" * (what == "key")
         twins = {field_name(relation, name).lower() for name in relation.renamed}
-        fields = [_field(field_name(relation, name), type, is_printed) for name, type in columns]
+        has_bytes = is_printed and getattr(relation, f"{what}_format") != "json_sr"  # JSON has them in Base64
+        fields = [_field(field_name(relation, name), type, has_bytes) for name, type in columns]
         row = Field("", "structure", parts=[it._replace(minds_case=it.name.lower() in twins) for it in fields])
         letters = {letter for field in row.walk() for letter in field.name if not letter.isascii()}
         self._payloads.append(

@@ -11,7 +11,7 @@ from ottla._serialization.schema import Schema
 from ottla.errors import Error, SqlError
 from ottla.sql.database import literal, quote
 from ottla.sql.model import INTERNAL_COLUMNS, REGISTRY_FORMATS, Column, Format, Relation
-from ottla.sql.serialization import avro, json_values
+from ottla.sql.serialization import avro, json_schema, json_values, protobuf
 from ottla.sql.serialization.discovery import FORMATS, latest_schema, schema_columns
 from ottla.sql.serialization.json_values import Form
 
@@ -100,8 +100,9 @@ def check(relation: Relation, *, writes: bool = True) -> None:
             json_values.write(type, "x", "json")
         except SqlError as error:
             raise SqlError(f"column {column}: {error.reason}") from None
-    if writes:  # the struct of a union is read with names that no field may have
-        _avro_schemas(relation)
+    for what in ("key", "value") if writes else ():  # the struct of a union is read with names that no field may have
+        if is_typed(relation, what) and _format(relation, what) == "avro":
+            _own_schema(relation, what, None)
 
 
 def _unquoted(type: str, value: str, form: Form, is_ksqldb: bool) -> str:
@@ -142,9 +143,9 @@ def _write(relation: Relation, what: str, values: dict[Column, str]) -> str:
             for text in (_unquoted(type, value, form, is_ksqldb) for (_, type), value in values.items())
         ]
         return f"encode(concat_ws({literal(delimiter)}, {', '.join(texts or [literal('')])}))"
-    is_avro = _format(relation, what) == "avro"
+    format = _format(relation, what)
     fields = [
-        (field_name(relation, name), json_values.write(type, it, form, is_ksqldb=is_ksqldb, is_avro=is_avro))
+        (field_name(relation, name), json_values.write(type, it, form, is_ksqldb=is_ksqldb, format=format))
         for (name, type), it in values.items()
     ]
     text = json_values.write_object(fields) if layout == "object" else fields[0][1]
@@ -188,19 +189,21 @@ def encode(relation: Relation, rows: str, *, keyed: bool, unnamed: Column | None
     )
 
 
-def _avro_schemas(relation: Relation) -> dict[str, Any]:
-    """The schemas that the columns give to the "key" and the "value", if their format is Avro."""
-    schemas = {}
-    for what, name in (("key", "Key"), ("value", "Row")):
-        if is_typed(relation, what) and _format(relation, what) == "avro":
-            columns = [Column(field_name(relation, name), type) for name, type in _written(relation, what)]
-            record = avro.schema(name, columns, relation.dialect)
-            schemas[what] = record["fields"][0]["type"] if is_bare(relation, what) else record
-    return schemas
+def _own_schema(relation: Relation, what: str, latest: Schema | None) -> Schema:
+    """The schema that the columns give to the "key" or the "value", as the version that follows `latest`."""
+    name, format, dialect = "Key" if what == "key" else "Row", _format(relation, what), relation.dialect
+    columns = [Column(field_name(relation, name), type) for name, type in _written(relation, what)]
+    old = latest.text if latest and FORMATS[latest.type] == format else None
+    if format == "protobuf":
+        return Schema(protobuf.schema(name, columns, dialect, old), "PROTOBUF")
+    if format == "json_sr":
+        return Schema(json_schema.schema(name, columns, dialect, old, is_bare=is_bare(relation, what)), "JSON")
+    record = avro.schema(name, columns, dialect)
+    return Schema(json.dumps(record["fields"][0]["type"] if is_bare(relation, what) else record))
 
 
 def _is_own(schema: Schema) -> bool:
-    return json.dumps(avro.NAMESPACE) in schema.text
+    return {"AVRO": avro.is_own, "PROTOBUF": protobuf.is_own, "JSON": json_schema.is_own}[schema.type](schema.text)
 
 
 class Codec:
@@ -242,13 +245,13 @@ class Codec:
             return avro.reader(versions, fields, relation.version if what == "value" else 0)
         found = {name.lower(): type for name, type in schema_columns(self._connection, relation.topic, what)}
         types = [(type, found.get(name.lower())) for name, type in fields]
-        if not any(has is None or ("STRUCT" in type and has != type) for type, has in types):
-            self._followed.remove(what)  # a later version may only lack columns
+        if all(has == type for type, has in types):
+            self._followed.remove(what)  # no later version can read these columns better
         return "registry"
 
     def check_subjects(self) -> None:
         """Raises SqlError if the registry's subjects would not let `send` write. It changes nothing."""
-        relation, own = self._relation, _avro_schemas(self._relation)
+        relation = self._relation
         for what, format in (("key", relation.key_format), ("value", relation.value_format)):
             if not is_typed(relation, what):
                 continue
@@ -258,15 +261,15 @@ class Codec:
             except Error as error:
                 if error.code != ErrorCode.RESOURCE_NOT_FOUND:
                     raise
-                if what in own:
-                    continue
-                raise SqlError(
-                    f"the format {format} needs a schema in the subject {subject.name}; register one, or use 'avro'"
-                ) from None
+                _own_schema(relation, what, None)
+                continue
             if FORMATS[found.type] != format:
                 reasons = [f"its format is {FORMATS[found.type]}, not {format}"]
-            elif what in own and _is_own(found):
-                reasons = subject.check(Schema(json.dumps(own[what])))
+            elif _is_own(found):
+                try:
+                    reasons = subject.check(_own_schema(relation, what, found))
+                except SqlError as error:
+                    reasons = [error.reason]
             elif format != "json_sr" and not is_bare(relation, what):  # which may allow any field
                 described = json.loads(self._connection._registry.codec(subject.name, found).describe(None))[0]
                 fields = {child.get("name") for child in described.get("children", ())}
@@ -288,13 +291,13 @@ class Codec:
     def send(self, out: Any, table: Any) -> int:
         """Sends what `encode` selected, in the transaction `out` if there is one, and returns the count.
 
-        A subject that someone else created keeps its schema. Otherwise Avro gets the schema of the columns.
+        A subject that someone else created keeps its schema. Any other gets the schema of the columns.
         """
         if self._written is None:
             serdes: dict[str, Any] = dict(self._serdes)
-            for what, schema in _avro_schemas(self._relation).items():
+            for what in (what for what in serdes if is_typed(self._relation, what)):
                 found = latest_schema(self._connection, f"{self._relation.topic}-{what}")
                 if found is None or _is_own(found):
-                    serdes[what] = Schema(json.dumps(schema))
+                    serdes[what] = _own_schema(self._relation, what, found)
             self._written = self._connection.topic(self._relation.topic, **serdes)
         return int(self._written.send_arrow(table) if out is None else out.send_arrow(self._written, table))

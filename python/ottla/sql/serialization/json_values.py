@@ -8,13 +8,14 @@ from typing import Literal, NamedTuple
 
 from ottla.errors import SqlError
 from ottla.sql.database import literal
-from ottla.sql.model import Column
+from ottla.sql.model import Column, Format
 
 Form = Literal["json", "key", "typed"]
 """Where a text belongs. In a key, 0 and -0 have the same text, as they are one group. A typed text is on its way to a
 schema. In both, a value of the type JSON is a string."""
 
 _STRING = r'"(?:[^"\\]|\\.)*"'
+_STRICT = ("protobuf", "json_sr")  # their timestamps need a zone, and their integers have 64 bits
 _TEXTS = ("VARCHAR", "UUID", "ENUM", "BIT", "INTERVAL", "DATE", "TIME")  # and the types whose names begin so
 
 
@@ -70,38 +71,53 @@ def write_object(fields: Sequence[tuple[str, str]]) -> str:
     return "concat('{', " + "".join(piece + ", " for piece in pieces) + "'}')"
 
 
-def write(type: str, value: str, form: Form, depth: int = 0, *, is_ksqldb: bool = False, is_avro: bool = False) -> str:
-    """`value` as a VARCHAR with JSON, or NULL. ksqlDB has its times as numbers, and Avro the infinite ones."""
+def write(
+    type: str, value: str, form: Form, depth: int = 0, *, is_ksqldb: bool = False, format: Format = "json"
+) -> str:
+    """`value` as a VARCHAR with JSON, or NULL. It raises for a value that the format cannot hold.
+
+    ksqlDB has its times as numbers, and Avro the infinite ones.
+    """
     kind, parts, size = shape(type)
     variable = f"_one{depth}"
 
     def part(index: int, value: str) -> str:
-        return write(parts[index].type, value, form, depth + 1, is_ksqldb=is_ksqldb, is_avro=is_avro)
+        return write(parts[index].type, value, form, depth + 1, is_ksqldb=is_ksqldb, format=format)
+
+    def item(value: str) -> str:
+        wrong = "error('Protobuf cannot hold a NULL in a list or a map; filter it out')"
+        return f"coalesce({part(-1, value)}, {wrong if format == 'protobuf' else literal('null')})"
 
     def joined(start: str, items: str, text: str, end: str) -> str:
         # array_to_string() is a macro that repeats its argument, so its cost would double with each level.
         texts = f"[''] || list_transform({items}, lambda {variable}: {text})"
         listed = f"'{start}' || substr(list_aggregate({texts}, 'string_agg', ','), 2) || '{end}'"
-        return f"CASE WHEN {items} IS NOT NULL THEN {listed} END"
+        null = "NULL"
+        if format == "protobuf":
+            wrong = "error('Protobuf cannot hold a list or a map that is NULL; use coalesce to make it empty')"
+            null = literal(start + end) if is_ksqldb else wrong
+        return f"CASE WHEN {items} IS NOT NULL THEN {listed} ELSE {null} END"
 
     if kind == "LIST":
-        return joined("[", value, f"coalesce({part(0, variable)}, 'null')", "]")
+        return joined("[", value, item(variable), "]")
     if kind == "MAP":
         key = write(re.sub("^JSON$", "VARCHAR", parts[0].type), f"struct_extract({variable}, 'key')", form, depth + 1)
         name = f"CASE WHEN starts_with({key}, '\"') THEN {key} ELSE to_json({key})::VARCHAR END"
-        text = part(1, f"struct_extract({variable}, 'value')")
-        return joined("{", f"map_entries({value})", f"{name} || ':' || coalesce({text}, 'null')", "}")
+        text = item(f"struct_extract({variable}, 'value')")
+        return joined("{", f"map_entries({value})", f"{name} || ':' || {text}", "}")
     if kind in ("STRUCT", "TUPLE"):
         fields = [(name, part(at, f"struct_extract_at({value}, {at + 1})")) for at, (name, _) in enumerate(parts)]
         items = " || ',' || ".join(f"coalesce({text}, 'null')" for _, text in fields)
         text = write_object(fields) if kind == "STRUCT" else f"'[' || {items} || ']'"
         return f"CASE WHEN {value} IS NOT NULL THEN {text} END"
-    if is_ksqldb and (kind in ("DATE", "TIME") or kind.startswith("TIMESTAMP")):
+    if format == "protobuf" and kind.startswith("TIMESTAMP"):  # its encoder would take a number as nanoseconds
+        value = f"date_trunc('millisecond', {value})" if is_ksqldb else value
+    elif is_ksqldb and (kind in ("DATE", "TIME") or kind.startswith("TIMESTAMP")):
         is_wrong = f"{value} = TIME '24:00'" if kind == "TIME" else f"isinf({value})"
         number = f"epoch_ms(date_trunc('millisecond', {value}))" if kind != "TIME" else f"epoch_us({value}) // 1000"
         number = f"{value} - DATE '1970-01-01'" if kind == "DATE" else number
         return f"CASE WHEN {is_wrong} THEN error('ksqlDB has no time ' || {value}) ELSE ({number})::VARCHAR END"
-    if is_avro and kind.startswith(("DATE", "TIMESTAMP")):
+    if format == "avro" and kind.startswith(("DATE", "TIMESTAMP")):
         most = 2**31 - 1 if kind == "DATE" else 2**63 - 1  # DuckDB reads these numbers as infinite
         finite = write(type, value, form, depth)
         return f"CASE {value} WHEN 'infinity' THEN '{most}' WHEN '-infinity' THEN '{-most}' ELSE {finite} END"
@@ -109,13 +125,7 @@ def write(type: str, value: str, form: Form, depth: int = 0, *, is_ksqldb: bool 
         value = normal(type, value)
     if form in ("key", "typed") and kind == "JSON":
         kind = "VARCHAR"
-    if form == "typed" and kind.startswith(("DATE", "TIMESTAMP")):
-        wrong = f"error('a schema cannot hold the time ' || {value})"
-        value = (
-            f"(CASE WHEN NOT isfinite({value}) OR year({value}) NOT BETWEEN 1 AND 9999 THEN {wrong} ELSE {value} END)"
-        )
-    if form == "typed" and kind in ("HUGEINT", "UHUGEINT", "BIGNUM"):
-        value = f"{value}::VARCHAR::DECIMAL(38,0)"
+    value = _checked(kind, value, format) if form == "typed" or format in _STRICT else value
     text = f"{value}::VARCHAR"
     if is_integer(kind) or kind == "BOOLEAN":
         return text
@@ -138,10 +148,25 @@ def write(type: str, value: str, form: Form, depth: int = 0, *, is_ksqldb: bool 
     if kind.startswith("TIMESTAMP"):
         iso = f"replace({text}, ' ', 'T')"
         iso = f"replace({iso}, '+00', 'Z')" if has_zone(kind) else iso
+        iso += " || 'Z'" * (format in _STRICT and not has_zone(kind))
         is_old = "false" if kind.endswith("_NS") else f"{value} < '0001-01-01'"
         return f"""CASE WHEN {is_old} THEN '"' || replace({iso}, 'T(BC)T', ' (BC) ') || '"'
             WHEN {value} NOTNULL THEN concat('"', {iso}, '"') END"""
     return f"to_json({text})::VARCHAR"
+
+
+def _checked(kind: str, value: str, format: Format) -> str:
+    """The same value. It raises where the schema's encoder would, so that only its row fails."""
+    if kind.startswith(("DATE", "TIMESTAMP")):
+        years = "1678 AND 2261" if format == "protobuf" and kind != "DATE" else "1 AND 9999"  # as they can be read
+        wrong = f"error('a schema cannot hold the time ' || {value})"
+        return f"(CASE WHEN NOT isfinite({value}) OR year({value}) NOT BETWEEN {years} THEN {wrong} ELSE {value} END)"
+    if kind in ("HUGEINT", "UHUGEINT", "BIGNUM"):
+        return f"{value}::VARCHAR::{'BIGINT' if format in _STRICT else 'DECIMAL(38,0)'}"
+    if format == "json_sr" and kind in ("FLOAT", "DOUBLE"):
+        wrong = f"error('JSON Schema cannot hold the number ' || {value})"
+        return f"(CASE WHEN NOT isfinite({value}) THEN {wrong} ELSE {value} END)"
+    return value
 
 
 def normal(type: str, value: str) -> str:
