@@ -288,6 +288,63 @@ def test_a_query_over_protobuf_or_json_schema_registers_the_schemas_of_its_resul
     assert list(ksql.sql("SELECT id, UNIX_TIMESTAMP(began) FROM result")) == [(7, NOON)]
 
 
+def avro(name, **fields):
+    return ottla.Schema({"type": "record", "name": name, "fields": [{"name": n, "type": fields[n]} for n in fields]})
+
+
+@pytest.mark.parametrize(
+    ("columns", "key", "names"),
+    [
+        ("(n INT)", "ROWKEY", ["N"]),
+        ("(`n` INT, h BYTES HEADER('h'))", "ROWKEY", ["H", "n"]),
+        ("(h BYTES HEADER('h'))", "ROWKEY", ["H", "N"]),
+        ("(k INT KEY)", "K", ["N"]),
+        ("(k INT KEY, `h` BYTES HEADER('h'))", "K", ["h", "N"]),
+        ("", "ROWKEY", ["N"]),
+    ],
+)
+def test_a_source_infers_the_key_or_the_values_that_it_does_not_declare(ksql, columns, key, names):
+    ksql.topic("s", key=ottla.Schema('"int"'), value=avro("V", n="int")).send({"n": 1}, key=7, headers=[("h", b"x")])
+    ksql.sql(f"CREATE STREAM s {columns} WITH (FORMAT='AVRO'); CREATE STREAM result AS SELECT * FROM s").wait()
+    [record] = ksql.topic("RESULT", key="registry", value="registry").read()
+    assert (record.key, record.value) == (7, {name: 1 if name in "Nn" else b"x" for name in names})
+    assert ksql.sql("SELECT * FROM result").columns == [key, *names]
+
+
+@pytest.mark.parametrize(
+    ("format", "schema", "name", "id"),
+    [
+        ("AVRO", avro("K", id="long"), "ROWKEY", "ROWKEY->id"),
+        ("JSON_SR", {"type": "object", "properties": {"id": {"type": "integer"}}}, "ROWKEY", "ROWKEY->id"),
+        ("PROTOBUF", 'syntax = "proto3"; message K { int64 id = 1; }', "ID", "id"),
+    ],
+    ids=["avro", "json_sr", "protobuf"],
+)
+def test_an_inferred_key_keeps_its_record_around_it(ksql, format, schema, name, id):
+    topic = ksql.topic("t", key=schema if format == "AVRO" else ottla.Schema(schema))
+    topic.send(b'{"n": 1}', key={"id": 7})
+    ksql.sql(f"CREATE TABLE t (n INT) WITH (KEY_FORMAT='{format}', VALUE_FORMAT='JSON')")
+    ksql.sql("CREATE TABLE result AS SELECT * FROM t").wait()
+    [record] = ksql.topic("RESULT", key="registry", value="json").read()
+    assert (list(record.key.values()), record.value) == ([7], {"N": 1})
+    assert ksql.sql("SELECT * FROM result").columns == [name, "N"]
+    assert list(ksql.sql(f"SELECT {id} FROM result")) == [(7,)]
+
+
+def test_a_key_that_cannot_be_inferred_is_not_dropped_silently(ksql):
+    ksql.topic("s", value=avro("V", n="int")).send({"n": 1})
+    with pytest.raises(ottla.SqlError, match="has no subject s-key"):
+        ksql.sql("CREATE STREAM s (n INT) WITH (FORMAT='AVRO')")
+    ksql.subject("s-key").register('"int"')
+    with pytest.raises(ottla.SqlError, match="set key_format = 'avro'"):
+        ksql.sql("CREATE STREAM s (n INT) WITH (KEY_FORMAT='PROTOBUF', VALUE_FORMAT='AVRO')")
+    with pytest.raises(ottla.SqlError, match="has two columns ROWKEY"):
+        ksql.sql("CREATE STREAM s (rowkey INT) WITH (FORMAT='AVRO')")
+    with pytest.warns(RuntimeWarning, match="does not read its keys; to infer them, add key_format = 'avro'"):
+        ksql.sql("CREATE STREAM s WITH (VALUE_FORMAT='AVRO')")
+    assert ksql.sql("SELECT * FROM s").columns == ["N"]
+
+
 def test_a_query_keeps_its_dialect_and_starts_at_the_end(kafka, other):
     kafka.sql(
         f"SET dialect = 'ksqldb'; {SALES} CREATE STREAM result AS SELECT id, amount / 2 AS half FROM sales", run=False

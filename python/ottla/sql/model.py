@@ -57,7 +57,7 @@ class Relation:
     lost_time: str | None = None  # the event time that its query has not selected; `rowtime` is then another time
     renamed: tuple[str, ...] = ()  # the column `x_1` holds the field `x`, if no column can have that name
     dialect: Dialect = "duckdb"  # how its records hold keys and times
-    is_inferred: bool = False  # in ksqlDB's dialect: its names are those of a schema, and stand for capitals
+    inferred: tuple[str, ...] = ()  # in ksqlDB's dialect: the names of its "key" or "value" stand for capitals
     timestamp_format: str | None = None  # Java's pattern for a `timestamp` that is a text
     wraps: bool = True  # False: a value is its only column, without an object or a record around it
     key_delimiter: str = ","

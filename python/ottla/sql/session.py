@@ -36,7 +36,7 @@ from ottla.sql.runtime.catalog import TASKS_MAX, TOPIC, Definition
 from ottla.sql.runtime.feed import ANY_TIMESTAMP, first_offsets, topic_settings
 from ottla.sql.runtime.task import dead_letter_topic
 from ottla.sql.serialization import formats, json_values
-from ottla.sql.serialization.discovery import discover, latest_schema
+from ottla.sql.serialization.discovery import discover, ksqldb_key, latest_schema
 
 Result = Union[Rows, Query, Changes, Message]
 
@@ -288,11 +288,7 @@ class Session:
         if statement.query is None:
             if "kafka_topic" not in statement.text.lower():
                 statement = dataclasses.replace(statement, topic=names.topic(statement.name) or statement.topic)
-            if statement.discovers and statement.topic not in names.topics:
-                reason = f"there is no topic {statement.topic} to infer the columns from; declare them"
-                raise _error(reason, statement, statement.name)
-            format = statement.given.get("value_format")
-            relation = statement.relation(discover(self.link, statement.topic, format) if statement.discovers else None)
+            relation = statement.relation(self._inferred(statement, names))
             definition = Definition(statement.name, statement.text, relation, read_only=statement.source)
         else:
             select = statement.query.select(names)
@@ -307,8 +303,26 @@ class Session:
             elif first.value_format == "avro":
                 found = dataclasses.replace(found, value_format="avro")
             definition = self._query(statement.name, statement.text, statement.relation(found), select, plan)
-        formats.check(definition.relation, writes=definition.is_query or not statement.discovers)
+        formats.check(definition.relation, writes=not (statement.discovers or statement.infers_key))
         return definition
+
+    def _inferred(self, statement: parser.Create, names: _Names) -> Relation | None:
+        """What the topic and the registry say about the columns that a declaration leaves out."""
+        topic, given = statement.topic, statement.given
+        if not (statement.discovers or statement.infers_key):
+            return None
+        if topic not in names.topics:
+            what = "columns" if statement.discovers else "key's columns"
+            raise _error(f"there is no topic {topic} to infer the {what} from; declare them", statement, statement.name)
+        found = Relation(statement.name, statement.kind, topic, ())
+        found = discover(self.link, topic, given.get("value_format")) if statement.discovers else found
+        if given.get("dialect") != "ksqldb":
+            return found
+        if found.key and not statement.key and "key_format" not in given:  # ksqlDB does not look for a schema then
+            warn(f"{statement.name} does not read its keys; to infer them, add key_format = '{found.key_format}'")
+        key = ksqldb_key(self.link, topic, given["key_format"]) if statement.infers_key else ()
+        columns = (*key, *formats.parts_of(found, "value"))
+        return dataclasses.replace(found, columns=columns, key=tuple(name for name, _ in key), key_format="kafka")
 
     def _query(self, name: str, text: str, relation: Relation, select: Select, plan: Plan) -> Definition:
         sources = tuple(self._with_version(source.relation) for source in plan.sources)

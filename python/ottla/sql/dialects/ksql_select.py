@@ -17,7 +17,7 @@ from ottla.sql.dialects.ksql_expressions import Expressions
 from ottla.sql.model import WINDOW_BOUNDS, Relation, Select
 from ottla.sql.planning.batch import Lookup, source_name
 from ottla.sql.planning.binder import Binder, binding
-from ottla.sql.serialization import json_values
+from ottla.sql.serialization import formats, json_values
 from ottla.sql.syntax import Node, signature
 
 _OTHER = "SET dialect = 'duckdb'"
@@ -185,9 +185,10 @@ class _Translation:
             )
         for alias, relation in self._sources.items():
             values = [name for name, _ in relation.columns if name not in relation.key]
+            inferred = {name for what in relation.inferred for name, _ in formats.parts_of(relation, what)}
             for name in [*values, *relation.key] if is_repartitioned else [*relation.key, *values]:
                 if wanted in ("", alias.upper()):
-                    own = name.upper() if relation.dialect != "ksqldb" or relation.is_inferred else name
+                    own = name.upper() if relation.dialect != "ksqldb" or name in inferred else name
                     yield _Item(f"{alias}_{own}" if len(self._sources) > 1 else own, self._own(alias, name) or {})
 
     def _items(self, nodes: list[Node], is_repartitioned: bool) -> list[_Item]:

@@ -82,20 +82,25 @@ class Create(Statement):
 
     @property
     def discovers(self) -> bool:
-        """Whether its columns must be inferred: none are declared, or only the key in a registry format."""
+        """Whether its values' columns must be inferred: it has no columns, or none for a value with a schema."""
         has_schema = self.given.get("value_format") in REGISTRY_FORMATS
-        return self.query is None and len(self.columns) == len(self.key) and (has_schema or not self.columns)
+        has_values = len(self.columns) > len(self.key) + len(self.given.get("headers", ()))
+        return self.query is None and not has_values and (has_schema or not self.columns)
+
+    @property
+    def infers_key(self) -> bool:
+        """Whether its key comes from the registry, as in ksqlDB: it has no columns for a key with a schema."""
+        has_schema = self.given.get("key_format") in REGISTRY_FORMATS
+        return self.query is None and not self.key and has_schema and self.given.get("dialect") == "ksqldb"
 
     def relation(self, found: Relation | None = None) -> Relation:
-        """Applies the statement on top of `found`, which is from the topic (if it `discovers`) or from the plan."""
-        relation = found or Relation(self.name, self.kind, self.topic, ())
-        if self.columns:
-            taken = {name.lower() for name in (*self.key, *relation.key)}
-            rest = tuple(column for column in relation.columns if self.discovers and column.name.lower() not in taken)
-            relation = dataclasses.replace(relation, columns=self.columns + rest, key=self.key)
+        """Applies the statement on top of `found`, which is from the topic (if it infers columns) or the plan."""
+        relation = found or Relation(self.name, self.kind, self.topic, self.columns, self.key)
+        if found and self.query is None:
+            relation = dataclasses.replace(found, columns=self._completed(found), key=self.key or found.key)
         relation = dataclasses.replace(relation, name=self.name, kind=self.kind, topic=self.topic, **self.given)
-        if self.discovers and relation.dialect == "ksqldb":
-            relation = dataclasses.replace(relation, is_inferred=True)
+        if relation.dialect == "ksqldb":
+            relation = dataclasses.replace(relation, inferred=("key",) * self.infers_key + ("value",) * self.discovers)
         if self.query is None and relation.window is not None:
             columns = (*relation.columns, *(Column(name, "BIGINT") for name in WINDOW_BOUNDS))
             relation = dataclasses.replace(relation, columns=columns, key=(*relation.key, *WINDOW_BOUNDS))
@@ -110,6 +115,16 @@ class Create(Statement):
         if relation.timestamp_format and dict(relation.columns).get(relation.timestamp or "") != "VARCHAR":
             raise SqlError("timestamp_format needs a timestamp that names a VARCHAR column", self.text)
         return relation
+
+    def _completed(self, found: Relation) -> tuple[Column, ...]:
+        """The declared and the inferred columns, in ksqlDB's order: the headers, the key and the values."""
+        replaced = {name.lower() for name in (*self.key, *found.key)} if self.key else set()
+        columns = [*self.columns, *(column for column in found.columns if column.name.lower() not in replaced)]
+        names = [name.lower() for name, _ in columns]
+        if twice := next((name for name, _ in columns if names.count(name.lower()) > 1), None):
+            raise SqlError(f"with the fields of its schemas, {self.name} has two columns {twice}; declare its columns")
+        headers, key = [name for name, *_ in self.given.get("headers", ())], self.key or found.key
+        return tuple(sorted(columns, key=lambda column: (column.name not in headers, column.name not in key)))
 
 
 @dataclasses.dataclass(frozen=True)

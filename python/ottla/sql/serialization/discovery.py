@@ -63,6 +63,20 @@ def discover(connection: Any, topic: str, value_format: Format | None = None) ->
     return _relation(topic, kind, [Column("value", type)], "kafka")
 
 
+def ksqldb_key(connection: Any, topic: str, format: Format) -> tuple[Column, ...]:
+    """The key columns that ksqlDB infers from the registry: the fields of a Protobuf message, or else ROWKEY."""
+    if (schema := latest_schema(connection, f"{topic}-key")) is None:
+        raise SqlError(
+            f"the schema registry has no subject {topic}-key; register it, declare the key's columns, or set "
+            "key_format = 'kafka'"
+        )
+    if FORMATS[schema.type] != format:
+        raise SqlError(f"the subject {topic}-key is not {format}; set key_format = '{FORMATS[schema.type]}'")
+    if format == "protobuf":
+        return tuple(schema_columns(connection, topic, "key"))
+    return (Column("ROWKEY", schema_columns(connection, topic, "key", is_bare=True)[0].type),)
+
+
 def latest_schema(connection: Any, subject: str) -> Schema | None:
     """Returns None if there is no such subject, or no registry."""
     try:
@@ -104,12 +118,13 @@ def _sample(connection: Any, topic: str) -> list[tuple[bytes, bool]]:
     ]
 
 
-def schema_columns(connection: Any, topic: str, what: str) -> list[Column]:
-    """The fields in the latest schema of the "key" or the "value". A schema that is not a record is one column."""
+def schema_columns(connection: Any, topic: str, what: str, *, is_bare: bool = False) -> list[Column]:
+    """The fields in the latest schema of the "key" or the "value". It is one column if it `is_bare` or no record."""
     empty = connection.topic(topic, **{what: "registry"}).read(end="earliest")
     with duckdb.connect() as db:
         type = db.from_arrow(empty).select(quote(what)).types[0]
-        children: Any = type.children if type.id == "struct" else [("rowkey" if what == "key" else what, type)]
+        is_record = type.id == "struct" and not is_bare
+        children: Any = type.children if is_record else [("rowkey" if what == "key" else what, type)]
         return [Column(name, concrete(str(type))) for name, type in children]
 
 
