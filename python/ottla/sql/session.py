@@ -18,7 +18,7 @@ from ottla._client.base_connection import BaseConnection
 from ottla._common.sync import run_blocking
 from ottla._sql import Parameters
 from ottla.errors import SqlError
-from ottla.sql import database, insert, read_only, syntax
+from ottla.sql import database, insert, read_only, syntax, widening
 from ottla.sql.context import Context
 from ottla.sql.database import quote_if_needed
 from ottla.sql.dialects import options, parser, tokens
@@ -31,7 +31,7 @@ from ottla.sql.planning.plan import Plan, plan_query
 from ottla.sql.pull import warn
 from ottla.sql.query import Changes, Message, Pump, Query, Rows, status_of
 from ottla.sql.rows import Arrow
-from ottla.sql.runtime import worker
+from ottla.sql.runtime import evolution, worker
 from ottla.sql.runtime.catalog import TASKS_MAX, TOPIC, Definition
 from ottla.sql.runtime.feed import ANY_TIMESTAMP, first_offsets, topic_settings
 from ottla.sql.runtime.task import dead_letter_topic
@@ -353,7 +353,7 @@ class Session:
         for attempt in range(_ATTEMPTS_MAX):
             old = self.catalog.get(name)
             try:
-                new = define(old, _Names(self, {}))
+                new = define(old, _Names(self, {}, old))
                 if new is not old:
                     self._store(new, old, partitions, replicas)
                 break
@@ -366,7 +366,7 @@ class Session:
             return Message(f"Created {kind} {name}" if new is not old else f"{kind.capitalize()} {name} already exists")
         is_own = new is not old
         with contextlib.suppress(SqlError, duckdb.Error):
-            is_own = is_own or (run and self._same_query(new, given(_Names(self, {}))))
+            is_own = is_own or (run and self._same_query(new, given(_Names(self, {}, new))))
         if run and is_own:
             self.context.run(new, is_new=new is not old)
         elif run:
@@ -392,7 +392,7 @@ class Session:
             decided.append(_version(new))
             return new
 
-        self.catalog.change(name, checked)
+        self.catalog.change(name, checked, functools.partial(evolution.followers, self.link, self.catalog))
 
     def _store(self, new: Definition, old: Definition | None, partitions: int | None, replicas: int | None) -> None:
         def checked() -> Definition:
@@ -429,10 +429,11 @@ class Session:
         if (
             old is not None
             and (users := self._users(old.relation))
-            and not replacing.extends(new.relation, old.relation)
+            and (reason := replacing.unfit_for_readers(old.relation, new.relation))
         ):
             raise SqlError(
-                f"{old.name} cannot be replaced like this while it is in use; first {_drop_statements(users)}"
+                f"{old.name} cannot be replaced like this while it is in use, because {reason}; first "
+                f"{_drop_statements(users)}"
             )
         if not new.is_query:
             return
@@ -725,8 +726,10 @@ class Session:
 class _Names:
     """Finds the streams and tables of one statement: the declared ones, and then topics."""
 
-    def __init__(self, session: Session, variables: Mapping[str, Any]) -> None:
+    def __init__(self, session: Session, variables: Mapping[str, Any], query: Definition | None = None) -> None:
+        """`query` is the one that the statement names. It may have met other values than a sample shows now."""
         self._session = session
+        self._known = {source.name: dict(source.columns) for source in query.sources} if query else {}
         self._variables = variables
         self._discovered: dict[str, Relation] = {}
 
@@ -748,11 +751,19 @@ class _Names:
         if (topic := self.topic(name)) is None:
             return None
         if topic.lower() not in self._discovered:
-            self._discovered[topic.lower()] = discover(self._session.link, topic)
+            self._discovered[topic.lower()] = self._with_known_types(discover(self._session.link, topic))
         relation = self._discovered[topic.lower()]
         if relation.topic != topic:
             raise SqlError(f"SQL cannot distinguish topic {topic} from {relation.topic}; declare one with another name")
         return relation
+
+    def _with_known_types(self, found: Relation) -> Relation:
+        def choose(name: str, type: str) -> Column:
+            had = self._known.get(found.name, {}).get(name, type)
+            is_same_kind = widening.follows(had, type) or widening.follows(type, had)
+            return Column(name, had if is_same_kind and not widening.widens(had, type) else type)
+
+        return dataclasses.replace(found, columns=tuple(choose(*column) for column in found.columns))
 
     def get(self, statement: parser.Describe | parser.InsertValues | parser.InsertSelect) -> Relation:
         relation = self(statement.name)

@@ -78,7 +78,7 @@ class Plan:
 
     def __init__(self, planner: Planner, result: Result, expected: list[Column], kind: Kind | None) -> None:
         binder, builder, stage = planner.binder, planner.builder, result.stage
-        self.options, self.labels = builder.options, binder.labels
+        self.options, self.labels, self.types = builder.options, binder.labels, binder.types
         self._is_ksqldb = binder.select.dialect == "ksqldb"
         self.text = " ".join([binder.select.sql, *binder.select.partition_by])
         self.kind: Kind = kind or ("table" if stage.is_table else "stream")

@@ -150,8 +150,9 @@ class Planner:
         pseudo = dict(relation.pseudocolumns)
         # A table's key may be made of the record's position without the user's selecting it.
         labelled = {*own, *pseudo} - {"rowpartition", "rowoffset"}.difference(own)
+        hints = {column: f"{column} {relation.name}" for column in own}  # a new column renumbers no other source's
         ids = {
-            column: binder.new_id(column, type, label=column if column in labelled else None)
+            column: binder.new_id(hints.get(column, column), type, label=column if column in labelled else None)
             for column, type in source.types.items()
         }
         return Scan(source, ids, by_offset=binder.select.by_offset), [

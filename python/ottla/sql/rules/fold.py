@@ -2,18 +2,45 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+import re
+from collections.abc import Collection, Mapping
 from typing import NamedTuple
 
 from ottla.sql.rules.close import first_to_close
 from ottla.sql.rules.stage import Expression, Horizon, Retention, Stage, Step, listed, same_key
 from ottla.sql.rules.store import Store
+from ottla.sql.widening import scale
+
+_CASTABLE = re.compile(
+    r"(count|min|max|(arg_?(min|max)|(min|max)_by)\w*|list|array_agg|median|quantile\w*|bit_(and|or|xor)"
+    r"|stddev\w*|var\w*|covar_\w+|corr|regr_\w+|skewness|kurtosis\w*|product)\("
+)
+"""The aggregates whose states hold only counts, doubles, or their arguments in their own types."""
 
 
 class Aggregate(NamedTuple):
     call: Expression  # without FILTER and DISTINCT
     filter: str = "true"  # an id
     distinct: tuple[str, ...] = ()  # the ids of which it sees each combination once
+
+    def converted(self, state: str, old: Mapping[str, str], new: Mapping[str, str]) -> str | None:
+        """SQL that converts a state to the new types of the ids, once it is assigned to its column. None if none does.
+
+        DuckDB casts a state field by field. But a sum lacks its decimal point there, so 7 would become 0.07.
+        """
+        call = self.call.sql.replace('"', "")
+        if all(old[id] == new[id] for id in self.call.uses) or _CASTABLE.match(call):
+            return state
+        if not (found := re.fullmatch(r"(sum|avg|mean)\((\w+)\)", call)):
+            return None
+        before, after = scale(old[found[2]]), scale(new[found[2]])
+        if before is None:
+            return state
+        factor = f"/ {10**before}" if after is None else f"* {10 ** (after - before)}"
+        if found[1] == "sum":
+            return f"{state}::HUGEINT {factor}"
+        fields = f"({state}::STRUCT(count UBIGINT, value HUGEINT))"
+        return f"{{'count': {fields}.count, 'value': {fields}.value {factor}}}"
 
 
 class Fold(Stage):
@@ -118,6 +145,10 @@ class Fold(Stage):
             store.create(f"{self.name}_dropped", f"FROM {self.name}_state")
         if self.is_final:
             store.create(self.delta(), f"FROM {self.rows()}")
+
+    def conversions(self, old: Mapping[str, str], new: Mapping[str, str]) -> dict[str, str]:
+        items = [f"{it.converted(id, old, new)} AS {id}" for id, it in self.aggregates.items()]
+        return {f"{self.name}_state": f"* REPLACE ({listed(items)})"} if items else {}
 
     def run(self, step: Step) -> None:
         store, state, merged = step.store, f"{self.name}_state", f"{self.name}_merged"

@@ -8,7 +8,7 @@ which the column `_new` tells apart. A stage holds nothing that changes while a 
 from __future__ import annotations
 
 import datetime
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Literal, NamedTuple, Union
 
 from ottla.sql.model import SECOND
@@ -167,6 +167,10 @@ class Stage:
 
     def create(self, store: Store) -> None:
         """Creates its tables."""
+
+    def conversions(self, old: Mapping[str, str], new: Mapping[str, str]) -> dict[str, str]:
+        """A select list for each table of its state that a cast cannot convert from the old types of the ids."""
+        return {}
 
     def late(self, store: Store) -> str | None:
         """A query for the partitions and offsets of the step's records that only its state shows to be late."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from ottla.sql.database import Connection, literal
@@ -90,11 +90,12 @@ class Store:
             for table in self.state:
                 self.db.execute(f"CREATE TABLE snapshot.{table} AS FROM {table}")
 
-    def load(self, path: str) -> None:
+    def load(self, path: str, conversions: Mapping[str, str]) -> None:
+        """Columns are cast to their present types, and a missing one is NULL. `conversions` has select lists."""
         with self._attached(path, "READ_ONLY"):
             for table in self.state:
                 self.clear(table)
-                self.insert(table, f"BY NAME FROM snapshot.{table}")
+                self.insert(table, f"BY NAME SELECT {conversions.get(table, '*')} FROM snapshot.{table}")
 
     @contextlib.contextmanager
     def _attached(self, path: str, options: str) -> Iterator[None]:

@@ -12,7 +12,7 @@ import secrets
 import threading
 import time
 import typing
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 import duckdb
@@ -96,6 +96,9 @@ class Definition:
             raise ValueError(f"it has {definition.options.tasks} tasks")
         return definition
 
+
+Followers = Callable[[Definition], Sequence[Definition]]
+"""Returns the other definitions that must change in the same transaction as this one."""
 
 MALFORMED = (ValueError, TypeError, KeyError, AttributeError, RecursionError, duckdb.Error)
 """What reading a record of the topic may raise."""
@@ -204,7 +207,9 @@ class Catalog:
         start, end = found["partitions"][0]["offsets"]
         return found["topicId"], start, end
 
-    def change(self, name: str, decide: Callable[[], Definition | None]) -> Definition | None:
+    def change(
+        self, name: str, decide: Callable[[], Definition | None], followers: Followers = lambda new: ()
+    ) -> Definition | None:
         """Stores and returns what `decide` returns for a name. None removes its definition.
 
         No other process changes the catalog between the start of `decide` and the end of this change: all use one
@@ -217,7 +222,7 @@ class Catalog:
             attempt = 0
             while monotonic() < deadline:
                 try:
-                    return self._try_change(name, decide)
+                    return self._try_change(name, decide, followers)
                 except Error as error:
                     if not isinstance(error, FencedError) and error.code != ErrorCode.INVALID_TXN_STATE:
                         raise
@@ -225,7 +230,9 @@ class Catalog:
                 time.sleep(random.uniform(0, min(2, 0.02 * 2**attempt)))
         raise TimedOutError(ErrorCode.TIMED_OUT, f"{name} was not changed: other processes keep changing {TOPIC}")
 
-    def _try_change(self, name: str, decide: Callable[[], Definition | None]) -> Definition | None:
+    def _try_change(
+        self, name: str, decide: Callable[[], Definition | None], followers: Followers
+    ) -> Definition | None:
         with self._connection.transactional(TOPIC) as producer:
             self.refresh()
             if self._topic_id is None:  # somebody has deleted it, and a record would create it without compaction
@@ -233,7 +240,10 @@ class Catalog:
             old, new = self.get(name), decide()
             if new == old:
                 return old
+            others = followers(new) if new is not None else ()
             with producer.transaction() as out:
+                for other in others:
+                    out.send(TOPIC, other.to_json(), key=f"definition/{other.name.lower()}", partition=0)
                 if old is not None and old.is_query and (new is None or new.id != old.id):
                     for index in range(old.options.tasks):
                         out.send(TOPIC, None, key=_status_key(old, index), partition=0)

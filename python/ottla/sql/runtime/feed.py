@@ -89,6 +89,9 @@ class Link(Connection):
         """Closes without flushing, because every record that matters has already been waited for."""
         self._release()
 
+    def stop(self) -> None:
+        self._stopping.set()
+
     def check(self) -> None:
         if self._stopping.is_set():
             raise ClosedError(ErrorCode.CLOSED, "the query is being stopped")
@@ -166,6 +169,7 @@ class Feed:
     batches     the records of the last step by source, and those of the other steps of a batch that was halved
     topic_ids   the topics that must not be deleted or created again, each with its id or that of its origin
     owns        whether it reads a partition that is added to a source
+    is_current  whether the plan's types are still those of its sources. It is asked after records were fetched
     """
 
     def __init__(
@@ -179,11 +183,12 @@ class Feed:
         directory: pathlib.Path | None = None,
         topic_ids: Mapping[str, str] | None = None,
         owns: Callable[[str, int], bool] = lambda source, partition: True,
+        is_current: Callable[[], bool] = lambda: True,
     ) -> None:
         self.offsets = dict(offsets)
         self.batches: dict[str, Any] = {}
         self.is_new = True  # a new query has a step without records, because count(*) of nothing is a row
-        self._owns = owns
+        self._owns, self._is_current = owns, is_current
         self._catalog = catalog
         self._identities = dict(topic_ids or {})
         self._topic_ids: dict[str, str] = {}  # in this cluster
@@ -250,6 +255,8 @@ class Feed:
             plan = self.pipeline.plan
             count_max = min(plan.options.batch_max, _STEP_RECORDS_MAX) if plan.result.is_table else _STEP_RECORDS_MAX
             self.batches, moved = self.poll(timeout, dict.fromkeys(self._held_back(), 0), count_max)
+            if self.batches and not self._is_current():
+                return
             self._follow_writers(has_records=bool(moved))
             watermark = self._lift(moved)
             if not moved and max(watermark, self.pipeline.next_watermark()) <= self.pipeline.watermarks.current:

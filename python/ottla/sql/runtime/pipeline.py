@@ -7,19 +7,20 @@ import dataclasses
 import functools
 import hashlib
 import os
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 import duckdb
 
 from ottla.sql import database
 from ottla.sql.database import literal, quote
-from ottla.sql.model import KEY_BYTES, LONG_GRACE, SECOND
+from ottla.sql.model import KEY_BYTES, LONG_GRACE, SECOND, Relation
 from ottla.sql.planning.plan import Plan
 from ottla.sql.rules import stage as rules
 from ottla.sql.rules.map import Map
+from ottla.sql.rules.recompute import Accumulate, Recompute
 from ottla.sql.rules.source import ARRIVAL, RECORD_COLUMNS, Source
-from ottla.sql.rules.stage import duration_text, listed, time_text
+from ottla.sql.rules.stage import duration_text, listed, same_key, time_text
 from ottla.sql.rules.store import Store
 from ottla.sql.runtime.watermarks import NEVER, Partition, Watermarks
 from ottla.sql.serialization.decoding import Decoder
@@ -107,6 +108,8 @@ class Pipeline:
         self._encode = encode or "FROM {}".format
         self._output = self._encode(plan.output())
         self.rewrites = False  # the next step has no records, and writes all rows of a table whose columns are new
+        # It sees a source's values that do not fit their columns before they become dead letters, and may raise.
+        self.on_misfits: Callable[[Relation, Iterable[bytes]], None] = lambda relation, values: None
         self._decodes = {name: self._decoding(source) for name, source in self._sources.items()}
         self._views: dict[str, str] = {}
         self._is_first = True
@@ -378,12 +381,20 @@ class Pipeline:
         self._show(source, f"{rows} AND NOT {is_late}" if count else rows, part.end - part.start - bad - count)
         step.bad += bad
         step.late += count
+        if bad and not is_muted:
+            self.on_misfits(source.relation, self._misfits(source, rows))
         if bad and self.plan.options.on_error == "stop" and not is_muted:
             query = f"SELECT _partition, _offset, _problem FROM {batch} WHERE {rows} AND _problem NOTNULL LIMIT 1"
             ((number, offset, reason),) = store.fetch(query)
             raise Paused(f"the record at offset {offset} of {source.relation.topic}-{number} is bad: {reason}")
         if (bad or count) and not is_muted:
             step.dead_letters[name] = self._dead_letters(source, f"{rows} AND (_problem NOTNULL OR {is_late})")
+
+    def _misfits(self, source: Source, rows: str) -> Iterator[bytes]:
+        bad = f"FROM {source.name}_batch WHERE {rows} AND contains(_problem, ': expects ')"
+        on = 'r.partition = _partition AND r."offset" = _offset'
+        for (value,) in self._store.fetch(f"SELECT r.value FROM ({bad}) JOIN {source.name}_raw AS r ON {on}"):
+            yield value or b""
 
     def _dead_letters(self, source: Source, rows: str) -> Any:
         mark = literal(
@@ -518,20 +529,46 @@ class Pipeline:
             "watermarks": [[*key, mark] for key, mark in self.watermarks.marks.items()],
         }
 
-    def load(self, directory: str, saved: Mapping[str, Any]) -> None:
+    def load(self, directory: str, saved: Mapping[str, Any], former: Plan | None = None) -> None:
+        """`former` is the plan that has saved the state, if that was an earlier revision."""
         problem = f"the state was saved by another version (DuckDB {saved['duckdb']}) and is incompatible"
         advice = "run that version, or DROP the query and create it again"
-        if saved["tables"] != self._fingerprint:
+        if former is None and saved["tables"] != self._fingerprint:
             raise Paused(f"{problem}; {advice}")
+        conversions: dict[str, str] = {}
+        for stage in self.plan.stages:
+            conversions |= stage.conversions((former or self.plan).types, self.plan.types)
         try:
             if self._store.state:
-                self._store.load(os.path.join(directory, _SNAPSHOT_FILE))
+                self._store.load(os.path.join(directory, _SNAPSHOT_FILE), conversions)
         except duckdb.Error as error:
             raise Paused(f"the state cannot be loaded: {reason_of(error)}; {advice}") from error
         self._is_first, self.rewrites, self._store.marks = saved["is_first"], saved["rewrites"], dict(saved["marks"])
         marks = {(name, number): mark for name, number, mark in saved["watermarks"]}
         self.watermarks.marks = {key: marks.get(key, NEVER) for key in self.watermarks.marks}
         self.watermarks.current = saved["watermark"]
+
+    def fill(self, source: Source, columns: Collection[str], batches: Iterable[Any]) -> int:
+        """Fills new columns of a table's rows from its earlier records, and returns how many of those are bad.
+
+        It adds and deletes no row: compaction may have removed the record behind a row whose effect is written.
+        """
+        store, batch, bad = self._store, f"{source.name}_batch", 0
+        values = listed(f"{source.slots[name]} = r.{source.slots[name]}" for name in columns)
+        newest = f"""FROM {batch} WHERE _problem ISNULL AND NOT _deleted
+            QUALIFY row_number() OVER (PARTITION BY {listed(source.key)} ORDER BY rowid DESC) = 1"""
+        for records in batches:
+            self._load(source, records)
+            bad += store.fetch(f"SELECT count(_problem) FROM {batch}")[0][0]
+            store.fetch(
+                f"UPDATE {source.rows()} AS s SET {values} FROM ({newest}) AS r WHERE {same_key(source.key, 's', 'r')}"
+            )
+        store.put(source.delta(), f"SELECT *, NULL::BIGINT AS _row, true AS _new FROM {source.rows()}")
+        store.counts[source.records] = 1
+        for stage in self.plan.stages:
+            if isinstance(stage, Recompute) and not isinstance(stage, Accumulate):
+                stage.run(rules.Step(store, self.watermarks.current, self.watermarks.current, False))
+        return bad
 
 
 def _joined(parts: list[_Part]) -> list[_Part]:

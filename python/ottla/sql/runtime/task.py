@@ -12,7 +12,7 @@ import shutil
 import tempfile
 import threading
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any
 
 from ottla._common.clock import monotonic
@@ -21,14 +21,24 @@ from ottla._common.sync import run_blocking
 from ottla.errors import Error, FencedError, RegistryError, SqlError
 from ottla.sql import database
 from ottla.sql.database import literal, quote
+from ottla.sql.model import Relation
 from ottla.sql.planning import replacing
-from ottla.sql.runtime import snapshot
+from ottla.sql.runtime import evolution, snapshot
 from ottla.sql.runtime.catalog import MALFORMED, Catalog, Definition, typed
-from ottla.sql.runtime.feed import ANY_TIMESTAMP, POLL_SECONDS, RECORD_SIZE_MAX, Feed, Link, Offsets, topic_settings
+from ottla.sql.runtime.feed import (
+    ANY_TIMESTAMP,
+    POLL_SECONDS,
+    RECORD_SIZE_MAX,
+    Feed,
+    Link,
+    Offsets,
+    first_offsets,
+    topic_settings,
+)
 from ottla.sql.runtime.pipeline import Paused, Step
 from ottla.sql.runtime.snapshot import Entry, StateLog, Stored
 from ottla.sql.runtime.watermarks import NEVER, thinned
-from ottla.sql.serialization import formats
+from ottla.sql.serialization import discovery, formats
 
 _SNAPSHOT_COST_FACTOR = 10  # a snapshot is due when the steps since the last one have cost this many times as much
 _REPLAY_SECONDS_MIN = 1  # and at least this much
@@ -300,6 +310,8 @@ class _Attempt:
         trusts: Callable[[Definition], bool],
     ) -> None:
         self._link, self._log, self._definition, self._index = link, log, definition, index
+        self._catalog, self._stack = catalog, stack
+        self._refused: set[Relation] = set()  # wider types of undeclared topics that the query cannot follow
         directory = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="ottla-sql-")))
         self._files = directory / "files"
         self._files.mkdir()
@@ -329,20 +341,7 @@ class _Attempt:
             or "compact" in topic_settings(link, relation.topic).get("cleanup.policy", "compact")
         }
         self._spool = stack.enter_context(contextlib.closing(Spool(self._files)))
-        topic_ids = {**first.topics, snapshot.topic_of(definition): link.describe(snapshot.topic_of(definition)).id}
-        self.feed = stack.enter_context(
-            Feed(
-                link,
-                catalog,
-                plan,
-                first.offsets,
-                self._encoder(),
-                directory=directory,
-                topic_ids=topic_ids,
-                owns=self._owns,
-            )
-        )
-        self.feed.check_topics()
+        self.feed = self._open_feed(first.offsets)
         if first.state is not None:
             self.feed.pipeline.load(str(files), first.state)
         loaded = time.thread_time()
@@ -363,11 +362,71 @@ class _Attempt:
         """If it has recovered with an earlier revision, it writes a snapshot for the current one, and ends."""
         if self._successor is None:
             return False
-        definition, plan = self._successor
-        self.feed.pipeline.rewrites |= self.number > 0 and replacing.changes_rows(self._plan, plan)
-        self._origin = dataclasses.replace(self._origin, definition=definition.to_json().decode())
+        former, directory = self._plan, str(self._files / "former")
+        state = self.feed.pipeline.save(directory)
+        self.feed.close()
+        self._definition, self._plan = self._successor
+        self.feed = self._open_feed(self._offsets)
+        pipeline = self.feed.pipeline
+        pipeline.load(directory, state, former)
+        for source, columns in replacing.gained(former, self._plan).items():
+            if columns and source.keeps_rows and (bad := pipeline.fill(source, columns, self._reread(source.relation))):
+                message = "query %s: %d bad records of %s have not filled its new columns"
+                _log.warning(message, self._definition.name, bad, source.relation.name)
+        pipeline.rewrites |= self.number > 0 and replacing.changes_rows(former, self._plan)
+        self._origin = dataclasses.replace(self._origin, definition=self._definition.to_json().decode())
         self._snapshot()
         return True
+
+    def _open_feed(self, offsets: Offsets) -> Feed:
+        state_topic = snapshot.topic_of(self._definition)
+        feed = Feed(
+            self._link,
+            self._catalog,
+            self._plan,
+            offsets,
+            self._encoder(),
+            directory=self._files.parent,
+            topic_ids={**self._origin.topics, state_topic: self._link.describe(state_topic).id},
+            owns=self._owns,
+            is_current=self._is_current,
+        )
+        self._stack.enter_context(feed).check_topics()
+        feed.pipeline.on_misfits = self._widen
+        return feed
+
+    def _reread(self, source: Relation) -> Iterator[Any]:
+        """Batches with the remaining records of a source that the committed steps have read."""
+        ends = {key: offset for key, offset in self._offsets.items() if key[0] == source.name}
+        starts = first_offsets(self._link, [source], {})
+        self.feed.seek({key: starts[key] for key in ends})
+        while any(self.feed.positions[key] < end for key, end in ends.items()):
+            self._link.check()
+            yield from self.feed.poll(POLL_SECONDS, ends)[0].values()
+
+    def _is_current(self) -> bool:
+        """Stops the task if the query has a later revision. The catalog gets wider types before any record has them."""
+        self._catalog.refresh()
+        current = self._catalog.current(self._definition) or self._definition
+        if current.revision != self._definition.revision:
+            self._link.stop()
+        return current.revision == self._definition.revision
+
+    def _widen(self, source: Relation, values: Iterable[bytes]) -> None:
+        """Stops the task for a revision that can read these values, if the source's types come from a sample."""
+        if source.value_format != "json" or self._catalog.get(source.name) is not None:
+            return
+        wider = discovery.widened(self._link, source, values)
+        if wider == source or wider in self._refused:
+            return
+        try:
+            evolution.widen_source(self._link, self._catalog, self._definition, wider)
+        except SqlError as error:
+            self._refused.add(wider)
+            _log.warning("%s", error.reason)
+        else:
+            self._link.stop()
+            self._link.check()
 
     def _encoder(self) -> Callable[[str], str]:
         relation, plan = self._definition.relation, self._plan

@@ -28,7 +28,7 @@ from ottla._common.sync import run_blocking
 from ottla.connection import Connection
 from ottla.errors import ClosedError, Error, SqlError, TimedOutError, UnknownTopicError
 from ottla.sql.model import SECOND, Relation
-from ottla.sql.runtime import snapshot
+from ottla.sql.runtime import evolution, snapshot
 from ottla.sql.runtime.catalog import TOPIC, Catalog, Definition
 from ottla.sql.runtime.feed import POLL_SECONDS, Link, first_offsets, identity_of
 from ottla.sql.runtime.task import STATES, Status, Task, dead_letter_topic, is_denied
@@ -269,10 +269,17 @@ class LocalWorker(_Supervisor):
         self.wake()
 
     def _trusts(self, revision: Definition) -> bool:
-        return any(revision.is_exactly(given) for given in list(self._given))
+        given = list(self._given)
+        return any(map(revision.is_exactly, given)) or any(evolution.is_restated(own, revision) for own in given)
 
     def has_chosen(self, definition: Definition) -> bool:
-        return definition.id in self._chosen and self._chosen[definition.id][0].is_exactly(definition)
+        """A query stays chosen while it follows the types of its sources."""
+        chosen = self._chosen.get(definition.id)
+        if chosen is None or not evolution.is_widened(chosen[0], definition):
+            return chosen is not None and chosen[0].is_exactly(definition)
+        if self._chosen[definition.id] is chosen:
+            self._chosen[definition.id] = definition, chosen[1]
+        return True
 
     def wake(self) -> None:
         """Makes it check the catalog now, because this process has changed it."""

@@ -38,9 +38,10 @@ def is_own(text: str) -> bool:
 def schema(name: str, columns: Sequence[Column], dialect: Dialect = "duckdb") -> dict[str, Any]:
     """A record in which every value may be null. It takes what `json_values.write` gives in the form "typed"."""
     fields = []
-    for at, (field, type) in enumerate(columns, 1):
+    for field, type in columns:
         check_name(field, "Avro")
-        fields.append({"name": field, "type": ["null", _type(f"{name}_{at}", type, dialect)], "default": None})
+        inner = f"{name}_{field.replace('_', '_0')}"  # unique, and the same after other fields were added
+        fields.append({"name": field, "type": ["null", _type(inner, type, dialect)], "default": None})
     return {"type": "record", "name": name, "namespace": NAMESPACE, "fields": fields}
 
 

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import dataclasses
 import datetime
 import decimal
 import itertools
 import json
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 import duckdb
@@ -17,6 +18,8 @@ from ottla._serialization.schema import Schema
 from ottla.errors import Error, SqlError
 from ottla.sql.database import concrete, quote
 from ottla.sql.model import INTERNAL_COLUMNS, Column, Format, Kind, Relation
+from ottla.sql.serialization.json_values import shape
+from ottla.sql.widening import follows
 
 _SAMPLE_MAX = 500  # records from the beginning, and as many from the end
 _SAMPLE_SIZE_MAX = 4 << 20  # bytes, likewise
@@ -75,6 +78,37 @@ def ksqldb_key(connection: Any, topic: str, format: Format) -> tuple[Column, ...
     if format == "protobuf":
         return tuple(schema_columns(connection, topic, "key"))
     return (Column("ROWKEY", schema_columns(connection, topic, "key", is_bare=True)[0].type),)
+
+
+def widened(connection: Any, relation: Relation, values: Iterable[bytes]) -> Relation:
+    """A relation that was inferred from JSON, with wider numbers if these values need them."""
+
+    def holding(values: list[bytes]) -> Relation:
+        return dataclasses.replace(relation, columns=_holding_fields(relation.columns, [*map(_parsed, values)]))
+
+    values = list(values)
+    if holding(values) == relation:
+        return relation
+    return holding(values + [value for value, _ in _sample(connection, relation.topic)])  # a DOUBLE may not hold those
+
+
+def _holding_fields(columns: Sequence[Column], values: list[Any]) -> tuple[Column, ...]:
+    objects = [{name.lower(): member for name, member in it.items()} for it in values if isinstance(it, dict)]
+    return tuple(Column(name, _holding(type, [it.get(name.lower()) for it in objects])) for name, type in columns)
+
+
+def _holding(old: str, values: list[Any]) -> str:
+    kind, parts, _ = shape(old)
+    if kind == "LIST":
+        return _holding(parts[0].type, [item for value in values if isinstance(value, list) for item in value]) + "[]"
+    if kind == "STRUCT":
+        return _struct(_holding_fields(parts, values))
+    new = _type([value for value in values if type(value) in (int, decimal.Decimal)], 0)
+    return new if follows(old, new) and (new != "DOUBLE" or old == "BIGINT") else old
+
+
+def _struct(fields: Iterable[tuple[str, str]]) -> str:
+    return str(duckdb.sqltype(f"STRUCT({', '.join(f'{quote(name)} {type}' for name, type in fields)})"))
 
 
 def latest_schema(connection: Any, subject: str) -> Schema | None:
@@ -210,8 +244,7 @@ def _type(found: Sequence[Any], depth: int) -> str:
     if kinds == {dict} and depth < _DEPTH_MAX:
         fields = _fields(values)
         if 0 < len(fields) <= _FIELDS_MAX and "" not in fields and not _twins(fields):
-            text = ", ".join(f"{quote(name)} {_type(found, depth + 1)}" for name, found in fields.items())
-            return str(duckdb.sqltype(f"STRUCT({text})"))
+            return _struct((name, _type(found, depth + 1)) for name, found in fields.items())
     return "JSON"
 
 

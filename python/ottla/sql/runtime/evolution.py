@@ -1,0 +1,185 @@
+"""Changes the columns of a stream or table while queries read it.
+
+A query keeps the columns that its sources had when it was created, but it follows their types. Each query that is
+affected gets a new revision, in the same transaction of the catalog as the change itself.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import functools
+from collections.abc import Sequence
+
+import duckdb
+
+from ottla.errors import SqlError
+from ottla.sql import database, insert, widening
+from ottla.sql.dialects import parser
+from ottla.sql.model import Column, Relation, Select
+from ottla.sql.planning import replacing
+from ottla.sql.planning.plan import plan_query
+from ottla.sql.runtime.catalog import Catalog, Definition
+from ottla.sql.runtime.feed import Link
+from ottla.sql.serialization import formats
+
+
+def declare(link: Link, catalog: Catalog, relation: Relation) -> None:
+    """Declares a stream or table that the caller writes, or gives its declaration new and wider columns.
+
+    It can be repeated, and it does not create the topic. Once it returns, all persistent queries read later records
+    with the new types. Raises a SqlError, and changes nothing, if the columns do not extend the declared ones, or if
+    the subject or a query cannot follow.
+    """
+    new = Definition.from_json(Definition(relation.name, "", relation).to_json())  # as the catalog will return it
+    formats.check(new.relation)
+
+    def decide() -> Definition:
+        old = catalog.get(new.name)
+        if old is not None and old.is_query:
+            raise SqlError(f"{new.name} is the name of a query; drop it, or choose another name")
+        if old is not None and old.relation == new.relation:
+            return old
+        if old is not None and (reason := replacing.unfit_for_readers(old.relation, new.relation)):
+            raise SqlError(f"{old.relation.kind} {old.name} cannot change, because {reason}")
+        formats.Codec(link, new.relation).check_subjects()
+        return dataclasses.replace(new, read_only=old is not None and old.read_only)
+
+    catalog.refresh()
+    if decide() is not catalog.get(new.name):
+        catalog.change(new.name, decide, functools.partial(followers, link, catalog))
+
+
+def widen_source(link: Link, catalog: Catalog, query: Definition, source: Relation) -> None:
+    """Gives one query wider types for an undeclared topic, unless it has a later revision by now."""
+
+    def decide() -> Definition | None:
+        found = catalog.get(query.name)
+        if found is None or not query.is_exactly(found):
+            return found
+        sources = [source if it.name == source.name else it for it in found.sources]
+        return _revision(link, found, sources, found.relation)
+
+    catalog.change(query.name, decide, functools.partial(followers, link, catalog))
+
+
+def followers(link: Link, catalog: Catalog, changed: Definition) -> list[Definition]:
+    """The revisions that other queries need if this definition is stored. Raises a SqlError if one cannot follow."""
+    revised = {changed.name.lower(): changed}
+    visited = set(revised)
+
+    def visit(name: str) -> None:
+        query = catalog.get(name)
+        if name in visited or query is None or not query.is_query:
+            return
+        visited.add(name)
+        sources, target = [*map(view, query.sources)], view(query.relation) if query.is_insert else query.relation
+        if (sources, target) != ([*query.sources], query.relation):
+            revised[name] = _revision(link, query, sources, target)
+
+    def view(used: Relation) -> Relation:
+        visit(used.name.lower())
+        found = revised.get(used.name.lower())
+        return used if found is None or found.relation.topic != used.topic else _widened(used, found.relation)
+
+    for definition in catalog.definitions():
+        visit(definition.name.lower())
+    return [definition for definition in revised.values() if definition is not changed]
+
+
+def _widened(relation: Relation, wider: Relation) -> Relation:
+    """The same columns, each with its type in `wider` if it can follow that."""
+    types = dict(wider.columns)
+    columns = (
+        Column(name, types[name] if widening.follows(type, types.get(name, "")) else type)
+        for name, type in relation.columns
+    )
+    return dataclasses.replace(relation, columns=tuple(columns))
+
+
+def _revision(link: Link, old: Definition, sources: Sequence[Relation], target: Relation) -> Definition:
+    try:
+        new = dataclasses.replace(_restated(old, sources, target), revision=old.revision + 1)
+        reason = replacing.unreadable(old.relation, new.relation, widening.follows)
+        if reason := reason or replacing.obstacle(old.plan(), new.plan()) or _narrowed_insert(old, new):
+            raise SqlError(reason)
+        if new.relation != old.relation:
+            formats.Codec(link, new.relation).check_subjects()
+        return new
+    except SqlError as error:
+        pairs = zip((*old.sources, old.relation), (*sources, target))
+        changes = " and ".join(
+            f"{after.name}.{name} from {had.type} to {type}"
+            for before, after in pairs
+            for had, (name, type) in zip(before.columns, after.columns)
+            if had.type != type
+        )
+        raise SqlError(
+            f"query {old.name} cannot follow the change of {changes}: {error.reason}. Change or remove that query first"
+        ) from None
+
+
+def _parsed(query: Definition, sources: Sequence[Relation]) -> tuple[Select, tuple[Column, ...], Sequence[str]]:
+    """The SELECT of its statement over these sources, the columns of that, and the names that an INSERT lists.
+
+    The stored SELECT would not do: the translation of ksqlDB's dialect and the casts of an INSERT depend on the types.
+    """
+    assert query.select is not None
+    named = {source.name.lower(): source for source in sources}
+
+    def lookup(name: str) -> Relation | None:
+        return named.get(name.lower())
+
+    statement = next(iter(parser.parse(query.text, query.select.dialect)), None)
+    if not isinstance(statement, (parser.Create, parser.InsertSelect)) or statement.query is None:
+        raise SqlError("its stored text is not a query")
+    select = statement.query.select(lookup)
+    columns = plan_query(select, lookup, query.options, query.relation.kind).columns
+    return select, columns, statement.columns if isinstance(statement, parser.InsertSelect) else ()
+
+
+def _restated(query: Definition, sources: Sequence[Relation], target: Relation) -> Definition:
+    """What the statement of a query defines over these sources. `target` is the stream that an INSERT writes."""
+    select, columns, names = _parsed(query, sources)
+    if query.is_insert:
+        wanted = insert.targets(target, names, query.text, continuous=True)
+        with database.for_types().cursor() as db:
+            select = insert.continuous(db, target, wanted, select, [type for _, type in columns])
+    relation = target if query.is_insert else dataclasses.replace(query.relation, columns=columns)
+    return dataclasses.replace(query, relation=relation, select=select, sources=tuple(sources))
+
+
+def _narrowed_insert(old: Definition, new: Definition) -> str | None:
+    """An INSERT turns a row into a dead letter if a value does not fit its column."""
+    if not new.is_insert:
+        return None
+    (_, had, names), (_, has, _) = _parsed(old, old.sources), _parsed(new, new.sources)
+    for before, after, column in zip(had, has, insert.targets(new.relation, names, new.text, continuous=True)):
+        if widening.widens(before.type, column.type) and not widening.widens(after.type, column.type):
+            return f"it would insert {after.type} into {new.relation.name}.{column.name}, so widen that column first"
+    return None
+
+
+def is_restated(own: Definition, other: Definition) -> bool:
+    """Whether `other` is a revision of the same statement, whose sources differ only in types or lack newer columns.
+
+    A program that has stated `own` may trust it, because it reads no other topics or columns.
+    """
+    if (own.id, own.text, len(own.sources)) != (other.id, other.text, len(other.sources)):
+        return False
+    pairs = [*zip(own.sources, other.sources), *[(own.relation, other.relation)] * own.is_insert]
+    for mine, theirs in pairs:
+        is_same = dataclasses.replace(mine, columns=theirs.columns) == theirs
+        if not is_same or not dict(theirs.columns).keys() <= dict(mine.columns).keys():
+            return False
+    try:
+        has_own_text = _restated(own, own.sources, own.relation) == own  # anybody may have stored the text
+        restated = _restated(own, other.sources, other.relation)
+    except (SqlError, duckdb.Error):
+        return False
+    return has_own_text and dataclasses.replace(restated, revision=other.revision).is_exactly(other)
+
+
+def is_widened(own: Definition, other: Definition) -> bool:
+    """Whether `other` is a later revision that has only followed wider types."""
+    pairs = zip(own.sources, other.sources)
+    return other.revision > own.revision and all(_widened(a, b) == b for a, b in pairs) and is_restated(own, other)
