@@ -360,7 +360,7 @@ def test_a_new_lookup_join_waits_for_the_query_that_writes_its_table(kafka):
     kafka.sql(SPENT, run=False)
     join = "AS SELECT id, total FROM orders JOIN spent USING (customer)"
     joined = kafka.sql(f"CREATE STREAM joined {join}")
-    for _ in worker._attempts(time.monotonic() + 30):
+    for _ in worker.attempts(time.monotonic() + 30):
         if (status := joined.status()).reason:
             break
     assert status.state == "starting" and "is waiting for query spent" in status.reason

@@ -31,6 +31,13 @@ def module(name: str) -> Any:
     return importlib.import_module(f"ottla.sql.{name}")
 
 
+def source_options(url: str, names: Sequence[str], options: Mapping[str, Any]) -> dict[str, Any]:
+    """The options of CREATE SOURCE CONNECTOR for a call or a command, whose names are tables or a topic."""
+    if not isinstance(url, str) or not names or not all(isinstance(name, str) for name in names):
+        raise TypeError("expects a URL, and then the names of the tables to copy or of the topic to write")
+    return {**options, "url": url, ("tables" if url.startswith("postgres") else "kafka_topic"): list(names)}
+
+
 def variables_of_caller() -> Mapping[str, Any]:
     """The variables of the function that has called the caller."""
     frame = sys._getframe(2)

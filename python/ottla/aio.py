@@ -952,6 +952,23 @@ class Connection(_Closeable[LoopConnection], AttributeHints):
 
         return execute()
 
+    async def source(
+        self, url: str, *tables: str, name: str | None = None, replace: bool = False, **options: Any
+    ) -> Any:
+        """Starts a source, like `ottla.Connection.source`. Returns a `Connector` from `ottla.sql.aio`."""
+        return await self._connector("source", name, _sql.source_options(url, tables, options), replace)
+
+    async def sink(
+        self, source: str, target: Any, *, name: str | None = None, replace: bool = False, **options: Any
+    ) -> Any:
+        """Starts a sink, like `ottla.Connection.sink`. A function runs on the sink's thread, so it cannot be async."""
+        return await self._connector("sink", name, {**options, "source": source, "url": target}, replace)
+
+    async def _connector(self, kind: str, name: str | None, given: dict[str, Any], replace: bool) -> Any:
+        connection = self._inner
+        session = await connection._call(lambda: connection._sql_session(flushes=False))
+        return await _sql.module("aio").connector(connection, session, kind, name, given, replace)
+
     def subject(self, name: str) -> Subject:
         """Returns a schema registry subject, for registering, checking, reading and deleting its versions."""
         return Subject(self._inner.subject(name))

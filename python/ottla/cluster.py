@@ -356,6 +356,7 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
     def _connect(self) -> Connection:
         if self._connection is None or self._closed:
             made = connect(self.bootstrap_servers, config=self.config, settings=self._client_settings)
+            made._is_temporary = not self._log_dirs
             # Another thread may have connected meanwhile. close() flushes one connection, so all must use that one.
             self._connection = self._connections.setdefault(0, made)
             if self._connection is not made:

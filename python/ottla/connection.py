@@ -302,6 +302,57 @@ class ClientApi(AttributeHints):
         """
         return self._sql_session().execute(text, parameters, run=run, variables=_sql.variables_of_caller())
 
+    def source(self, url: str, *tables: str, name: str | None = None, replace: bool = False, **options: Any) -> Any:
+        """Copies tables of PostgreSQL into topics and then follows their changes, or copies files into a topic.
+
+        Provisional: this API may change in a minor release.
+
+        Returns an `ottla.connectors.Connector`, which runs on a thread until the connection is closed. The same call
+        later continues from there, exactly once.
+        Requires `pip install 'ottla[postgres]'` or `'ottla[files]'`.
+
+        url       postgresql://host/database, or parquet+, csv+ or jsonl+ before a folder or a bucket
+        tables    the tables to copy; for files, the one topic to write
+        name      by default the name of the database, or that of the topic and the format
+        replace   if True, a connector of this name may get another URL or lose tables. It keeps its position
+        options   those of CREATE SOURCE CONNECTOR, such as prefix="shop_" or exclude=["customers.password"]
+
+        Raises a SqlError, before anything is changed, that has the SQL which the database still needs.
+        """
+        given = _sql.source_options(url, tables, options)
+        return self._sql_session().connector("source", name, given, replace=replace)
+
+    def sink(
+        self,
+        source: str,
+        target: Any,
+        *,
+        name: str | None = None,
+        replace: bool = False,
+        **options: Any,
+    ) -> Any:
+        """Copies a stream, a table or a topic into PostgreSQL, Delta, Iceberg or files, or passes it to a function.
+
+        Provisional: this API may change in a minor release.
+
+        Returns an `ottla.connectors.Connector`, which runs on a thread until the connection is closed. The same call
+        later continues from there, exactly once. A
+        function gets each batch at least once. A missing library raises an ImportError that names its extra.
+
+        target    postgresql://host/database, or delta+, iceberg+, parquet+ or jsonl+ before a folder or a bucket. Or a
+                  function that takes `Rows`, and a `Step` if it has a parameter named step. Or a `Target`
+        name      by default the names of the source and of the kind of target, as in orders_delta
+        replace   if True, a connector of this name may get another target. It keeps its position
+        options   those of CREATE SINK CONNECTOR, such as commit="10s" or table="sales.orders"
+
+        >>> kafka.topic("orders", value="json").send_many([{"amount": 3}, {"amount": 4}])
+        2
+        >>> kafka.sink("orders", lambda rows: print(rows["amount"]), name="printer").wait()
+        [3, 4]
+        """
+        given = {**options, "source": source, "url": target}
+        return self._sql_session().connector("sink", name, given, replace=replace)
+
     @property
     def admin(self) -> Admin:
         """Admin operations on nodes, replicas, settings, users, ACLs, quotas and transactions.
@@ -332,6 +383,7 @@ class Connection(ClientApi, BaseConnection, Displayable):
         self._sql_sessions: dict[int, Any] = {}  # by process, because a forked child has no threads of its parent
         self._sql_lock = threading.Lock()
         self._sql_read_only = False
+        self._is_temporary = False  # its cluster is deleted when it closes
 
     def _connect(self) -> BaseConnection:
         return self
@@ -344,9 +396,10 @@ class Connection(ClientApi, BaseConnection, Displayable):
                 self._sql_sessions[os.getpid()] = session(self, flushes=flushes, is_read_only=self._sql_read_only)
             return self._sql_sessions[os.getpid()]
 
-    def _close_sql(self) -> None:
+    def _close_sql(self, *, is_deleted: bool = False) -> None:
+        """`is_deleted` says that the cluster's records will not outlive this call."""
         if (session := self._sql_sessions.pop(os.getpid(), None)) is not None:
-            session.context.close()
+            session.close(is_deleted=is_deleted or self._is_temporary)
 
     def _release(self) -> None:
         try:

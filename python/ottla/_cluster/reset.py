@@ -14,7 +14,7 @@ _SCHEMA_IS_REFERENCED = 42206
 
 
 def delete_topics_and_groups(connection: Connection) -> None:
-    connection._close_sql()  # its queries would create their topics again
+    connection._close_sql(is_deleted=True)  # its queries would create their topics again
     with contextlib.suppress(DeliveryError):  # it was logged, and all records are about to be deleted
         connection.flush(_FLUSH_SECONDS)
     for transaction in connection.admin.list_transactions()["transactions"]:

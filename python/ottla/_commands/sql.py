@@ -1,34 +1,19 @@
-"""The options of `ottla sql`, its connection and its exit codes. `ottla.sql.shell` does the work."""
+"""The options of `ottla sql`. `ottla.sql.shell` does the work."""
 
 from __future__ import annotations
 
 import argparse
 import decimal
+import functools
+import importlib
 import json
-import logging
-import os
 import pathlib
-import re
-import signal
 import sys
-import threading
-import warnings
 from collections.abc import Sequence
-from typing import Any
 
 from ottla import _sql
-from ottla._client.settings import read_properties
-from ottla._display.render import printable
-from ottla.connection import Connection, connect
-from ottla.errors import Error, NotConnectedError
-
-_BOOTSTRAP = "127.0.0.1:9092"
-_ADMIN_FILES = ("ottla-data/node-1/ottla.secure/admin.properties", "ottla-data/ottla.secure/admin.properties")
-_BUILT_IN_PROVIDERS = re.compile(
-    r"config\.providers(=(\s*(env|file)\s*(,|$))*"
-    r"|\.env\.class=org\.apache\.kafka\.common\.config\.provider\.EnvVarConfigProvider"
-    r"|\.file\.class=org\.apache\.kafka\.common\.config\.provider\.FileConfigProvider)"
-)
+from ottla._commands import common
+from ottla.connection import Connection
 
 
 def _parameter(argument: str) -> tuple[str, object]:
@@ -52,9 +37,10 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     what = parser.add_mutually_exclusive_group()
     what.add_argument("sql", nargs="?", metavar="SQL", help="the statements, separated by semicolons")
     what.add_argument("-f", "--file", metavar="FILE", help="read the statements from this file; - means standard input")
-    what.add_argument("--serve", action="store_true", help="run the cluster's persistent queries as a worker")
+    what.add_argument("--serve", action="store_true", help="run the cluster's queries and connectors as a worker")
     what.add_argument("--flink", metavar="NAME", help="print this persistent query as a script for Apache Flink")
     add = parser.add_argument
+    add("--connections", metavar="FILE", help="with --serve: a TOML file with the connections that connectors may use")
     add("--flink-gateway", metavar="URL", help="submit that script to Flink's SQL Gateway, and print the job")
     add("--dialect", choices=("duckdb", "ksqldb"), help="the SQL dialect of the statements (default: duckdb)")
     add(
@@ -67,170 +53,41 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     )
     add("--read-only", action="store_true", help="only allow statements that read topics: no writes, files or settings")
     add("--json", action="store_true", help="print JSON, one object per line")
-    add("--schema-registry", metavar="URL", help="the URL of the schema registry (default: the cluster's own)")
-    add(
-        "-X",
-        "--set",
-        action="append",
-        default=[],
-        metavar="NAME=VALUE",
-        help="a Kafka producer or consumer setting",
-    )
-    add(
-        "-b",
-        "--bootstrap-server",
-        "--bootstrap",
-        metavar="TEXT",
-        help=f"the addresses of one or more nodes (default: OTTLA_BOOTSTRAP, or {_BOOTSTRAP})",
-    )
-    config = parser.add_mutually_exclusive_group()
-    config.add_argument(
-        "--command-config",
-        metavar="FILE",
-        help="a client configuration file with TLS and SASL settings (default: OTTLA_COMMAND_CONFIG, or the admin's "
-        "file in ./ottla-data)",
-    )
-    config.add_argument("--profile", help="a named configuration from `ottla profile`")
-    options = parser.parse_args(arguments)
+    options = common.parse(parser, arguments)
     if options.flink_gateway is not None and options.flink is None:
         parser.error("--flink-gateway needs --flink NAME")
+    if not options.serve and (options.connections or options.metrics):
+        parser.error("--connections and --metrics need --serve")
     if (options.read_only or options.param) and (options.serve or options.flink is not None):
         parser.error("--read-only and --param apply to statements, not to --serve or --flink")
-    if "" in (options.bootstrap_server, options.command_config):
-        parser.error("--bootstrap-server and --command-config must not be empty")
-    for setting in options.set:
-        if "=" not in setting:
-            parser.error(f"--set: expects NAME=VALUE, not {setting}")
     return options
 
 
-def _profile_file(name: str | None) -> str | None:
-    """The file of this profile, or of the default one. cluster/cli/profiles.h has the layout."""
-    folder = pathlib.Path(os.environ.get("XDG_CONFIG_HOME") or os.path.expanduser("~/.config"), "ottla", "profiles")
-    if name is None:
-        name = os.environ.get("OTTLA_PROFILE")
-        other = next(filter(os.environ.get, ("OTTLA_BOOTSTRAP", "OTTLA_COMMAND_CONFIG")), None)
-        if name and other:
-            raise ValueError(f"OTTLA_PROFILE and {other} are both set; unset one, or use --profile")
-        if not name and not other and os.path.exists(folder / "current"):
-            name = (folder / "current").read_text(encoding="utf-8").strip()
-        if not name:
-            return None
-    file = folder / f"{name}.properties"
-    if "/" in name or not file.exists():
-        raise ValueError(f'there is no profile "{name}"; `ottla profile list` lists them all')
-    return str(file)
-
-
-def _read_config(file: str | None) -> dict[str, str]:
-    """Reads a client configuration file, and resolves the references of cluster/server/node/config/references.h."""
-
-    def resolve(reference: re.Match[str]) -> str:
-        kind, target, brace = reference.groups()
-        if kind is None:
-            return "${"
-        if not brace:
-            raise ValueError(f"{file}: ${{{kind}: has no closing }}")
-        path, colon, key = target.partition(":")
-        if kind == "file" and not colon:
-            return pathlib.Path(path).read_bytes().decode().rstrip("\r\n")
-        value = os.environ.get(target) if kind == "env" else read_properties(path).get(key)
-        if value is None:
-            what = "environment variable" if kind == "env" else "key"
-            raise ValueError(f"{file}: {reference[0]}: there is no such {what}")
-        return value
-
-    return {
-        name: re.sub(r"\$\$\{(?=env:|file:)|\$\{(env|file):([^}]*)(\}?)", resolve, value)
-        for name, value in (read_properties(file) if file else {}).items()
-        if not _BUILT_IN_PROVIDERS.fullmatch(f"{name}={value}")
-    }
-
-
-def _connect(options: argparse.Namespace) -> Connection:
-    """Connects by the same rules as the program's other commands."""
-    settings = dict(setting.split("=", 1) for setting in options.set)
-    servers, config = settings.pop("bootstrap.servers", options.bootstrap_server), options.command_config
-    if options.profile is not None or not (servers or config):
-        config = _profile_file(options.profile)
-    file = config or os.environ.get("OTTLA_COMMAND_CONFIG")
-    overrides_file = config or (servers and file)
-    properties = _read_config(file)
-    if servers is None and not (config and "bootstrap.servers" in properties):
-        servers = os.environ.get("OTTLA_BOOTSTRAP") or None
-    if servers is None or (servers == _BOOTSTRAP and not overrides_file):
-        if not file:
-            properties = _read_config(next(filter(os.path.exists, _ADMIN_FILES), None))
-        servers = properties.get("bootstrap.servers", _BOOTSTRAP)
-    properties.pop("bootstrap.servers", None)
-    if options.schema_registry is not None:
-        settings["schema.registry.url"] = options.schema_registry
-    try:
-        return connect(servers, sql_read_only=options.read_only, settings=properties | settings)
-    except NotConnectedError as error:
-        hint = "Start a node with `ottla node`, or specify its address with --bootstrap-server"
-        raise NotConnectedError(error.code, f"{error.message.rstrip('.')}. {hint}") from None
-
-
-def complain(problem: object) -> None:
-    """Writes to standard error. Control characters are escaped, because the text may quote a record."""
-    text = problem.message if isinstance(problem, Error) else str(problem)
-    print("ottla:", "\n".join(map(printable, text.split("\n"))), file=sys.stderr, flush=True)
-
-
-class _Log(logging.Handler):
-    def emit(self, record: logging.LogRecord) -> None:
-        complain(self.format(record))
-
-
-def _repeat_interrupt(unraisable: Any) -> None:
-    """Python drops an exception that a signal handler raises inside a finalizer. So the signal is sent again."""
-    error = unraisable.exc_value
-    if isinstance(error, KeyboardInterrupt):
-        number = int(signal.SIGINT)
-    elif isinstance(error, SystemExit) and error.code in (128 + signal.SIGTERM, 128 + signal.SIGHUP):
-        number = int(error.code) - 128
-    else:
-        sys.__unraisablehook__(unraisable)
-        return
-    threading.Timer(0.01, os.kill, (os.getpid(), number)).start()
+def _serve(connection: Connection, file: str | None) -> None:
+    connections, task = (importlib.import_module(f"ottla.connectors.{name}") for name in ("connections", "task"))
+    make_task = functools.partial(task.ConnectorTask, resolve=connections.Connections(file).endpoint)
+    _sql.module("runtime.worker").Worker(connection, make_task).run()
 
 
 def main(arguments: Sequence[str]) -> int:
     options = _parse(arguments)
-    for number in (signal.SIGTERM, signal.SIGHUP):  # the queries of this process stop in order
-        if signal.getsignal(number) == signal.SIG_DFL:  # nohup ignores SIGHUP
-            signal.signal(number, lambda number, _: sys.exit(128 + number))
-    sys.unraisablehook = _repeat_interrupt
-    warnings.simplefilter("always", RuntimeWarning)
-    warnings.showwarning = lambda message, *_, **__: complain(f"warning: {message}")
-    form, level = ("%(asctime)s %(message)s", logging.INFO) if options.serve else ("%(message)s", logging.WARNING)
-    logging.basicConfig(format=form, level=level, handlers=[_Log()])
-    try:
-        module = _sql.module("shell")
-        text = options.sql
-        if options.file not in (None, "-"):
-            text = pathlib.Path(options.file).read_text(encoding="utf-8")
-        with _connect(options) as connection:
-            shell = module.Shell(
-                connection, as_json=options.json, dialect=options.dialect, parameters=dict(options.param)
-            )
-            if options.serve:
-                _sql.module("runtime.worker").Worker(connection).run()
-            elif options.flink is not None:
-                shell.flink(options.flink, options.flink_gateway)
-            elif text is not None:
-                shell.execute(text)
-            elif options.file is None and sys.stdin.isatty():
-                shell.prompt()
-            else:
-                shell.read(sys.stdin)
-    except BrokenPipeError:  # as after `| head`
-        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
-        return 128 + signal.SIGPIPE
-    except KeyboardInterrupt:
-        return 128 + signal.SIGINT
-    except (Error, ImportError, OSError, ValueError) as error:
-        complain(error)
-        return 1
-    return 0
+
+    def work(connection: Connection) -> int:
+        shell = _sql.module("shell").Shell(
+            connection, as_json=options.json, dialect=options.dialect, parameters=dict(options.param)
+        )
+        if options.serve:
+            _serve(connection, options.connections)
+        elif options.flink is not None:
+            shell.flink(options.flink, options.flink_gateway)
+        elif options.file not in (None, "-"):
+            shell.execute(pathlib.Path(options.file).read_text(encoding="utf-8"))
+        elif options.sql is not None:
+            shell.execute(options.sql)
+        elif options.file is None and sys.stdin.isatty():
+            shell.prompt()
+        else:
+            shell.read(sys.stdin)
+        return 0
+
+    return common.run(options, work, is_service=options.serve, read_only=options.read_only)

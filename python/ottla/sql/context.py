@@ -6,6 +6,7 @@ import os
 import threading
 import weakref
 from collections.abc import Callable, Iterable
+from typing import Any
 
 from ottla._client.base_connection import BaseConnection
 from ottla._common.error_codes import ErrorCode
@@ -17,7 +18,7 @@ from ottla.sql.model import Relation
 from ottla.sql.pull import Puller, warn
 from ottla.sql.rows import Store
 from ottla.sql.runtime import worker
-from ottla.sql.runtime.catalog import Catalog, Definition
+from ottla.sql.runtime.catalog import Catalog, Definition, Job
 from ottla.sql.runtime.feed import Link
 from ottla.sql.runtime.task import Status, dead_letter_topic
 
@@ -37,6 +38,7 @@ class Context:
         self.store = Store(is_locked=is_locked)
         self.puller = Puller(self.link, self.store)
         self.local: worker.LocalWorker | None = None
+        self.endpoints: dict[str, Any] = {}  # by id: the connectors that were given a URL here, with its endpoint
         self.watches: dict[str, Watch] = {}
         self.pumps: weakref.WeakSet[Background] = weakref.WeakSet()
         self._warned_counts: dict[str, int] = {}  # by query id: how many dead letters were already reported
@@ -67,30 +69,33 @@ class Context:
         is_running = not is_new and self.status(definition).state not in ("stopped", "paused")
         if is_running and not any(status.get("since") for status in self.catalog.statuses(definition).values()):
             return
+        self.local_worker().start(definition, standby=is_running)
+
+    def local_worker(self) -> worker.LocalWorker:
         with self._lock:
             self.link.check()
             self.local = self.local or worker.LocalWorker(self.link)
-        self.local.start(definition, standby=is_running)
+            return self.local
 
-    def pause(self, query: Definition) -> None:
+    def pause(self, query: Job) -> None:
         worker.pause(self.link, self.catalog, query, self.local)
 
-    def resume(self, query: Definition) -> None:
+    def resume(self, query: Job) -> None:
         self.catalog.set_paused(query, False)
         if self.local is not None:
             self.local.wake()
 
-    def status(self, query: Definition) -> Status:
+    def status(self, query: Job) -> Status:
         return worker.status(self.link, self.catalog, query, self.local)
 
-    def warn_of_dead_letters(self, queries: Iterable[Definition]) -> None:
+    def warn_of_dead_letters(self, queries: Iterable[Job]) -> None:
         """Warns once each time that a query has new dead letters."""
         for query in queries:
             tasks = worker.task_statuses(self.catalog, query, self.local)
             late, bad = sum(task.late for task in tasks), sum(task.bad for task in tasks)
             if late + bad > self._warned_counts.get(query.id, 0):
                 self._warned_counts[query.id] = late + bad
-                warn(f"query {query.name}: {dead_letters_text(query, late, bad)}")
+                warn(f"{query.noun} {query.name}: {dead_letters_text(query, late, bad)}")
 
     def warn_of_gaps(self, relations: Iterable[Relation]) -> None:
         """Warns if these relations are missing rows because an upstream query is not running or has skipped records."""
@@ -106,6 +111,6 @@ class Context:
                 )
 
 
-def dead_letters_text(query: Definition, late: int, bad: int) -> str | None:
+def dead_letters_text(query: Job, late: int, bad: int) -> str | None:
     counts = " and ".join(count(total, f"{kind} record") for kind, total in (("late", late), ("bad", bad)) if total)
     return f"its result is missing {counts}; see topic {dead_letter_topic(query)}" if counts else None

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+from collections.abc import Mapping
 from typing import Literal, NamedTuple
 
 Kind = Literal["stream", "table"]
@@ -92,6 +93,35 @@ class Options:
     state_max: int = 4 << 30
     tasks: int = 1
     batch_max: int = 50_000  # records in a step whose result is a table
+
+
+@dataclasses.dataclass(frozen=True)
+class ConnectorOptions:
+    """What WITH (...) says about a connector. None stands for the default of its source or target."""
+
+    tasks: int = 1
+    on_error: Literal["dead_letter", "stop"] | None = None
+    start: str = "earliest"  # of a sink, as for a query
+    commit: int | None = None  # of a sink: the microseconds between two steps
+    path: str | None = None  # the folder below the URL of a connection
+    table: tuple[str, ...] = ()  # of a sink into a database: the schema and the name
+    recopy: Literal["auto", "manual"] = "auto"
+    partitions: int | None = None  # of the topics that a source creates
+    replicas: int | None = None
+    value_format: Literal["avro", "json"] | None = None
+
+
+@dataclasses.dataclass(frozen=True)
+class SourceTable:
+    """A table that a source copies. A source of files has one, which is named after its topic."""
+
+    schema: str
+    name: str
+    topic: str  # also the name of its declaration
+    exclude: tuple[str, ...] = ()  # these three use the source's own names of the columns
+    types: tuple[Column, ...] = ()
+    rename: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    recopies: int = 0  # how often RECOPY has named it
 
 
 @dataclasses.dataclass(frozen=True)

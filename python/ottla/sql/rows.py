@@ -211,6 +211,7 @@ class Store:
     def __init__(self, *, is_locked: bool = False) -> None:
         self._is_locked = is_locked
         self.unused: list[str] = []  # tables to drop
+        self.directory = ""  # for temporary files, once it is open. Even a locked database can reach it
         self._db: database.Connection | None = None
         self._lock = threading.Lock()
         self._numbers = itertools.count()
@@ -219,7 +220,7 @@ class Store:
         """A connection with its own temporary tables."""
         with self._lock:
             if self._db is None:
-                directory = tempfile.mkdtemp(prefix="ottla-sql-")
+                self.directory = directory = tempfile.mkdtemp(prefix="ottla-sql-")
                 weakref.finalize(self, _remove, directory, os.getpid())
                 if self._is_locked:
                     self._db = database.connect(directory=directory)

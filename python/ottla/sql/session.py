@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-import datetime
 import difflib
 import functools
 import re
@@ -17,6 +16,7 @@ import duckdb
 from ottla._client.base_connection import BaseConnection
 from ottla._common.sync import run_blocking
 from ottla._sql import Parameters
+from ottla.connectors import handle, statements
 from ottla.errors import SqlError
 from ottla.sql import database, insert, read_only, syntax, widening
 from ottla.sql.context import Context
@@ -32,13 +32,13 @@ from ottla.sql.pull import warn
 from ottla.sql.query import Changes, Message, Pump, Query, Rows, status_of
 from ottla.sql.rows import Arrow
 from ottla.sql.runtime import evolution, worker
-from ottla.sql.runtime.catalog import TASKS_MAX, TOPIC, Definition
-from ottla.sql.runtime.feed import ANY_TIMESTAMP, first_offsets, topic_settings
+from ottla.sql.runtime.catalog import TASKS_MAX, TOPIC, Connector, Definition
+from ottla.sql.runtime.feed import ANY_TIMESTAMP, first_offsets, start_offsets, topic_settings
 from ottla.sql.runtime.task import dead_letter_topic
 from ottla.sql.serialization import formats, json_values
 from ottla.sql.serialization.discovery import discover, ksqldb_key, latest_schema
 
-Result = Union[Rows, Query, Changes, Message]
+Result = Union[Rows, Query, Changes, Message, handle.Connector]
 
 _CACHE = "cache.max.bytes.buffering"  # without that cache, ksqlDB writes each change of a table
 _ATTEMPTS_MAX = 10  # of a CREATE while others change the same name
@@ -56,6 +56,11 @@ class Session:
         self.context = context = Context(connection, flushes=flushes, is_locked=is_read_only)
         self.link, self.catalog, self.store = context.link, context.catalog, context.store
         self._settings: dict[str, Any] = {}  # the values given with SET
+
+    def close(self, *, is_deleted: bool) -> None:
+        self.context.close()
+        if is_deleted:
+            statements.drop_slots(self.context)
 
     @property
     def chosen_dialect(self) -> Dialect:
@@ -120,6 +125,8 @@ class Session:
             return self._insert(statement, run, names)
         if isinstance(statement, parser.Drop):
             return self._drop(statement, names)
+        if isinstance(statement, (parser.CreateConnector, parser.OnConnector)):
+            return self._on_connector(statement, run, names)
         if isinstance(statement, parser.Show):
             return self._show(statement)
         if isinstance(statement, parser.Describe):
@@ -212,19 +219,9 @@ class Session:
         start = plan.options.start
         if start == "earliest":
             return {}
-        position: Any = start
-        if start.startswith("-"):
-            position = datetime.timedelta(microseconds=options.duration(start[1:]))
-        elif start != "latest":
-            position = datetime.datetime.fromisoformat(start)
-            position = position.replace(tzinfo=position.tzinfo or datetime.timezone.utc)
-
-        async def offsets(topic: str) -> dict[int, int]:
-            return await self.link.topic(topic)._offsets(position, await self.link._offset_bounds(topic), "start")
-
         sources = [source.relation for source in plan.sources]
         return {
-            source.name: run_blocking(offsets(source.topic))
+            source.name: start_offsets(self.link, source.topic, start)
             for source in [source for source in sources if source.kind == "stream"] or sources
         }
 
@@ -437,15 +434,18 @@ class Session:
             )
         if not new.is_query:
             return
+        if self.catalog.connector(new.name) is not None:
+            raise SqlError(f"a connector is named {new.name}; choose another name for the query")
         if new.options.tasks > TASKS_MAX:
             raise SqlError(f"a query can have at most {TASKS_MAX} tasks, not {new.options.tasks}")
         for used in (*new.sources, *[new.relation] * new.is_insert):
             found = self.catalog.get(used.name)
             if found is not None and found.relation != used and found != old:
                 raise SqlError(f"another statement changed {used.name} concurrently")
-        writers = [other for other in others if other.is_query and other.relation.topic == topic]
+        writers = [other for other in self.catalog.writers_of_topic(topic) if other.id != (old or new).id]
         if writers and not new.is_insert:
-            raise SqlError(f"query {writers[0].name} already writes topic {topic}; to add to a stream, use INSERT INTO")
+            first = f"{writers[0].noun} {writers[0].name}"
+            raise SqlError(f"{first} already writes topic {topic}; to add to a stream, use INSERT INTO")
         queries = [new, *(other for other in others if other.is_query)]
         paths = {source.topic: [source.topic] for source in new.sources}  # from each topic that leads to the query
         for _ in queries:
@@ -520,15 +520,13 @@ class Session:
 
     def _target(self, statement: parser.InsertValues | parser.InsertSelect, names: _Names) -> Relation:
         relation = names.get(statement)
-        for definition in self.catalog.definitions():
-            if (
-                definition.relation.topic == relation.topic
-                and definition.is_query
-                and definition.relation.kind == "table"
-            ):
+        for writer in self.catalog.writers_of_topic(relation.topic):
+            if isinstance(writer, Connector) or writer.relation.kind == "table":
+                own = writer.relation if isinstance(writer, Definition) else relation
                 raise _error(
-                    f"table {definition.relation.name} can be written only by its query", statement, statement.name
+                    f"{own.kind} {own.name} can be written only by its {writer.noun}", statement, statement.name
                 )
+        for definition in self.catalog.definitions():
             if definition.relation == relation and definition.read_only:
                 raise _error(f"{definition.name} is a SOURCE, which is read-only", statement, statement.name)
         if relation.topic.startswith((TOPIC, "__")):
@@ -580,6 +578,12 @@ class Session:
                 ]
             if users:
                 raise _error(f"{name} is in use; first {_drop_statements(users)}", statement, name)
+            for connector in self.catalog.connectors():
+                if name.lower() in connector.topics or (
+                    statement.delete_topic and relation.topic in connector.topics.values()
+                ):
+                    reason = f"{name} is in use; first DROP CONNECTOR {quote_if_needed(connector.name)}"
+                    raise _error(reason, statement, name)
             if statement.delete_topic and old is not None and old.read_only:
                 raise _error(f"{name} is a SOURCE, so its topic is not deleted", statement, name)
 
@@ -614,6 +618,12 @@ class Session:
         return found
 
     def _control(self, statement: parser.Control) -> Result:
+        if statement.name is not None and (found := self.catalog.connector(statement.name)) is not None:
+            if statement.action == "terminate":
+                raise _error(f"{found.name} is a connector; use DROP CONNECTOR", statement, statement.name)
+            connector = handle.Connector(self.context, found)
+            connector.pause() if statement.action == "pause" else connector.resume()
+            return connector
         queries = [definition for definition in self.catalog.definitions() if definition.is_query]
         if statement.name is not None:
             queries = [self._named_query(statement, statement.name)]
@@ -633,9 +643,43 @@ class Session:
         rest = None if query.is_insert else Definition(query.name, "", query.relation)
         self._remove(query.name, query, lambda: rest)
 
+    # --- Connectors
+
+    def connector(
+        self, kind: str, name: str | None, given: Mapping[str, Any], *, replace: bool, run: bool = True
+    ) -> handle.Connector:
+        """Creates a connector, or continues the one of this name. See `Connection.source` and `Connection.sink`."""
+        if self.is_read_only:
+            raise SqlError("this connection may only read topics, so it cannot create a connector")
+        self.context.flush()
+        self.catalog.refresh()
+        if_exists = "replace" if replace else "continue"
+        created = statements.create(self.context, kind, name, given, _Names(self, {}), if_exists=if_exists, run=run)
+        return handle.Connector(self.context, created)
+
+    def _on_connector(self, statement: parser.CreateConnector | parser.OnConnector, run: bool, names: _Names) -> Result:
+        context, name = self.context, statement.name
+        if isinstance(statement, parser.CreateConnector):
+            if_exists = "replace" if statement.replace else "keep" if statement.if_not_exists else "refuse"
+            found = statements.create(
+                context, statement.kind, name, statement.given, names, if_exists=if_exists, run=run
+            )
+        elif statement.if_exists and self.catalog.connector(name) is None:
+            return Message(f"There is no connector {name}")
+        elif statement.action == "drop":
+            return Message(statements.drop(context, statements.named(context, name)))
+        elif statement.action == "describe":
+            return handle.describe(context, statements.named(context, name))
+        else:
+            old = statements.named(context, name)
+            found = statements.recopy(context, old, statement.table, deletes_topic=statement.delete_topic)
+        return handle.Connector(context, found)
+
     # --- SHOW, DESCRIBE and EXPLAIN
 
     def _show(self, statement: parser.Show) -> Rows:
+        if statement.what == "connectors":
+            return handle.show(self.context)
         definitions = self.catalog.definitions()
         rows: Sequence[Sequence[Any]]
         if statement.what == "topics":

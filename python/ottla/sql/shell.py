@@ -14,9 +14,10 @@ import unicodedata
 from collections.abc import Iterable, Iterator, Mapping
 
 from ottla import _sql
-from ottla._commands.sql import complain
+from ottla._commands.common import complain
 from ottla._display.render import count, printable
 from ottla.connection import Connection
+from ottla.connectors import Connector
 from ottla.errors import Error, SqlError
 from ottla.sql.database import concrete, quote
 from ottla.sql.dialects import options, parser, tokens
@@ -32,6 +33,7 @@ HISTORY_MAX = 1000  # statements
 _ALIGNED_ROWS = 1000  # so many rows are printed together
 _PADDING_MAX = 80  # a longer value does not widen its column
 _KEYWORDS = (
+    "CONNECTOR CONNECTORS SOURCE SINK RECOPY "
     "STREAM STREAMS TABLES TOPIC TOPICS QUERIES INSERT VALUES DROP DELETE EXPLAIN PAUSE RESUME TERMINATE REPLACE "
     "EXISTS EXTENDED EMIT CHANGES FINAL PARTITION BY KEY JOIN LEFT ASOF SEMI ANTI BETWEEN INTERVAL OVER TUMBLE HOP "
     "SESSION VARCHAR BIGINT INTEGER DOUBLE DECIMAL BOOLEAN TIMESTAMP"
@@ -39,7 +41,7 @@ _KEYWORDS = (
 _BEFORE_NAME = re.compile(r"(?i)\b(from|join|into|describe|stream|table|pause|resume|terminate)\s+$")
 _HELP = """\
 End each statement with a semicolon. Tab completes names, Ctrl-C stops a query, and Ctrl-D or exit quits.
-  SHOW TOPICS | STREAMS | TABLES | QUERIES;   DESCRIBE orders;   EXPLAIN spent;
+  SHOW TOPICS | STREAMS | TABLES | QUERIES | CONNECTORS;   DESCRIBE orders;   EXPLAIN spent;
   SELECT * FROM orders LIMIT 10;              -- the current rows
   SELECT * FROM orders EMIT CHANGES;          -- and then each new row
   CREATE TABLE spent AS SELECT customer, sum(amount) AS total FROM orders GROUP BY customer;"""
@@ -110,6 +112,8 @@ class Shell:
     def _print(self, result: object) -> None:
         if isinstance(result, Query):
             self._say(self._runner_message(result))
+        elif isinstance(result, Connector):
+            self._say(self._connector_message(result))
         elif isinstance(result, Changes):
             with result:
                 if self._has_prompt:
@@ -136,6 +140,14 @@ class Shell:
                 return f"Query {query.name} will be run by the workers"
             return f"Query {query.name} is not running yet, because there is no worker. Start one: ottla sql --serve"
         return str(query)
+
+    def _connector_message(self, connector: Connector) -> str:
+        current, local = connector._current(), self._session.context.local
+        if not current.paused and local is not None and local.has_chosen(current):
+            return f"Connector {connector.name} runs in this shell until the shell exits"
+        if not current.paused and current.connection and self._connection.group(worker.WORKERS).members():
+            return f"Connector {connector.name} will be run by the workers"
+        return str(connector)
 
     def _print_rows(self, batches: Iterable[Rows]) -> None:
         widths: list[int] = []

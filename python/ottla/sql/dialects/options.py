@@ -7,10 +7,10 @@ import datetime
 import decimal
 import difflib
 import re
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, NamedTuple, get_args
 
-from ottla.sql.dialects.tokens import Reader
+from ottla.sql.dialects.tokens import Reader, Token
 from ottla.sql.model import SECOND, Format, Options
 from ottla.sql.serialization import patterns
 
@@ -58,7 +58,7 @@ def _count(text: str) -> int:
     return int(text)
 
 
-def _one_of(*choices: str) -> Callable[[str], str]:
+def one_of(*choices: str) -> Callable[[str], str]:
     def choose(text: str) -> str:
         if text.lower() not in choices:
             raise ValueError("one of " + ", ".join(map(repr, choices)))
@@ -105,7 +105,7 @@ class Option(NamedTuple):
     convert: Callable[[str], Any]  # its ValueError says what would be right
 
 
-_format = _one_of(*get_args(Format))
+_format = one_of(*get_args(Format))
 
 OPTIONS = {
     "kafka_topic": Option(("topic",), _topic),
@@ -116,10 +116,10 @@ OPTIONS = {
     "format": Option(("key_format", "value_format"), _format),
     "timestamp": Option(("timestamp",), lambda text: text.strip('`"')),
     "timestamp_format": Option(("timestamp_format",), _pattern),
-    "wrap_single_value": Option(("wraps",), lambda text: _one_of("true", "false")(text) == "true"),
+    "wrap_single_value": Option(("wraps",), lambda text: one_of("true", "false")(text) == "true"),
     "key_delimiter": Option(("key_delimiter",), _delimiter),
     "value_delimiter": Option(("value_delimiter",), _delimiter),
-    "window_type": Option(("window_type",), _one_of("tumbling", "hopping", "session")),
+    "window_type": Option(("window_type",), one_of("tumbling", "hopping", "session")),
     "window_size": Option(("window",), duration),
     "ahead_max": Option(("ahead_max",), duration),
     "grace": Option(("grace",), duration),
@@ -127,7 +127,7 @@ OPTIONS = {
     "idle": Option(("idle",), _idle),
     "max_delay": Option(("max_delay",), duration),
     "retention": Option(("retention",), duration),
-    "on_error": Option(("on_error",), _one_of("dead_letter", "stop")),
+    "on_error": Option(("on_error",), one_of("dead_letter", "stop")),
     "memory_limit": Option(("memory_limit",), _size),
     "state_max": Option(("state_max",), _size),
     "batch_max": Option(("batch_max",), _count),
@@ -151,32 +151,38 @@ def suggest(wrong: str, names: Iterable[str]) -> str:
     return f"; did you mean {close[0]}?" if close else f"; the choices are {', '.join(names)}"
 
 
-def read(reader: Reader, *, topic: bool = False, query: bool = False) -> dict[str, Any]:
-    """Reads WITH (...) if it comes next, and returns values by field. The flags say what the statement defines."""
-    given: dict[str, Any] = {}
+def pairs(reader: Reader) -> Iterator[tuple[str, str, Token, Token]]:
+    """Reads WITH (...) if it comes next. Yields the name and the value of each option, and then their tokens."""
     if not reader.sees("WITH ("):
-        return given
+        return
     reader.pop()
     for item in reader.group().items():
         first = item.next
         name = (item.pop().text[1:-1] if first.kind == "string" else item.name()).lower()
-        if name not in OPTIONS:
-            hints = [f"; {hint}" for pattern, hint in _INSTEAD.items() if re.fullmatch(pattern, name)]
-            raise item.error(f"there is no option {name}{hints[0] if hints else suggest(name, OPTIONS)}", first)
-        if name in OF_QUERY and name != "grace" and not query:
-            raise item.error(f"{name} is a query option; specify it on the SELECT that reads this topic", first)
-        if name not in OF_QUERY and not topic:
-            raise item.error(f"{name} is an option of CREATE STREAM and CREATE TABLE", first)
-        if given.keys() & set(OPTIONS[name].fields):
-            raise item.error(f"{name} is already set by an earlier option", first)
         item.expect("=")
         if item.sees("NULL") or not (item.next.text.startswith("'") or item.next.kind in ("word", "number")):
             raise item.unexpected("a value in single quotes, or a number")
         token = item.pop()
-        try:
-            value = OPTIONS[name].convert(token.text[1:-1].replace("''", "'") if token.kind == "string" else token.text)
-        except ValueError as error:
-            raise item.error(f"{name} must be {error}", token) from None
         item.end()
+        yield name, token.text[1:-1].replace("''", "'") if token.kind == "string" else token.text, first, token
+
+
+def read(reader: Reader, *, topic: bool = False, query: bool = False) -> dict[str, Any]:
+    """Reads WITH (...) if it comes next, and returns values by field. The flags say what the statement defines."""
+    given: dict[str, Any] = {}
+    for name, text, first, token in pairs(reader):
+        if name not in OPTIONS:
+            hints = [f"; {hint}" for pattern, hint in _INSTEAD.items() if re.fullmatch(pattern, name)]
+            raise reader.error(f"there is no option {name}{hints[0] if hints else suggest(name, OPTIONS)}", first)
+        if name in OF_QUERY and name != "grace" and not query:
+            raise reader.error(f"{name} is a query option; specify it on the SELECT that reads this topic", first)
+        if name not in OF_QUERY and not topic:
+            raise reader.error(f"{name} is an option of CREATE STREAM and CREATE TABLE", first)
+        if given.keys() & set(OPTIONS[name].fields):
+            raise reader.error(f"{name} is already set by an earlier option", first)
+        try:
+            value = OPTIONS[name].convert(text)
+        except ValueError as error:
+            raise reader.error(f"{name} must be {error}", token) from None
         given.update(dict.fromkeys(OPTIONS[name].fields, value))
     return given

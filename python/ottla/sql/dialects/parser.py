@@ -150,8 +150,26 @@ class Drop(Statement):
 
 
 @dataclasses.dataclass(frozen=True)
+class CreateConnector(Statement):
+    name: str
+    kind: str  # "source" or "sink"
+    given: Mapping[str, str]  # `ottla.connectors.options` converts them
+    replace: bool = False
+    if_not_exists: bool = False
+
+
+@dataclasses.dataclass(frozen=True)
+class OnConnector(Statement):
+    action: Literal["drop", "describe", "recopy"]
+    name: str
+    if_exists: bool = False
+    table: str | None = None  # of RECOPY; None is all
+    delete_topic: bool = False
+
+
+@dataclasses.dataclass(frozen=True)
 class Show(Statement):
-    what: Literal["topics", "streams", "tables", "queries"]
+    what: Literal["topics", "streams", "tables", "queries", "connectors"]
     all: bool = False  # SHOW ALL TOPICS has the internal ones, too
 
 
@@ -248,11 +266,14 @@ def _statement(reader: Reader, dialect: Dialect) -> Statement:
         return _query(reader, {}, dialect, alone=True)
     if reader.sees(*_INSTEAD):
         raise reader.error(_INSTEAD[reader.next.word])
-    verbs = "SELECT CREATE INSERT DROP SHOW LIST DESCRIBE EXPLAIN PAUSE RESUME TERMINATE SET UNSET PRINT"
+    verbs = "SELECT CREATE INSERT DROP SHOW LIST DESCRIBE EXPLAIN PAUSE RESUME TERMINATE RECOPY SET UNSET PRINT"
     verb = reader.expect(*verbs.split())
     statement: Statement
+    names_connector = len(reader.rest) > 1 and reader.sees("CONNECTOR") and not reader.sees("CONNECTOR EXTENDED")
     if verb == "CREATE":
         statement = _create(reader, dialect)
+    elif verb == "RECOPY" or (verb in ("DROP", "DESCRIBE") and names_connector):
+        statement = _on_connector(reader, cast(Any, verb.lower()))
     elif verb == "INSERT":
         statement = _insert(reader, dialect)
     elif verb == "DROP":
@@ -260,7 +281,9 @@ def _statement(reader: Reader, dialect: Dialect) -> Statement:
         statement = Drop(text, reader.name(), kind, if_exists, reader.take("DELETE TOPIC"))
     elif verb in ("SHOW", "LIST"):
         every = reader.take("ALL")
-        statement = Show(text, cast(Any, reader.expect("TOPICS", "STREAMS", "TABLES", "QUERIES").lower()), every)
+        statement = Show(
+            text, cast(Any, reader.expect("TOPICS", "STREAMS", "TABLES", "QUERIES", "CONNECTORS").lower()), every
+        )
         reader.take("EXTENDED")
     elif verb == "DESCRIBE":
         extended = len(reader.rest) > 1 and reader.take("EXTENDED")
@@ -314,12 +337,35 @@ def _explain(reader: Reader, dialect: Dialect) -> Explain:
     raise reader.error("EXPLAIN takes the name of a query, or a statement with a SELECT", first)
 
 
-def _create(reader: Reader, dialect: Dialect) -> Create:
-    replace, source = reader.take("OR REPLACE"), reader.take("SOURCE")
-    kind = cast(Kind, reader.expect(*_KINDS).lower())
+def _on_connector(reader: Reader, action: Literal["drop", "describe", "recopy"]) -> OnConnector:
+    if action != "recopy":
+        reader.expect("CONNECTOR")
+        if_exists = action == "drop" and reader.take("IF EXISTS")
+        return OnConnector(reader.text, action, reader.name(), if_exists)
+    name, written = reader.name(), reader.until("DELETE TOPIC")
+    table = "".join(it.name if it.kind == "quoted" else it.text.lower() for it in written) or None
+    return OnConnector(reader.text, action, name, table=table, delete_topic=reader.take("DELETE TOPIC"))
+
+
+def _connector_options(reader: Reader) -> dict[str, str]:
+    given: dict[str, str] = {}
+    for name, text, first, _ in options.pairs(reader):
+        if name in given:
+            raise reader.error(f"{name} is already set by an earlier option", first)
+        given[name] = text
+    return given
+
+
+def _create(reader: Reader, dialect: Dialect) -> Create | CreateConnector:
+    replace = reader.take("OR REPLACE")
+    source = not reader.sees("SOURCE CONNECTOR") and reader.take("SOURCE")
+    what = reader.expect(*_KINDS, *["SOURCE CONNECTOR", "SINK CONNECTOR"] * (not source)).lower()
     if replace and reader.sees("IF NOT EXISTS"):
         raise reader.error("OR REPLACE and IF NOT EXISTS contradict each other; remove one")
     if_not_exists, name = reader.take("IF NOT EXISTS"), reader.name()
+    if what.endswith("connector"):
+        return CreateConnector(reader.text, name, what.split()[0], _connector_options(reader), replace, if_not_exists)
+    kind = cast(Kind, what)
     has_query = find(reader.rest, "AS") < len(reader.rest)
     if has_query and (source or reader.sees("(")):
         raise reader.error("AS SELECT cannot follow SOURCE or columns; name and cast the columns in the SELECT")
@@ -359,7 +405,7 @@ def _columns(reader: Reader, kind: Kind) -> tuple[tuple[Column, ...], tuple[str,
             names = (item.name(),)
             if names[0].lower() in columns:
                 raise item.error(f"there are two columns named {names[0]}; names are case-insensitive", first)
-            columns[names[0].lower()] = Column(names[0], _type(item))
+            columns[names[0].lower()] = Column(names[0], column_type(item))
             if item.sees("HEADERS", "HEADER"):
                 headers.append(_header(item, columns[names[0].lower()]))
                 continue
@@ -394,7 +440,7 @@ def _header(reader: Reader, column: Column) -> tuple[str, ...]:
     return column.name, *name
 
 
-def _type(reader: Reader) -> str:
+def column_type(reader: Reader) -> str:
     first = reader.next
     nested = max((index for index, token in enumerate(reader.rest) if token.text == ">"), default=0)
     written = reader.until("PRIMARY", "KEY", "HEADERS", "HEADER", "NOT", "NULL", "DEFAULT", "UNIQUE", start=nested)

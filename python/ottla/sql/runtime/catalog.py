@@ -1,4 +1,4 @@
-"""The streams, tables and queries of a cluster, and the status of their tasks: the records of one compacted topic."""
+"""The streams, tables, queries and connectors of a cluster, and their statuses: the records of one compacted topic."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ import threading
 import time
 import typing
 from collections.abc import Callable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, ClassVar, Literal, Self, TypeVar, Union, cast
 
 import duckdb
 
@@ -23,7 +23,7 @@ from ottla._common.error_codes import ErrorCode
 from ottla._common.sync import run_blocking
 from ottla.errors import Error, FencedError, TimedOutError, UnknownTopicError
 from ottla.sql import database
-from ottla.sql.model import SECOND, Column, Options, Relation, Select
+from ottla.sql.model import SECOND, Column, ConnectorOptions, Options, Relation, Select, SourceTable
 from ottla.sql.planning.plan import Plan, plan_query
 from ottla.sql.runtime.watermarks import NEVER
 
@@ -31,7 +31,10 @@ if TYPE_CHECKING:
     from ottla.connection import Connection
 
 TOPIC = "_ottla_sql"
-"""Its keys are `definition/NAME` and `status/ID/TASK`, and its values are JSON. It is also the transactional id."""
+"""Its keys are `definition/NAME`, `connector/NAME`, `status/ID/TASK` and `wait/ID`, and its values are JSON.
+
+It is also the transactional id of all changes.
+"""
 
 TASKS_MAX = 1024  # of one query
 
@@ -43,9 +46,35 @@ _STALE_SECONDS = 3600  # after this time all is read again, long before compacti
 _log = logging.getLogger("ottla")
 
 
+class _Stored:
+    """What definitions and connectors have in common. Each has a name space of its own."""
+
+    section: ClassVar[str]  # the beginning of its key
+
+    def is_exactly(self: Any, other: Job | None) -> bool:
+        """Whether they differ at most in `paused`."""
+        return other is not None and bool(dataclasses.replace(other, paused=self.paused) == self)
+
+    def to_json(self: Any) -> bytes:
+        return json.dumps({"version": _VERSION, **dataclasses.asdict(self)}).encode()
+
+    @classmethod
+    def from_json(cls, data: bytes) -> Self:
+        fields = json.loads(data)
+        if (version := fields.pop("version")) != _VERSION:
+            raise ValueError(f"it has version {version}, but this release of Ottla reads version {_VERSION}")
+        found = typed(cls, fields)
+        if not 1 <= found.options.tasks <= TASKS_MAX:
+            raise ValueError(f"it has {found.options.tasks} tasks")
+        return cast(Self, found)
+
+
 @dataclasses.dataclass(frozen=True)
-class Definition:
+class Definition(_Stored):
     """A declared stream or table, or a persistent query with the stream or table that it writes."""
+
+    section: ClassVar[str] = "definition"
+    noun: ClassVar[str] = "query"
 
     name: str  # that of `relation`, unless the query is an INSERT INTO
     text: str  # the statement
@@ -71,31 +100,49 @@ class Definition:
         """Whether it writes into a stream or table of another definition."""
         return self.name != self.relation.name
 
-    def is_exactly(self, other: Definition | None) -> bool:
-        """Whether they differ at most in `paused`."""
-        return other is not None and dataclasses.replace(other, paused=self.paused) == self
-
     def plan(self) -> Plan:
         assert self.select is not None
         sources = {source.name.lower(): source for source in self.sources}
         return plan_query(self.select, lambda name: sources.get(name.lower()), self.options, self.relation.kind)
 
     def to_json(self) -> bytes:
-        fields = dataclasses.asdict(self)
-        if self.select is not None:
-            fields["select"].update(statement="", origins=())  # places matter at CREATE
-        return json.dumps({"version": _VERSION, **fields}).encode()
+        select = self.select and dataclasses.replace(self.select, statement="", origins=())  # places matter at CREATE
+        return _Stored.to_json(dataclasses.replace(self, select=select))
 
-    @staticmethod
-    def from_json(data: bytes) -> Definition:
-        fields = json.loads(data)
-        if (version := fields.pop("version")) != _VERSION:
-            raise ValueError(f"it has version {version}, but this release of Ottla reads version {_VERSION}")
-        definition: Definition = typed(Definition, fields)
-        if not 1 <= definition.options.tasks <= TASKS_MAX:
-            raise ValueError(f"it has {definition.options.tasks} tasks")
-        return definition
 
+@dataclasses.dataclass(frozen=True)
+class Connector(_Stored):
+    """A source or a sink. `ottla.connectors` runs it. All readers of the catalog see it, so it has no secret."""
+
+    section: ClassVar[str] = "connector"
+    noun: ClassVar[str] = "connector"
+
+    name: str
+    kind: Literal["source", "sink"]
+    connection: str | None  # a name in the workers' file. Without one, only the program that defines it can run it
+    location: str = ""  # that program's URL without its secrets, or "function". It is shown and compared, never opened
+    tables: tuple[SourceTable, ...] = ()  # of a source
+    sources: tuple[Relation, ...] = ()  # of a sink: its stream or table, as it was found at CREATE
+    options: ConnectorOptions = ConnectorOptions()
+    starts: Mapping[str, Mapping[int, int]] = dataclasses.field(default_factory=dict)  # as in a `Definition`
+    paused: bool = False
+    revision: int = 0
+    id: str = dataclasses.field(default_factory=lambda: secrets.token_hex(4))
+
+    def without_recopies(self) -> Connector:
+        tables = tuple(dataclasses.replace(table, recopies=0) for table in self.tables)
+        return dataclasses.replace(self, tables=tables, revision=0)
+
+    @property
+    def topics(self) -> dict[str, str]:
+        """The topics that it reads or writes, by the lowercase names of their streams and tables."""
+        return {it.name.lower(): it.topic for it in self.sources} | {it.topic.lower(): it.topic for it in self.tables}
+
+
+Job = Union[Definition, Connector]
+"""What has tasks: a persistent query or a connector."""
+
+_J = TypeVar("_J", bound=Job)
 
 Followers = Callable[[Definition], Sequence[Definition]]
 """Returns the other definitions that must change in the same transaction as this one."""
@@ -139,29 +186,49 @@ class Catalog:
         self._topic_id: str | None = None
         self._offset = 0
         self._refreshed = 0.0
-        self._definitions: dict[str, Definition] = {}
-        self._statuses: dict[str, Any] = {}
+        self._values: dict[str, Any] = {}  # by key
 
     def definitions(self) -> list[Definition]:
         """All definitions, sorted by name."""
-        return [definition for _, definition in sorted(self._definitions.items())]
+        return self._all(Definition)
+
+    def connectors(self) -> list[Connector]:
+        return self._all(Connector)
+
+    def jobs(self) -> list[Job]:
+        """The persistent queries and the connectors."""
+        return [*(it for it in self.definitions() if it.is_query), *self.connectors()]
+
+    def _all(self, kind: type[_J]) -> list[_J]:
+        return sorted((it for it in self._values.values() if isinstance(it, kind)), key=lambda it: it.name.lower())
 
     def get(self, name: str) -> Definition | None:
-        return self._definitions.get(name.lower())
+        return self._find(Definition, name)
 
-    def current(self, definition: Definition) -> Definition | None:
+    def connector(self, name: str) -> Connector | None:
+        return self._find(Connector, name)
+
+    def _find(self, kind: type[_J], name: str) -> _J | None:
+        return self._values.get(_key(kind, name))
+
+    def current(self, definition: _J) -> _J | None:
         """The same definition as it is now, perhaps paused, resumed or revised. None if it was dropped."""
-        found = self.get(definition.name)
+        found = self._find(type(definition), definition.name)
         return found if found is not None and found.id == definition.id else None
 
-    def statuses(self, definition: Definition) -> dict[int, Any]:
+    def statuses(self, definition: Job) -> dict[int, Any]:
         """What `put_status` has stored last, by task."""
-        found = {index: self._statuses.get(_status_key(definition, index)) for index in range(definition.options.tasks)}
+        found = {index: self._values.get(_status_key(definition, index)) for index in range(definition.options.tasks)}
         return {index: value for index, value in found.items() if value is not None}
 
     def writers(self, relation: Relation) -> list[Definition]:
         """The queries that write its topic."""
         return [it for it in self.definitions() if it.is_query and it.relation.topic == relation.topic]
+
+    def writers_of_topic(self, topic: str) -> list[Job]:
+        """The queries and the sources that write it."""
+        queries = [it for it in self.definitions() if it.is_query and it.relation.topic == topic]
+        return [*queries, *(it for it in self.connectors() if it.tables and topic in it.topics.values())]
 
     def watermark(self, source: Relation, read: Mapping[int, int]) -> int | None:
         """Returns the watermark of the queries that write a stream, for a reader at these offsets, or None."""
@@ -187,14 +254,14 @@ class Catalog:
             except UnknownTopicError:
                 topic_id, start, end = None, 0, 0
             if topic_id != self._topic_id or end < self._offset or is_stale:
-                definitions, statuses = {}, {}
+                values = {}
             else:
-                definitions, statuses, start = dict(self._definitions), dict(self._statuses), max(start, self._offset)
+                values, start = dict(self._values), max(start, self._offset)
             if start < end:
                 records = Range[Any, Any](self._connection, self._topic, {0: start}, {0: end}, None, False, False)
-                for key, value in {record.key_bytes: record.value_bytes for record in records}.items():
-                    _apply((key or b"").decode(errors="replace"), value, definitions, statuses)
-            self._definitions, self._statuses = definitions, statuses
+                for key, (offset, value) in {it.key_bytes: (it.offset, it.value_bytes) for it in records}.items():
+                    _apply((key or b"").decode(errors="replace"), offset, value, values)
+            self._values = values
             self._topic_id, self._offset, self._refreshed = topic_id, end, time.time()
 
     async def _bounds(self, is_stale: bool) -> tuple[str | None, int, int]:
@@ -215,6 +282,19 @@ class Catalog:
         No other process changes the catalog between the start of `decide` and the end of this change: all use one
         transactional id, and read the catalog after they have fenced the others. So `decide` may run several times.
         """
+        return self._change(Definition, name, decide, followers)
+
+    def change_connector(self, name: str, decide: Callable[[], Connector | None]) -> Connector | None:
+        """Like `change`, for a connector."""
+        return self._change(Connector, name, decide)
+
+    def _change(
+        self,
+        kind: type[_J],
+        name: str,
+        decide: Callable[[], _J | None],
+        followers: Callable[[_J], Sequence[Job]] = lambda _: (),
+    ) -> _J | None:
         deadline = monotonic() + _CHANGE_SECONDS
         with self._change_lock:
             if self._topic_id is None:
@@ -222,7 +302,7 @@ class Catalog:
             attempt = 0
             while monotonic() < deadline:
                 try:
-                    return self._try_change(name, decide, followers)
+                    return self._try_change(kind, name, decide, followers)
                 except Error as error:
                     if not isinstance(error, FencedError) and error.code != ErrorCode.INVALID_TXN_STATE:
                         raise
@@ -231,23 +311,25 @@ class Catalog:
         raise TimedOutError(ErrorCode.TIMED_OUT, f"{name} was not changed: other processes keep changing {TOPIC}")
 
     def _try_change(
-        self, name: str, decide: Callable[[], Definition | None], followers: Followers
-    ) -> Definition | None:
+        self, kind: type[_J], name: str, decide: Callable[[], _J | None], followers: Callable[[_J], Sequence[Job]]
+    ) -> _J | None:
         with self._connection.transactional(TOPIC) as producer:
             self.refresh()
             if self._topic_id is None:  # somebody has deleted it, and a record would create it without compaction
                 self._connection.create_topic(TOPIC, 1, settings=_SETTINGS, exist_ok=True)
-            old, new = self.get(name), decide()
+            old, new = self._find(kind, name), decide()
             if new == old:
                 return old
             others = followers(new) if new is not None else ()
             with producer.transaction() as out:
                 for other in others:
-                    out.send(TOPIC, other.to_json(), key=f"definition/{other.name.lower()}", partition=0)
-                if old is not None and old.is_query and (new is None or new.id != old.id):
+                    out.send(TOPIC, other.to_json(), key=_key(type(other), other.name), partition=0)
+                if old is not None and old in self.jobs() and (new is None or new.id != old.id):
                     for index in range(old.options.tasks):
                         out.send(TOPIC, None, key=_status_key(old, index), partition=0)
-                sent = out.send(TOPIC, new and new.to_json(), key=f"definition/{name.lower()}", partition=0)
+                    if isinstance(old, Connector):
+                        out.send(TOPIC, None, key=f"wait/{old.id}", partition=0)
+                sent = out.send(TOPIC, new and new.to_json(), key=_key(kind, name), partition=0)
             offset = sent.result().offset
         deadline = monotonic() + _CHANGE_SECONDS
         self.refresh()
@@ -262,18 +344,26 @@ class Catalog:
         """Stores a definition without any check."""
         self.change(definition.name, lambda: definition)
 
-    def set_paused(self, definition: Definition, paused: bool) -> None:
+    def set_paused(self, definition: Job, paused: bool) -> None:
         """Does nothing if the query was dropped or replaced."""
 
-        def decide() -> Definition | None:
+        def decide() -> Job | None:
             found = self.current(definition)
             if found is None or found.revision != definition.revision:
-                return self.get(definition.name)
+                return self._find(type(definition), definition.name)
             return dataclasses.replace(found, paused=paused)
 
-        self.change(definition.name, decide)
+        self._change(type(definition), definition.name, decide)
 
-    def put_status(self, definition: Definition, index: int, status: Mapping[str, Any] | None) -> None:
+    def request_wait(self, connector: Connector) -> int:
+        """Asks the tasks to catch up with this moment. Returns a number that is higher than any earlier request's."""
+        return self._topic.send(b"{}", key=f"wait/{connector.id}", partition=0).result().offset
+
+    def newest_wait(self, connector: Connector) -> int:
+        """The number of the last request, or 0."""
+        return int(self._values.get(f"wait/{connector.id}", 0))
+
+    def put_status(self, definition: Job, index: int, status: Mapping[str, Any] | None) -> None:
         """Stores the status of a task as JSON, outside any transaction, and waits until it is stored."""
         value = None if status is None else json.dumps(status).encode()
         self._topic.send(value, key=_status_key(definition, index), partition=0).result()
@@ -291,21 +381,28 @@ def _promise(status: Any, read: Mapping[int, int], idle: int | None) -> tuple[in
     return mark, False
 
 
-def _status_key(definition: Definition, index: int) -> str:
+def _key(kind: type[_Stored], name: str) -> str:
+    return f"{kind.section}/{name.lower()}"
+
+
+def _status_key(definition: Job, index: int) -> str:
     return f"status/{definition.id}/{index}"
 
 
-def _apply(key: str, value: bytes | None, definitions: dict[str, Definition], statuses: dict[str, Any]) -> None:
-    kind, _, name = key.partition("/")
-    statuses.pop(key, None)
-    if kind == "definition":
-        definitions.pop(name, None)
+def _apply(key: str, offset: int, value: bytes | None, values: dict[str, Any]) -> None:
+    section, _, name = key.partition("/")
+    values.pop(key, None)
+    if value is None:
+        return
     try:
-        if kind == "status" and value is not None:
-            statuses[key] = {**json.loads(value)}
-        elif kind == "definition" and value is not None:
-            if (found := Definition.from_json(value)).name.lower() != name:
+        if section == "status":
+            values[key] = {**json.loads(value)}
+        elif section == "wait":
+            values[key] = offset
+        elif section in (Definition.section, Connector.section):
+            found = Definition.from_json(value) if section == Definition.section else Connector.from_json(value)
+            if found.name.lower() != name:
                 raise ValueError("its name does not match its key")
-            definitions[name] = found
+            values[key] = found
     except MALFORMED as error:
-        _log.error("the %s of %s in topic %s cannot be read, and is skipped: %r", kind, name, TOPIC, error)
+        _log.error("the %s of %s in topic %s cannot be read, and is skipped: %r", section, name, TOPIC, error)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import datetime
 import pathlib
 import tempfile
 import threading
@@ -18,6 +19,7 @@ from ottla._common.error_codes import ErrorCode
 from ottla._common.sync import run_blocking
 from ottla.connection import Connection
 from ottla.errors import ClosedError, Error, UnknownTopicError
+from ottla.sql.dialects.options import duration
 from ottla.sql.model import Relation
 from ottla.sql.planning.plan import Plan
 from ottla.sql.runtime.catalog import Catalog
@@ -120,7 +122,7 @@ class Link(Connection):
                 return TopicInfo(found["topicId"], len(found["partitions"]))
             except UnknownTopicError:
                 if monotonic() >= deadline:
-                    raise Paused(f"topic {topic} was deleted; drop the query and create it again") from None
+                    raise Paused(f"topic {topic} was deleted; drop what uses it, and create that again") from None
             run_blocking(self._sleep(0.1))
 
     def ends(self, topic: str) -> dict[int, int]:
@@ -155,6 +157,21 @@ def first_offsets(
         for source in sources
         for partition, start in run_blocking(connection._offset_bounds(source.topic)).starts.items()
     }
+
+
+def start_offsets(link: Link, topic: str, start: str) -> dict[int, int]:
+    """The offsets that the option `start` stands for now."""
+    position: Any = start
+    if start.startswith("-"):
+        position = datetime.timedelta(microseconds=duration(start[1:]))
+    elif start not in ("earliest", "latest"):
+        position = datetime.datetime.fromisoformat(start)
+        position = position.replace(tzinfo=position.tzinfo or datetime.timezone.utc)
+
+    async def offsets() -> dict[int, int]:
+        return await link.topic(topic)._offsets(position, await link._offset_bounds(topic), "start")
+
+    return run_blocking(offsets())
 
 
 class Feed:

@@ -41,6 +41,19 @@ class Paused(Exception):
     """Raised when the query cannot continue. The message says why, and what would help."""
 
 
+def dead_letter_headers(topic: str, kind: str, reason: str) -> str:
+    """The SQL for the headers that a dead letter gains. `kind` and `reason` are SQL, too."""
+    headers = {
+        "source": literal(topic),
+        "partition": "_partition::VARCHAR",
+        "offset": "_offset::VARCHAR",
+        "kind": kind,
+        "reason": f"left({reason}, {_REASON_SIZE_MAX})",
+    }
+    items = listed(f"{{'name': 'ottla.sql.{name}', 'value': encode({value})}}" for name, value in headers.items())
+    return f"[{items}]"
+
+
 @dataclasses.dataclass
 class Step:
     """What one transaction writes. The Arrow streams are valid until the next step.
@@ -402,18 +415,13 @@ class Pipeline:
             "it"
         )
         late = f"'it is late: its event time is ' || make_timestamp(_time) || {mark}"
-        headers = {
-            "source": literal(source.relation.topic),
-            "partition": "_partition::VARCHAR",
-            "offset": "_offset::VARCHAR",
-            "kind": "if(_problem ISNULL, 'late', 'bad')",
-            "reason": f"left(coalesce(_problem, {late}), {_REASON_SIZE_MAX})",
-        }
-        items = listed(f"{{'name': 'ottla.sql.{name}', 'value': encode({value})}}" for name, value in headers.items())
+        items = dead_letter_headers(
+            source.relation.topic, "if(_problem ISNULL, 'late', 'bad')", f"coalesce(_problem, {late})"
+        )
         self._store.put(
             f"{source.name}_dead",
             f"""SELECT r.key, r.value, if(_timestamp >= '1970-01-01', _timestamp, NULL) AS timestamp,
-              list_concat(r.headers, [{items}]) AS headers
+              list_concat(r.headers, {items}) AS headers
             FROM (SELECT *, rowid AS _n FROM {source.name}_batch WHERE {rows})
             JOIN {source.name}_raw AS r ON r.partition = _partition AND r."offset" = _offset ORDER BY _n""",
         )

@@ -19,10 +19,11 @@ import shutil
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
+from ottla._client.producer import Delivery
 from ottla._client.transactions import Transaction
 from ottla._common.error_codes import ErrorCode
 from ottla.errors import Error, error_with
-from ottla.sql.runtime.catalog import TOPIC, Definition
+from ottla.sql.runtime.catalog import TOPIC, Job
 from ottla.sql.runtime.feed import Link, Offsets
 from ottla.sql.runtime.pipeline import Paused
 
@@ -40,21 +41,21 @@ _SETTINGS: dict[str, str | int] = {
 _log = logging.getLogger("ottla.sql")
 
 
-def safe_name(definition: Definition) -> str:
+def safe_name(definition: Job) -> str:
     """The query's name, as a part of the name of a topic."""
     return re.sub(r"[^A-Za-z0-9._-]", "_", definition.name)[:200]
 
 
-def group_of(definition: Definition) -> str:
+def group_of(definition: Job) -> str:
     return f"{TOPIC}_{safe_name(definition)}"
 
 
-def topic_of(definition: Definition) -> str:
+def topic_of(definition: Job) -> str:
     """The name includes the id, because DeleteRecords is not fenced: a zombie must not reach its successor's state."""
     return f"{group_of(definition)}_{definition.id}_state"
 
 
-def transactional_id(definition: Definition, index: int | str) -> str:
+def transactional_id(definition: Job, index: int | str) -> str:
     return f"{group_of(definition)}_{definition.id}_{index}"
 
 
@@ -96,7 +97,7 @@ class Stored(NamedTuple):
     directory: pathlib.Path  # with its files
 
 
-def create(link: Link, definition: Definition, origins: list[Entry]) -> None:
+def create(link: Link, definition: Job, origins: list[Entry]) -> None:
     """Creates the topic, with the first snapshot of each task. So a partition without a snapshot has lost records."""
     link.create_topic(topic_of(definition), len(origins), settings=_SETTINGS)
     for index, origin in enumerate(origins):
@@ -107,10 +108,11 @@ def create(link: Link, definition: Definition, origins: list[Entry]) -> None:
 class StateLog:
     """The partition of one task. Opening it fences the former owner, and ends that owner's open transaction."""
 
-    def __init__(self, link: Link, definition: Definition, index: int) -> None:
+    def __init__(self, link: Link, definition: Job, index: int) -> None:
         self._link = link
         self._topic = topic_of(definition)
         self._index = index
+        self._noun = definition.noun
         self.producer = link.transactional(transactional_id(definition, index))
 
     def claim(self) -> int:
@@ -147,7 +149,7 @@ class StateLog:
         ):
             raise Paused(
                 f"records of partition {self._index} of topic {self._topic} were deleted, and with them the state of "
-                "this query; drop the query and create it again"
+                f"this {self._noun}; drop the {self._noun} and create it again"
             )
         return snapshot, steps
 
@@ -173,6 +175,10 @@ class StateLog:
                 out.send(self._topic, piece, key=key, partition=self._index)
         out.send(self._topic, entry.to_json(), key="step", partition=self._index)
 
+    def write_position(self, out: Transaction, entry: Entry) -> Delivery:
+        """Writes a snapshot without files. That is all the state of a connector."""
+        return out.send(self._topic, entry.to_json(), key="snapshot", partition=self._index)
+
     def write_snapshot(self, entry: Entry, directory: pathlib.Path) -> None:
         """Writes a snapshot, and then deletes all that is older."""
         entry.files = _sizes(directory)
@@ -189,9 +195,9 @@ class StateLog:
                     if is_whole:
                         break
         assert first is not None
-        self._cut(first.result().offset)
+        self.cut(first.result().offset)
 
-    def _cut(self, offset: int) -> None:
+    def cut(self, offset: int) -> None:
         """Deletes the records before `offset`, where a committed snapshot starts. This is safe even for a zombie."""
         if offset <= 0:  # the broker no longer knows it, and -1 would delete everything
             return

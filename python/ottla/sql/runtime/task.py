@@ -24,7 +24,7 @@ from ottla.sql.database import literal, quote
 from ottla.sql.model import Relation
 from ottla.sql.planning import replacing
 from ottla.sql.runtime import evolution, snapshot
-from ottla.sql.runtime.catalog import MALFORMED, Catalog, Definition, typed
+from ottla.sql.runtime.catalog import MALFORMED, Catalog, Definition, Job, typed
 from ottla.sql.runtime.feed import (
     ANY_TIMESTAMP,
     POLL_SECONDS,
@@ -45,7 +45,7 @@ _REPLAY_SECONDS_MIN = 1  # and at least this much
 _SNAPSHOT_AGE_SECONDS_MAX = 60
 _LAST_SNAPSHOT_SECONDS_MAX = 1  # a task that stops writes a snapshot if it costs no more
 _REPLAY_RECORDS_MAX = 200_000  # in steps that are merged
-_BATCH_SIZE_MAX = 512 << 10
+BATCH_SIZE_MAX = 512 << 10
 _REPORT_SECONDS = 1  # between the reports of a busy task
 _QUIET_SECONDS = 0.02  # a task without records for this long reports at once
 _BACKOFF_SECONDS = 0.1, 5  # the first and the longest
@@ -55,9 +55,9 @@ _WRITTEN_OFFSETS_MAX = 2000  # in all of them
 
 STATES = ("paused", "stopped", "recovering", "starting", "running")  # the worst first
 
-_TOO_LARGE = ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE
+TOO_LARGE = ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE
 _REFUSED = (
-    *_TOO_LARGE,
+    *TOO_LARGE,
     ErrorCode.INVALID_RECORD,
     ErrorCode.INVALID_TIMESTAMP,
     ErrorCode.INVALID_ARGUMENT,
@@ -96,6 +96,11 @@ class Status:
     reported: float = 0  # when the task has found all this, in seconds since 1970
     updated: float = 0  # the worker's last heartbeat
     since: float = 0  # when a program has chosen to run the query itself; 0 for a worker of the group
+    failures: int = 0  # errors that have made it recover or pause
+    answered: int = 0  # of a connector: the last request of `Catalog.request_wait` that it has caught up with
+    progress: str | None = None  # of a source's copy
+    warning: str | None = None  # of a connector
+    wal_size: int | None = None  # the bytes of WAL that a source's replication slot holds
 
     @staticmethod
     def from_json(fields: Mapping[str, Any]) -> Status:
@@ -121,8 +126,13 @@ def is_permanent(error: Exception) -> bool:
     return error.code in _REFUSED or is_denied(error)
 
 
-def dead_letter_topic(definition: Definition) -> str:
+def dead_letter_topic(definition: Job) -> str:
     return f"{snapshot.safe_name(definition)}_dead_letters"
+
+
+def create_dead_letter_topic(link: Link, definition: Job) -> None:
+    settings = {"cleanup.policy": "delete", "max.message.bytes": str(RECORD_SIZE_MAX), **ANY_TIMESTAMP}
+    link.create_topic(dead_letter_topic(definition), 1, settings=settings, exist_ok=True)
 
 
 class Spool:
@@ -178,7 +188,7 @@ class Spooled:
 
 
 class Task:
-    """One task of a query. Its worker calls `run` again after a failure, if it still owns the task.
+    """One task of a query or a connector. Its worker calls `run` again after a failure, if it still owns the task.
 
     status     the last report. The worker publishes it
     retry_at   the time for the next `run`, by monotonic()
@@ -188,14 +198,11 @@ class Task:
         self,
         connection: Link,
         catalog: Catalog,
-        definition: Definition,
+        definition: Job,
         index: int,
         status: Status,
         on_report: Callable[[], None],
-        wait_for_lookups: Callable[[Link, Catalog, Definition, Callable[[str], None]], None],
-        trusts: Callable[[Definition], bool],
     ) -> None:
-        """`trusts` says whether it may replay steps with an earlier revision, which anybody may have written."""
         self.definition = definition
         self.index = index
         self.status = status
@@ -205,10 +212,10 @@ class Task:
         self._connection = connection
         self._catalog = catalog
         self._on_report = on_report
-        self._wait_for_lookups = wait_for_lookups
-        self._trusts = trusts
         self._backoff = _BACKOFF_SECONDS[0]
-        self._name = f"query {definition.name}" + (f", task {index}" if definition.options.tasks > 1 else "")
+        self._name = f"{definition.noun} {definition.name}" + (
+            f", task {index}" if definition.options.tasks > 1 else ""
+        )
 
     def run(self) -> None:
         """Recovers, and runs until `stopping` is set or something fails. The status says how it has ended."""
@@ -220,34 +227,70 @@ class Task:
             self.is_fenced = isinstance(error, FencedError)
             if self.stopping.is_set():
                 self._set(state="stopped", reason=None)
-            elif is_permanent(error):
-                is_known = isinstance(error, (Paused, Error))
-                reason = (str(error) if is_known else f"{type(error).__name__}: {error}")[:_REASON_SIZE_MAX]
-                if isinstance(error, Error) and error.code in _TOO_LARGE:
-                    reason += f"; increase max.message.bytes of topic {self.definition.relation.topic}, then RESUME"
-                _log.error("%s is paused: %s", self._name, reason, exc_info=not is_known)
-                self._set(state="paused", reason=reason)
+            elif self._is_permanent(error):
+                reason = self._reason(error)[:_REASON_SIZE_MAX]
+                _log.error("%s is paused: %s", self._name, reason, exc_info=not isinstance(error, (Paused, Error)))
+                self._set(state="paused", reason=reason, failures=self.status.failures + 1)
             else:
                 self.retry_at = monotonic() + self._backoff
                 self._backoff = min(2 * self._backoff, _BACKOFF_SECONDS[1])
                 _log.log(logging.INFO if self.is_fenced else logging.WARNING, "%s must recover: %s", self._name, error)
-                self._set(state="recovering", reason=str(error))
+                self._set(state="recovering", reason=str(error)[:_REASON_SIZE_MAX], failures=self.status.failures + 1)
+
+    def _run(self) -> None:
+        raise NotImplementedError
+
+    def _is_permanent(self, error: Exception) -> bool:
+        return is_permanent(error)
+
+    def _reason(self, error: Exception) -> str:
+        """Why the task is paused."""
+        return str(error) if isinstance(error, (Paused, Error)) else f"{type(error).__name__}: {error}"
 
     def _set(self, **fields: Any) -> None:
         self.status = dataclasses.replace(self.status, **fields)
         self._on_report()
 
+    def _note_progress(self) -> None:
+        self._backoff = _BACKOFF_SECONDS[0]
+
+    def _take_over(self, link: Link) -> StateLog | None:
+        """Fences the former owner. Returns None, and stops the task, if it was paused, dropped or replaced."""
+        log = StateLog(link, self.definition, self.index)
+        # DROP and PAUSE change the catalog, and then fence. So they fence this producer, or this sees the change.
+        self._catalog.refresh()
+        current = self._catalog.current(self.definition)
+        if current is None or current.paused or not self.definition.is_exactly(current):
+            self.stopping.set()
+            return None
+        return log
+
+
+class QueryTask(Task):
+    definition: Definition
+
+    def __init__(
+        self,
+        *arguments: Any,
+        wait_for_lookups: Callable[[Link, Catalog, Definition, Callable[[str], None]], None],
+        trusts: Callable[[Definition], bool],
+    ) -> None:
+        """`trusts` says whether it may replay steps with an earlier revision, which anybody may have written."""
+        super().__init__(*arguments)
+        self._wait_for_lookups = wait_for_lookups
+        self._trusts = trusts
+
+    def _reason(self, error: Exception) -> str:
+        if isinstance(error, Error) and error.code in TOO_LARGE:
+            return f"{error}; increase max.message.bytes of topic {self.definition.relation.topic}, then RESUME"
+        return super()._reason(error)
+
     def _run(self) -> None:
         definition = self.definition
         limit = int(topic_settings(self._connection, definition.relation.topic).get("max.message.bytes", 1 << 20))
         with contextlib.ExitStack() as stack:
-            link = stack.enter_context(Link(self._connection, self.stopping, batch_size=min(limit, _BATCH_SIZE_MAX)))
-            log = StateLog(link, definition, self.index)
-            # DROP and PAUSE change the catalog, and then fence. So they fence this producer, or this sees the change.
-            self._catalog.refresh()
-            current = self._catalog.current(definition)
-            if current is None or current.paused or not definition.is_exactly(current):
-                self.stopping.set()
+            link = stack.enter_context(Link(self._connection, self.stopping, batch_size=min(limit, BATCH_SIZE_MAX)))
+            if (log := self._take_over(link)) is None:
                 return
             try:
                 started = monotonic()
@@ -283,7 +326,7 @@ class Task:
         while not self.stopping.is_set():
             is_busy = attempt.advance(POLL_SECONDS if attempt.number == self.status.steps else _QUIET_SECONDS)
             if is_busy:
-                self._backoff = _BACKOFF_SECONDS[0]
+                self._note_progress()
             now = monotonic()
             if attempt.differs_from(self.status) and now >= (reported + _REPORT_SECONDS if is_busy else earliest):
                 self._set(**attempt.report(self.status))
@@ -586,8 +629,7 @@ class _Attempt:
         shared = self._lookups if self._index else set()  # each task reads these, and the first one speaks for all
         dead_letters = [letters for name, letters in step.dead_letters.items() if name not in shared]
         if dead_letters and not self._has_dead_letter_topic:
-            settings = {"cleanup.policy": "delete", "max.message.bytes": str(RECORD_SIZE_MAX), **ANY_TIMESTAMP}
-            self._link.create_topic(dead_letter_topic(definition), 1, settings=settings, exist_ok=True)
+            create_dead_letter_topic(self._link, definition)
             self._has_dead_letter_topic = True
         offsets = {(self.feed.topics[name], at): offset for (name, at), offset in moved.items() if name not in shared}
         with self._log.producer.transaction() as out:

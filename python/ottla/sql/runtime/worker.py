@@ -29,9 +29,9 @@ from ottla.connection import Connection
 from ottla.errors import ClosedError, Error, SqlError, TimedOutError, UnknownTopicError
 from ottla.sql.model import SECOND, Relation
 from ottla.sql.runtime import evolution, snapshot
-from ottla.sql.runtime.catalog import TOPIC, Catalog, Definition
+from ottla.sql.runtime.catalog import TOPIC, Catalog, Connector, Definition, Job
 from ottla.sql.runtime.feed import POLL_SECONDS, Link, first_offsets, identity_of
-from ottla.sql.runtime.task import STATES, Status, Task, dead_letter_topic, is_denied
+from ottla.sql.runtime.task import STATES, QueryTask, Status, Task, dead_letter_topic, is_denied
 from ottla.sql.runtime.watermarks import NEVER
 
 WORKERS = f"{TOPIC}_workers"
@@ -45,10 +45,14 @@ _FAREWELL_SECONDS = 2  # and how long their last statuses and leaving the group 
 _SLOT_COUNT = 32
 _GIVEN_MAX = 1000  # definitions that a program remembers, to replay their steps after it has replaced them
 _NO_WORKER = "no worker is running it; start one with `ottla sql --serve`"
+_NO_PROGRAM = "no process is running it; start its command or its program again"
 
 _log = logging.getLogger("ottla.sql")
 
-_Key = tuple[str, int]  # the id of a query, and the index of a task
+_Key = tuple[str, int]  # the id of a query or a connector, and the index of a task
+
+MakeTask = Callable[..., Task]
+"""Makes the task of a connector from the arguments of `Task`. It knows the URLs, which the catalog must not have."""
 
 
 @dataclasses.dataclass
@@ -79,7 +83,7 @@ class _Supervisor:
         self._claims: dict[_Key, tuple[Status, float]] = {}  # the newest claim of a program, and when it was seen
         self._thread = threading.Thread(target=self._supervise, name="ottla-sql", daemon=True)
 
-    def _since(self, definition: Definition, index: int) -> float | None:
+    def _since(self, definition: Job, index: int) -> float | None:
         """The rank of this process for a task: the highest one runs it. None if it does not want the task."""
         raise NotImplementedError
 
@@ -88,6 +92,9 @@ class _Supervisor:
 
     def _trusts(self, revision: Definition) -> bool:
         return True
+
+    def _task_maker(self, connector: Job) -> MakeTask:
+        raise NotImplementedError
 
     def _may_start(self) -> bool:
         """Whether it may start a task, which fences any other owner."""
@@ -137,8 +144,8 @@ class _Supervisor:
     def _reconcile(self) -> None:
         wanted = {
             (definition.id, index): (definition, since)
-            for definition in self._catalog.definitions()
-            if definition.is_query and not definition.paused
+            for definition in self._catalog.jobs()
+            if not definition.paused
             for index in range(definition.options.tasks)
             if (since := self._since(definition, index)) is not None and since >= self._claimed(definition, index)
         }
@@ -155,17 +162,11 @@ class _Supervisor:
             if key not in self._running:
                 before = self._stored(definition, key[1]) or Status()
                 first = dataclasses.replace(before, state="starting", reason=None, worker=self.name, since=since)
+                make: MakeTask = functools.partial(QueryTask, wait_for_lookups=_wait_for_lookups, trusts=self._trusts)
+                if isinstance(definition, Connector):
+                    make = self._task_maker(definition)
                 self._running[key] = _Running(
-                    Task(
-                        self._link,
-                        self._catalog,
-                        definition,
-                        key[1],
-                        first,
-                        self._wake.set,
-                        _wait_for_lookups,
-                        self._trusts,
-                    )
+                    make(self._link, self._catalog, definition, key[1], first, self._wake.set)
                 )
         for running in self._running.values():
             task = running.task
@@ -180,14 +181,14 @@ class _Supervisor:
             is_due = age >= (_HEARTBEAT_SECONDS if task.status == running.published else _PUBLISH_SECONDS)
             if is_due and running.thread is not None and not task.is_fenced and not has_ended:
                 self._publish(running)
-        ids = {definition.id for definition in self._catalog.definitions()}
+        ids = {definition.id for definition in self._catalog.jobs()}
         self._claims = {key: claim for key, claim in self._claims.items() if key[0] in ids}
 
-    def _stored(self, definition: Definition, index: int) -> Status | None:
+    def _stored(self, definition: Job, index: int) -> Status | None:
         fields = self._catalog.statuses(definition).get(index)
         return None if fields is None else Status.from_json(fields)
 
-    def _claimed(self, definition: Definition, index: int) -> float:
+    def _claimed(self, definition: Job, index: int) -> float:
         """The highest rank among the programs that run this task. Their liveness is judged by the local clock alone."""
         key, now = (definition.id, index), monotonic()
         found = self._stored(definition, index) or Status()
@@ -217,7 +218,9 @@ class _Supervisor:
             task.status = dataclasses.replace(task.status, state="stopped", reason=None)
             if is_own:
                 self._publish(running)
-            _log.info("%s has stopped task %d of query %s", self.name, task.index, task.definition.name)
+            _log.info(
+                "%s has stopped task %d of %s %s", self.name, task.index, task.definition.noun, task.definition.name
+            )
 
     def _join_tasks(self) -> None:
         deadline, tasks = monotonic() + _STOP_SECONDS, list(self._running.values())
@@ -246,21 +249,25 @@ class LocalWorker(_Supervisor):
 
     def __init__(self, connection: BaseConnection) -> None:
         super().__init__(connection)
-        self._chosen: dict[str, tuple[Definition, float]] = {}  # by id, with its rank
+        self._chosen: dict[str, tuple[Job, float]] = {}  # by id, with its rank
+        self._task_makers: dict[str, MakeTask] = {}  # by the id of a connector
         self._given: collections.deque[Definition] = collections.deque(maxlen=_GIVEN_MAX)
         self._lock = threading.Lock()
 
-    def start(self, definition: Definition, *, standby: bool = False) -> None:
+    def start(self, definition: Job, *, standby: bool = False, make_task: MakeTask | None = None) -> None:
         """Runs a query that is in the catalog, whenever it is not paused, until it is dropped or replaced.
 
         It runs only this exact definition, because whoever may write the catalog could put another under its id. With
         `standby` it ranks below all programs that have chosen the query before, and so runs it after them.
         """
-        definition = Definition.from_json(definition.to_json())  # as the catalog will give it
+        definition = definition.from_json(definition.to_json())  # as the catalog will give it
         with self._lock:
             if self._stopping.is_set() or self._pid != os.getpid():
                 raise ClosedError(ErrorCode.CLOSED, "the queries of this connection were stopped", fatal=True)
-            self._given.append(definition)
+            if isinstance(definition, Definition):
+                self._given.append(definition)
+            elif make_task is not None:
+                self._task_makers[definition.id] = make_task
             if not self.has_chosen(definition) or not (standby or (definition.id, 0) in self._running):
                 self._chosen[definition.id] = definition, 1 / time.time() if standby else time.time()
             if self._thread.ident is None:
@@ -272,11 +279,18 @@ class LocalWorker(_Supervisor):
         given = list(self._given)
         return any(map(revision.is_exactly, given)) or any(evolution.is_restated(own, revision) for own in given)
 
-    def has_chosen(self, definition: Definition) -> bool:
-        """A query stays chosen while it follows the types of its sources."""
-        chosen = self._chosen.get(definition.id)
-        if chosen is None or not evolution.is_widened(chosen[0], definition):
-            return chosen is not None and chosen[0].is_exactly(definition)
+    def _task_maker(self, connector: Job) -> MakeTask:
+        return self._task_makers[connector.id]
+
+    def has_chosen(self, definition: Job) -> bool:
+        """A query stays chosen while it follows the types of its sources, and a connector through RECOPY."""
+        own, _ = chosen = self._chosen.get(definition.id, (None, 0))
+        if isinstance(own, Connector) and isinstance(definition, Connector):
+            return own.without_recopies().is_exactly(definition.without_recopies())
+        if not (isinstance(own, Definition) and isinstance(definition, Definition)):
+            return False
+        if not evolution.is_widened(own, definition):
+            return own.is_exactly(definition)
         if self._chosen[definition.id] is chosen:
             self._chosen[definition.id] = definition, chosen[1]
         return True
@@ -285,7 +299,7 @@ class LocalWorker(_Supervisor):
         """Makes it check the catalog now, because this process has changed it."""
         self._wake.set()
 
-    def statuses(self, definition: Definition) -> dict[int, Status]:
+    def statuses(self, definition: Job) -> dict[int, Status]:
         """Returns the statuses of the tasks that it runs. They are newer than those in the catalog."""
         tasks = [running.task for key, running in list(self._running.items()) if key[0] == definition.id]
         return {
@@ -298,17 +312,18 @@ class LocalWorker(_Supervisor):
         atexit.unregister(self.close)
         super().close()
 
-    def _since(self, definition: Definition, index: int) -> float | None:
+    def _since(self, definition: Job, index: int) -> float | None:
         return self._chosen[definition.id][1] if self.has_chosen(definition) else None
 
 
 class Worker(_Supervisor):
-    """Shares all queries of the cluster with the other workers."""
+    """Shares all queries of the cluster with the other workers, and with `make_task` the connectors of connections."""
 
     _tick_seconds = 0.5
 
-    def __init__(self, connection: BaseConnection) -> None:
+    def __init__(self, connection: BaseConnection, make_task: MakeTask | None = None) -> None:
         super().__init__(connection)
+        self._make_task = make_task
         self._client_id = f"{self.name}-{secrets.token_hex(4)}"
         self._consumer: Any = None
         self._slots: set[int] = set()
@@ -359,7 +374,13 @@ class Worker(_Supervisor):
         """A worker that was paused or cut off may not know yet that it has lost its slots. The coordinator does."""
         return any(member.client_id == self._client_id for member in self._link.group(WORKERS).members())
 
-    def _since(self, definition: Definition, index: int) -> float | None:
+    def _task_maker(self, connector: Job) -> MakeTask:
+        assert self._make_task is not None
+        return self._make_task
+
+    def _since(self, definition: Job, index: int) -> float | None:
+        if isinstance(definition, Connector) and (definition.connection is None or self._make_task is None):
+            return None
         stride = self._slot_count // definition.options.tasks | 1  # apart, whether members get ranges or turns
         slot = (zlib.crc32(definition.name.lower().encode()) + index * stride) % self._slot_count
         return 0 if slot in self._slots else None
@@ -394,13 +415,13 @@ def prepare(connection: Connection, definition: Definition) -> None:
         snapshot.create(link, definition, origins)
 
 
-def fence(connection: Connection, definition: Definition) -> None:
+def fence(connection: Connection, definition: Job) -> None:
     """Fences the running tasks, so that none of them can commit another step."""
     for index in range(definition.options.tasks):
         connection.transactional(snapshot.transactional_id(definition, index)).close()
 
 
-def forget(connection: Connection, definition: Definition, *, keeps_group: bool = False) -> None:
+def forget(connection: Connection, definition: Job, *, keeps_group: bool = False) -> None:
     """Fences the tasks, and deletes the state topic and the group. The query must be dropped or paused.
 
     `keeps_group` is for a query that has never run: the group may be that of another query of its name.
@@ -411,12 +432,12 @@ def forget(connection: Connection, definition: Definition, *, keeps_group: bool 
         connection.admin.run("delete_group", {"group": snapshot.group_of(definition), "missingOk": True})
 
 
-def pause(connection: Connection, catalog: Catalog, definition: Definition, local: LocalWorker | None = None) -> None:
+def pause(connection: Connection, catalog: Catalog, definition: Job, local: LocalWorker | None = None) -> None:
     """PAUSE. When this returns, the query writes nothing more. RESUME only has to change the catalog."""
     catalog.set_paused(definition, True)
     if local is not None:
         local.wake()
-    for _ in _attempts(monotonic() + _STOP_SECONDS):  # the tasks write a last snapshot
+    for _ in attempts(monotonic() + _STOP_SECONDS):  # the tasks write a last snapshot
         catalog.refresh()
         runs_here = local is not None and any(key[0] == definition.id for key in list(local._running))
         if not runs_here and all(
@@ -429,29 +450,28 @@ def pause(connection: Connection, catalog: Catalog, definition: Definition, loca
 # --- Statuses
 
 
-def task_statuses(catalog: Catalog, definition: Definition, local: LocalWorker | None) -> list[Status]:
+def task_statuses(catalog: Catalog, definition: Job, local: LocalWorker | None) -> list[Status]:
     stored = {index: Status.from_json(fields) for index, fields in catalog.statuses(definition).items()}
     stored.update(local.statuses(definition) if local is not None else {})
     found = [stored.get(index, Status()) for index in range(definition.options.tasks)]
     is_chosen = local is not None and local.has_chosen(definition) and not local._stopping.is_set()
+    absent = _NO_PROGRAM if isinstance(definition, Connector) and definition.connection is None else _NO_WORKER
     for index, task in enumerate(found):
         is_over = task.state == "stopped" or (task.state == "paused" and not definition.paused)
         if is_over or (task.state != "paused" and time.time() - task.updated > STALE_SECONDS):
-            state, reason = ("starting", None) if is_chosen and not definition.paused else ("stopped", _NO_WORKER)
+            state, reason = ("starting", None) if is_chosen and not definition.paused else ("stopped", absent)
             found[index] = dataclasses.replace(task, state=state, reason=reason, worker="")
     return found
 
 
-def status(
-    connection: Connection, catalog: Catalog, definition: Definition, local: LocalWorker | None = None
-) -> Status:
+def status(connection: Connection, catalog: Catalog, definition: Job, local: LocalWorker | None = None) -> Status:
     """The status of a query, summed over its tasks, as of the last catalog read. The lag is current."""
     definition = catalog.current(definition) or definition
     tasks = task_statuses(catalog, definition, local)
     worst = min(tasks, key=lambda task: STATES.index(task.state))
     if definition.paused and worst.state != "paused":
         worst = Status("paused")
-    lag = 0
+    lag = 0 if definition.sources else sum(task.lag for task in tasks)  # only a source itself knows its lag
     offsets = _offsets(tasks)
     for source in definition.sources:
         with contextlib.suppress(UnknownTopicError):  # the reason says so
@@ -459,7 +479,7 @@ def status(
             starts.update(definition.starts.get(source.name, {}))
             lag += sum(max(0, end - offsets.get((source.name, at), starts[at])) for at, end in ends.items())
     watermarks = [task.watermark for task in tasks if task.watermark is not None]
-    summed = ("records_in", "records_out", "late", "bad", "state_size", "steps")
+    summed = ("records_in", "records_out", "late", "bad", "state_size", "steps", "failures")
     totals: dict[str, Any] = {name: sum(getattr(task, name) for task in tasks) for name in summed}
     return Status(
         state=worst.state,
@@ -468,6 +488,9 @@ def status(
         lag=lag,
         watermark=min(watermarks) if len(watermarks) == len(tasks) else None,
         waits_for=next((task.waits_for for task in tasks if task.waits_for), None),
+        progress=tasks[0].progress,
+        warning=next((task.warning for task in tasks if task.warning), None),
+        wal_size=tasks[0].wal_size,
         settled=lag == 0 and all(task.settled for task in tasks),
         updated=min(task.updated for task in tasks),
         **totals,
@@ -567,7 +590,7 @@ def _wait_for(
     # While records keep coming a task may never settle. But the lifts for earlier records come within this time.
     patience = (query.options.idle or 0) / SECOND + 1
     refreshed = monotonic()
-    for _ in _attempts(deadline, on_wait):
+    for _ in attempts(deadline, on_wait):
         is_local = local is not None and len(local.statuses(query)) == query.options.tasks
         if not is_local or monotonic() - refreshed > _PUBLISH_SECONDS:
             catalog.refresh()
@@ -578,11 +601,8 @@ def _wait_for(
                 return
             raise Error(ErrorCode.INVALID_STATE, f"query {query.name} was dropped")
         tasks = task_statuses(catalog, current, local)
-        if current.paused and not on_wait:
-            reason = next(
-                (f": {task.reason}" for task in tasks if task.state == "paused"), f"; run RESUME {query.name}"
-            )
-            raise Error(ErrorCode.INVALID_STATE, f"query {query.name} is paused{reason}")
+        if not on_wait:
+            check_not_paused(current, tasks)
         offsets = _offsets(tasks)
         is_same = all(task.steps and all(task.topics.get(topic) in ids[topic] for topic in ids) for task in tasks)
         is_revised = current.paused or all(task.revision == current.revision for task in tasks)
@@ -600,29 +620,35 @@ def _wait_for(
         now = status(connection, catalog, query, local)
         cause = now.reason or (local and local.error) or f"it is {now.state}, and {now.lag} offsets behind"
         raise TimedOutError(ErrorCode.TIMED_OUT, f"query {query.name} has not caught up: {cause}", retriable=True)
-    _wait_until_stable(connection, query.relation.topic, deadline, on_wait)
+    wait_until_stable(connection, query.relation.topic, deadline, on_wait)
     if any(task.late or task.bad for task in tasks):
         with contextlib.suppress(UnknownTopicError):  # somebody has deleted the dead letters
-            _wait_until_stable(connection, dead_letter_topic(query), deadline, on_wait)
+            wait_until_stable(connection, dead_letter_topic(query), deadline, on_wait)
+
+
+def check_not_paused(job: Job, tasks: list[Status]) -> None:
+    if job.paused:
+        reason = next((f": {task.reason}" for task in tasks if task.state == "paused"), f"; run RESUME {job.name}")
+        raise Error(ErrorCode.INVALID_STATE, f"{job.noun} {job.name} is paused{reason}")
 
 
 def latest_offsets(connection: Connection, topic: str, *, isolation_level: int) -> dict[int, int]:
     return run_blocking(connection._offsets_at(topic, "latest", readCommitted=isolation_level == 1))
 
 
-def _wait_until_stable(
+def wait_until_stable(
     connection: Connection, topic: str, deadline: float, on_wait: Callable[[], None] | None = None
 ) -> None:
     """A commit returns before its markers are written. This waits until readers see all that the topic has now."""
     high_watermarks = latest_offsets(connection, topic, isolation_level=0)
-    for _ in _attempts(deadline, on_wait):
+    for _ in attempts(deadline, on_wait):
         stable = latest_offsets(connection, topic, isolation_level=1)
         if all(stable[at] >= end for at, end in high_watermarks.items()):
             return
     raise TimedOutError(ErrorCode.TIMED_OUT, f"an open transaction hides the end of topic {topic}", retriable=True)
 
 
-def _attempts(deadline: float, on_wait: Callable[[], None] | None = None) -> Iterator[None]:
+def attempts(deadline: float, on_wait: Callable[[], None] | None = None) -> Iterator[None]:
     """Yields at once, and then at growing intervals until the deadline."""
     interval = 0.002
     yield

@@ -1,0 +1,65 @@
+"""Fixtures for the tests of connectors. `make test-connectors` installs PostgreSQL and the libraries, and runs them."""
+
+import itertools
+import os
+
+import ottla
+import pytest
+from harness.postgres import PASSWORD, Postgres
+
+os.environ["PGPASSWORD"] = PASSWORD
+_numbers = itertools.count()
+
+
+@pytest.fixture
+def cluster():
+    with ottla.Cluster(group_initial_rebalance_delay_ms=0, group_min_session_timeout_ms=1000) as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def kafka(cluster):
+    with ottla.connect(cluster.bootstrap_servers) as connection:
+        yield connection
+
+
+@pytest.fixture
+def other(cluster):
+    """A second connection, as that of another process."""
+    with ottla.connect(cluster.bootstrap_servers) as connection:
+        yield connection
+
+
+@pytest.fixture(scope="module")
+def postgres():
+    with Postgres() as server:
+        yield server
+
+
+class Database:
+    """An empty database. Calling it runs statements, and returns the rows of the last one."""
+
+    def __init__(self, server, name):
+        self.server, self.name, self.url = server, name, server.url(name)
+
+    def connect(self, **options):
+        import psycopg
+
+        return psycopg.connect(self.url, **options)
+
+    def __call__(self, sql, parameters=None):
+        with self.connect(autocommit=True) as db:
+            cursor = db.execute(sql, parameters)
+            while cursor.nextset():
+                pass
+            return cursor.fetchall() if cursor.description else None
+
+
+@pytest.fixture
+def db(postgres):
+    name = f"shop{next(_numbers)}"
+    postgres.psql(f"CREATE DATABASE {name}")
+    yield Database(postgres, name)
+    ours = f"FROM pg_replication_slots WHERE database = '{name}'"  # the server has only ten slots
+    postgres.psql(f"ALTER DATABASE {name} ALLOW_CONNECTIONS false")
+    postgres.psql(f"SELECT pg_terminate_backend(active_pid, 5000) {ours}; DROP DATABASE {name} WITH (FORCE)")

@@ -1,0 +1,87 @@
+"""The options of `ottla source` and `ottla sink`. `ottla.connectors.command` does the work."""
+
+from __future__ import annotations
+
+import argparse
+import importlib
+from collections.abc import Sequence
+
+from ottla import _sql
+from ottla._commands import common
+from ottla.connection import Connection
+
+_DESCRIPTIONS = {
+    "source": "Copies tables of PostgreSQL into topics and then follows their changes, or copies files into a topic.",
+    "sink": "Copies a stream, a table or a topic into PostgreSQL, Delta Lake, Iceberg or files.",
+}
+_ON_ERROR = "on_error", "POLICY", "dead_letter or stop, for a bad row (default: stop for a table, else dead_letter)"
+_OPTIONS = {  # those of CREATE CONNECTOR
+    "source": [
+        ("prefix", "TEXT", "begin the name of each table's topic with this"),
+        ("exclude", "COLUMNS", "leave these out, as in 'customers.password, orders.note'"),
+        ("types", "COLUMNS", "give these another type, as in 'orders.valid_to VARCHAR'"),
+        ("rename", "COLUMNS", "give these another name, as in 'orders.from AS origin'"),
+        ("recopy", "WHEN", "auto or manual: whether to copy a table again after DDL that sends no changes"),
+        ("value_format", "FORMAT", "avro or json (default: avro if there is a schema registry)"),
+        ("partitions", "N", "the number of partitions of a new topic"),
+        ("replicas", "N", "the replication factor of a new topic"),
+        _ON_ERROR,
+    ],
+    "sink": [
+        ("table", "NAME", "the table in PostgreSQL (default: the name of the source)"),
+        ("commit", "DURATION", "the time between two commits (default: 1s for PostgreSQL, else 1m)"),
+        ("start", "WHERE", "earliest, latest, -1h or a time (default: earliest)"),
+        ("tasks", "N", "split the partitions among this many threads"),
+        _ON_ERROR,
+    ],
+}
+
+
+def _parse(kind: str, arguments: Sequence[str]) -> argparse.Namespace:
+    parser = argparse.ArgumentParser(
+        prog=f"ottla {kind}",
+        allow_abbrev=False,
+        description=f"{_DESCRIPTIONS[kind]} It runs until Ctrl-C, and the same command continues from there, exactly "
+        "once. It exits with status 1 if an error pauses it. See docs/guides/connectors.md for examples.",
+    )
+    add = parser.add_argument
+    if kind == "source":
+        add("url", metavar="URL", help="postgresql://HOST/DATABASE, or parquet+, csv+ or jsonl+ before a folder")
+        add("tables", metavar="TABLE", nargs="+", help="the tables to copy; for files, the topic to write")
+    else:
+        add("source", metavar="SOURCE", help="the stream, table or topic to copy")
+        add(
+            "url",
+            metavar="URL",
+            help="postgresql://HOST/DATABASE, or delta+, iceberg+, parquet+ or jsonl+ before a folder",
+        )
+    add(
+        "--name", help="the name under which it keeps its position (default: the database, or the topic and the format)"
+    )
+    what = parser.add_mutually_exclusive_group().add_argument
+    what("--once", action="store_true", help="copy what exists now, and exit")
+    what("--drop", action="store_true", help="remove the connector" + " and its replication slot" * (kind == "source"))
+    add("--replace", action="store_true", help="let an existing connector get another URL, and keep its position")
+    for name, metavar, text in _OPTIONS[kind]:
+        add(f"--{name.replace('_', '-')}", metavar=metavar, help=text)
+    return common.parse(parser, arguments)
+
+
+def main(kind: str, arguments: Sequence[str]) -> int:
+    options = _parse(kind, arguments)
+    given = {name: getattr(options, name) for name, *_ in _OPTIONS[kind]}
+    if kind == "source":
+        given = _sql.source_options(options.url, options.tables, given)
+    else:
+        given |= {"source": options.source, "url": options.url}
+
+    def work(connection: Connection) -> int:
+        command, session = importlib.import_module("ottla.connectors.command"), connection._sql_session()
+        if options.drop:
+            print(command.drop(session.context, kind, options.name, given))
+        else:
+            connector = session.connector(kind, options.name, given, replace=options.replace)
+            print(command.run(connector, once=options.once))
+        return 0
+
+    return common.run(options, work, is_service=False)

@@ -1,0 +1,9 @@
+"""Connectors: a source copies a database or files into topics, and a sink copies a topic out, exactly once.
+
+Create them with `Connection.source` and `Connection.sink`, with `ottla source` and `ottla sink`, or in SQL.
+"""
+
+from ottla.connectors.handle import Connector, Status
+from ottla.connectors.target import Step, Target
+
+__all__ = ["Connector", "Status", "Step", "Target"]

@@ -1,0 +1,98 @@
+"""Runs one connector in the foreground, for `ottla source` and `ottla sink`."""
+
+from __future__ import annotations
+
+import sys
+import time
+from collections.abc import Mapping
+from typing import Any
+
+from ottla._common.clock import monotonic
+from ottla._common.error_codes import ErrorCode
+from ottla._display.render import count, printable
+from ottla.connectors import statements
+from ottla.connectors.handle import Connector
+from ottla.errors import Error, SqlError
+from ottla.sql.context import Context
+from ottla.sql.runtime import worker
+from ottla.sql.runtime.task import Status
+
+_LOOK_SECONDS = 0.25
+_PROGRESS_SECONDS = 2  # between two lines about a copy
+_FAILURE_SECONDS = 60  # --once gives up if it cannot run for this long
+
+
+def run(connector: Connector, *, once: bool) -> str:
+    """Runs until it is interrupted, or with `once` returns a summary. Raises if it is paused or replaced."""
+    context, definition = connector._context, connector._definition
+    watcher = _Watcher(connector, gives_up=once)
+    before = watcher.written()
+    _say(f"connector {definition.name} is a {statements.describe(definition)}")
+    try:
+        if once:
+            statements.wait(context, definition, None, watcher.look)
+            return f"Connector {definition.name} has copied {count(watcher.written() - before, 'row')}"
+        while True:
+            time.sleep(_LOOK_SECONDS)
+            try:
+                context.catalog.refresh(age_max=4 * _LOOK_SECONDS)
+            except Error as error:
+                if not error.retriable:  # otherwise the task reports it, and retries
+                    raise
+            watcher.look()
+    finally:
+        if any(table.schema for table in definition.tables) and context.catalog.current(definition):
+            _say(
+                "the replication slot keeps all new WAL until this source runs again. If it will not, remove it: add "
+                "--drop to this command"
+            )
+
+
+def drop(context: Context, kind: str, name: str | None, given: Mapping[str, Any]) -> str:
+    wanted, endpoint, _ = statements.parse(kind, name, given)
+    context.catalog.refresh()
+    found = statements.named(context, wanted.name)
+    if found.kind != kind or found.location not in ("", wanted.location):
+        raise SqlError(
+            f"connector {found.name} is a {statements.describe(found)}; to drop it anyway, use DROP CONNECTOR"
+        )
+    return statements.drop(context, found, endpoint)
+
+
+def _say(text: str) -> None:
+    print("ottla:", printable(text), file=sys.stderr, flush=True)
+
+
+class _Watcher:
+    """Prints the progress of a copy, and raises when the command should end."""
+
+    def __init__(self, connector: Connector, *, gives_up: bool) -> None:
+        self._context, self._definition, self._gives_up = connector._context, connector._definition, gives_up
+        self._said, self._said_at = "", -_PROGRESS_SECONDS * 1.0
+        self._ran_at = monotonic()
+
+    def _tasks(self) -> list[Status]:
+        current = self._context.catalog.current(self._definition) or self._definition
+        return worker.task_statuses(self._context.catalog, current, self._context.local)
+
+    def written(self) -> int:
+        return sum(task.records_out for task in self._tasks())
+
+    def look(self) -> None:
+        context, name, now = self._context, self._definition.name, monotonic()
+        current, tasks = context.catalog.current(self._definition), self._tasks()
+        if current is None or context.local is None or not context.local.has_chosen(current):
+            raise Error(ErrorCode.INVALID_STATE, f"connector {name} was {'replaced' if current else 'dropped'}")
+        if current.paused and any(task.state == "paused" for task in tasks):
+            worker.check_not_paused(current, tasks)
+        failing = next((task for task in tasks if task.state == "recovering"), None)
+        if failing is None:
+            self._ran_at = now
+        elif self._gives_up and now > self._ran_at + _FAILURE_SECONDS:
+            raise Error(ErrorCode.TIMED_OUT, f"connector {name} has failed for {_FAILURE_SECONDS} s: {failing.reason}")
+        text = f"it is paused until RESUME {name}" if current.paused else tasks[0].progress or ""
+        if tasks[0].worker not in ("", context.local.name):
+            text = f"{tasks[0].worker} runs it now, and this process stands by"
+        if text != self._said and (not text or now >= self._said_at + _PROGRESS_SECONDS):
+            _say(text or "it is running")
+            self._said, self._said_at = text, now

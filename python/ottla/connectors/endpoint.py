@@ -1,0 +1,131 @@
+"""The outside end of a connector: its URL, the module that serves it, and the secrets that must not be shown."""
+
+from __future__ import annotations
+
+import dataclasses
+import importlib
+import os
+import re
+import urllib.parse
+from typing import Any, NamedTuple
+
+from ottla.sql.runtime.pipeline import Paused
+
+
+class Driver(NamedTuple):
+    """The code for one kind of source or target. docs/internals/connectors.md says what its module defines."""
+
+    module: str
+    extra: str  # of the package; it installs the libraries that the module imports
+
+
+_FILE_SOURCE, _FILE_TARGET = Driver("files.source", "files"), Driver("files.target", "files")
+DRIVERS = {
+    "source": {
+        "postgresql": Driver("postgres.source", "postgres"),
+        **dict.fromkeys(("parquet", "csv", "jsonl"), _FILE_SOURCE),
+    },
+    "sink": {
+        "postgresql": Driver("postgres.target", "postgres"),
+        "delta": Driver("delta", "delta"),
+        "iceberg": Driver("iceberg", "iceberg"),
+        **dict.fromkeys(("parquet", "jsonl"), _FILE_TARGET),
+    },
+}
+_FUNCTION = "function"
+_SECRET_NAME = re.compile("(?i)pass|secret|token|credential|key|sig|sas")  # of a parameter in a URL
+_USER = re.compile(r"^[\w+.-]+://([^:/@]*)(?::(.*))?@(?=[^@]*$)", re.DOTALL)
+
+
+class Unavailable(Exception):
+    """The connector cannot work now, but may later. Its task retries, and its status shows the message."""
+
+
+@dataclasses.dataclass(frozen=True)
+class Endpoint:
+    """Where a source reads or a sink writes. It comes from this process, and never from the catalog.
+
+    system     "postgresql", "delta", "parquet" and so on, or "function"
+    url        what the system's library opens: a URL without the `delta+`, or an absolute path
+    function   the function or the `Target` object, if the program has given one
+    """
+
+    system: str
+    url: str = dataclasses.field(default="", repr=False)
+    function: Any = None
+    secrets: tuple[str, ...] = dataclasses.field(default=(), repr=False)
+
+    @staticmethod
+    def of(kind: str, given: Any) -> Endpoint:
+        """Raises ValueError if no source or sink of this `kind` has such a URL."""
+        if kind == "sink" and (callable(given) or hasattr(given, "commit")):
+            return Endpoint(_FUNCTION, function=given)
+        if not isinstance(given, str):
+            raise TypeError(f"expects a URL{' or a function' * (kind == 'sink')}, not {type(given).__name__}")
+        system, plus, url = given.partition("+")
+        if re.match("postgres(ql)?://", given):
+            system, url = "postgresql", f"postgresql://{given.partition('://')[2]}"
+        elif not plus or not url or system == "postgresql" or system not in DRIVERS[kind]:
+            *others, last = (f"{name}+" for name in DRIVERS[kind] if name != "postgresql")
+            raise ValueError(
+                f"the URL of a {kind} begins with postgresql://, or with {', '.join(others)} or {last} before a folder "
+                f"or a bucket, as in {last}s3://lake/orders. For other systems, use Kafka Connect"
+            )
+        elif "://" not in (url := url.removeprefix("file://")):
+            path, mark, query = url.partition("?")
+            url = os.path.abspath(os.path.expanduser(path)) + mark + query
+        return Endpoint(system, url, secrets=_secrets(url))
+
+    def below(self, path: str) -> Endpoint:
+        """The endpoint of a folder inside this one."""
+        if not all(re.fullmatch(r"[\w=-][\w.=-]*", part) for part in path.split("/")):
+            raise Paused(
+                f"the path {path!r} must stay inside its connection: use letters, digits, - _ = . and /, not .."
+            )
+        folder, mark, query = self.url.partition("?")
+        return dataclasses.replace(self, url=f"{folder.rstrip('/')}/{path}{mark}{query}")
+
+    @property
+    def location(self) -> str:
+        """The URL without its password and its parameters. Statuses show it, and it identifies the endpoint."""
+        if self.function is not None:
+            return _FUNCTION
+        url, user = self.url, _USER.match(self.url.partition("?")[0])
+        if user and user[2] is not None:
+            url = url[: user.end(1)] + url[user.end(2) :]
+        place, _, query = url.partition("?")
+        place = place if place.endswith("://") else place.rstrip("/")
+        if self.system != "postgresql":
+            return f"{self.system}+{place}"
+        named = [part for part in query.split("&") if re.match("(host|hostaddr|port|dbname|service)=", part)]
+        return place + "?" * bool(named) + "&".join(named)
+
+    def driver(self, kind: str) -> Any:
+        """Imports its module. The ImportError for a missing library names the extra."""
+        driver = Driver(_FUNCTION, "sql") if self.function is not None else DRIVERS[kind][self.system]
+        try:
+            return importlib.import_module(f"ottla.connectors.{driver.module}")
+        except ImportError as error:
+            raise ImportError(
+                f"a {self.system} {kind} needs {error.name or error}: pip install 'ottla[{driver.extra}]'",
+                name=error.name,
+            ) from None
+
+    def scrub(self, text: str) -> str:
+        """The text without any secret of this endpoint or of the environment. Libraries quote URLs in their errors."""
+        ambient = [value for name, value in os.environ.items() if _SECRET_NAME.search(name) and len(value) >= 8]
+        for secret in sorted({*self.secrets, *ambient} - {""}, key=len, reverse=True):
+            text = text.replace(secret, "***")
+        return text
+
+
+def _secrets(url: str) -> tuple[str, ...]:
+    place, _, query = url.partition("?")
+    if _USER.match(url) and not _USER.match(place) and not re.fullmatch(r"[^@]*/[^@]*", place.partition("://")[2]):
+        raise ValueError("the password in the URL has a ?; write it as %3F, or use PGPASSWORD")
+    user = _USER.match(place)
+    if user and re.search("[/@]", user[2] or ""):  # libraries would take a part of it for the host, and quote that
+        raise ValueError("the password in the URL has a / or an @; write them as %2F and %40, or use PGPASSWORD")
+    found = [user[2] or ""] if user else []
+    found += [value for name, _, value in (it.partition("=") for it in query.split("&")) if _SECRET_NAME.search(name)]
+    return (*found, *map(urllib.parse.unquote, found))

@@ -1,0 +1,153 @@
+"""The handle of a connector, its status, and the tables of SHOW CONNECTORS and DESCRIBE CONNECTOR."""
+
+from __future__ import annotations
+
+import dataclasses
+
+from ottla._common.error_codes import ErrorCode
+from ottla._display.render import Displayable, Grid, Page
+from ottla.connectors import statements
+from ottla.errors import Error
+from ottla.sql.context import Context, dead_letters_text
+from ottla.sql.pull import warn
+from ottla.sql.rows import Rows
+from ottla.sql.runtime import catalog
+
+_SLOT_WARNING = "while it does not run, its replication slot makes the database keep all new WAL"
+
+
+@dataclasses.dataclass(frozen=True)
+class Status(Displayable):
+    """The state and progress of a connector.
+
+    state         "starting", "running", "recovering", "paused", or "stopped" if no process runs it
+    reason        why it is not running, or None
+    worker        the host and the process that run it
+    lag           what it has not copied yet: a sink's offsets, a database's bytes of WAL, or the number of files
+    progress      how far a source's copy has come, or None
+    wal_size      the bytes of WAL that a source's replication slot held at its last report, or None
+    records_in    the number of records or rows that it has read
+    records_out   the number that it has written
+    bad           the number that it has sent to the NAME_dead_letters topic
+    warning       something that needs attention although it is no error, or None
+    """
+
+    state: str
+    reason: str | None
+    worker: str
+    lag: int
+    progress: str | None
+    wal_size: int | None
+    records_in: int
+    records_out: int
+    bad: int
+    warning: str | None
+
+    def _page(self) -> Page:
+        rows = [[name, str(value)] for name, value in vars(self).items() if value not in (None, "")]
+        return Page(self._summary(), [Grid(["status", "value"], rows)])
+
+    def _summary(self) -> str:
+        return "; ".join(filter(None, [f"{self.state}, lag {self.lag}", self.progress, self.reason, self.warning]))
+
+
+def status_of(context: Context, connector: catalog.Connector) -> Status:
+    """Returns the status as of the last time that the catalog was read."""
+    found = context.status(connector)
+    holds_wal = found.wal_size is not None and found.state in ("paused", "stopped", "recovering")
+    warnings = [_SLOT_WARNING * holds_wal, dead_letters_text(connector, 0, found.bad), found.warning]
+    known = {**vars(found), "warning": "; ".join(filter(None, warnings)) or None}
+    return Status(**{field.name: known[field.name] for field in dataclasses.fields(Status)})
+
+
+def show(context: Context) -> Rows:
+    rows = [
+        (it.name, statements.describe(it), *vars(status_of(context, it)).values())
+        for it in context.catalog.connectors()
+    ]
+    fields = [field.name + " BIGINT" * str(field.type).startswith("int") for field in dataclasses.fields(Status)]
+    return context.store.report(f"Connectors: {len(rows)}", ", ".join(["name", "definition", *fields]), rows)
+
+
+def describe(context: Context, connector: catalog.Connector) -> Rows:
+    given = {name: it for name, it in vars(connector.options).items() if it != getattr(type(connector.options), name)}
+    if connector.options.table:
+        given["table"] = ".".join(connector.options.table)
+    if connector.options.commit is not None:
+        given["commit"] = f"{connector.options.commit // 1000}ms"
+    for table in connector.tables:
+        parts = [f"without {name}" for name in table.exclude] + [f"{name} {type}" for name, type in table.types]
+        parts += [f"{name} AS {new}" for name, new in table.rename.items()]
+        given[f"topic {table.topic}"] = ", ".join([f"{table.schema}.{table.name}" if table.schema else "files", *parts])
+    fields = {**vars(status_of(context, connector)), **given}
+    rows = [(name, str(value)) for name, value in fields.items() if value not in (None, "")]
+    return context.store.report(f"Connector {connector.name}: {statements.describe(connector)}", "name, value", rows)
+
+
+class Connector(Displayable):
+    """A source or a sink, returned by `Connection.source`, `Connection.sink` and CREATE CONNECTOR.
+
+    Provisional: this API may change in a minor release.
+
+    name   its name
+
+    >>> _ = kafka.sql("CREATE STREAM orders (id BIGINT); INSERT INTO orders VALUES (1), (2)")
+    >>> seen = []
+    >>> copy = kafka.sink("orders", seen.extend, name="copy")
+    >>> copy.wait()
+    >>> seen, copy.status().records_out
+    ([Row(id=1), Row(id=2)], 2)
+    """
+
+    def __init__(self, context: Context, definition: catalog.Connector) -> None:
+        self._context = context
+        self._definition = definition
+        self.name = definition.name
+
+    def _current(self) -> catalog.Connector:
+        self._context.catalog.refresh()
+        current = self._context.catalog.current(self._definition)
+        if current is None:
+            raise Error(ErrorCode.INVALID_STATE, f"connector {self.name} was dropped")
+        return current
+
+    def wait(self, timeout: float | None = 60) -> None:
+        """Waits until it has copied everything that exists now. It ends its step early for that.
+
+        A sink also waits for the queries that lead to it, but not for a source. Raises a TimedOutError on timeout, or
+        an Error if the connector is paused. New dead letters cause a RuntimeWarning.
+        """
+        statements.wait(self._context, self._definition, timeout)
+
+    def status(self) -> Status:
+        """Returns its state, lag and counters, wherever it runs."""
+        self._context.flush()
+        return status_of(self._context, self._current())
+
+    def pause(self) -> None:
+        """Pauses the connector and keeps its position, like PAUSE."""
+        self._context.pause(self._current())
+        if self.status().wal_size is not None:
+            warn(f"connector {self.name}: {_SLOT_WARNING}")
+
+    def resume(self) -> None:
+        """Resumes the connector, like RESUME."""
+        self._context.resume(self._current())
+
+    def recopy(self, table: str | None = None, *, delete_topic: bool = False) -> None:
+        """Makes a Postgres source copy this table or all tables again, like RECOPY. It also resumes the source.
+
+        delete_topic   if True, it first deletes the topic with its schemas, so that types and keys can change
+        """
+        statements.recopy(self._context, self._current(), table, deletes_topic=delete_topic)
+
+    def drop(self) -> str:
+        """Removes the connector, like DROP CONNECTOR, and returns its message. Its topics and its target stay."""
+        return statements.drop(self._context, self._current())
+
+    def _page(self) -> Page:
+        current = self._current()
+        return Page(f"Connector {self.name}, a {statements.describe(current)}: {self.status()._summary()}", [])
+
+    def __repr__(self) -> str:
+        return f"<Connector {self.name}>"

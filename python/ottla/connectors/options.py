@@ -1,0 +1,187 @@
+"""From the options of a statement, a command or a call to the definition of a connector. All three share one table."""
+
+from __future__ import annotations
+
+import dataclasses
+import os
+import re
+import urllib.parse
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any
+
+from ottla.connectors.endpoint import Endpoint
+from ottla.errors import SqlError
+from ottla.sql.dialects import options, parser
+from ottla.sql.dialects.tokens import Reader
+from ottla.sql.model import Column, ConnectorOptions, SourceTable
+from ottla.sql.runtime.catalog import TASKS_MAX, TOPIC, Connector
+
+_Path = tuple[str, ...]  # schema, table and column, as far as they are given
+
+
+def _paths(text: str) -> Iterator[tuple[_Path, Reader]]:
+    """For each item of a list: its dotted name, and the rest. As in Postgres, only quotes keep capitals."""
+    for item in Reader.of(text).items():
+        path: list[str] = []
+        while not path or item.take("."):
+            if not item.next.name:
+                raise item.unexpected("a name")
+            token = item.pop()
+            path.append(token.name if token.kind == "quoted" else token.name.lower())
+        yield tuple(path), item
+
+
+def _list(read: Callable[[Reader], Any], example: str) -> Callable[[str], dict[_Path, Any]]:
+    def convert(text: str) -> dict[_Path, Any]:
+        found = {}
+        try:
+            for path, rest in _paths(text):
+                found[path] = read(rest)
+                rest.end()
+        except SqlError as error:
+            raise ValueError(f"a list such as '{example}', but {error.reason}") from None
+        return found
+
+    return convert
+
+
+def _new_name(reader: Reader) -> str:
+    reader.expect("AS")
+    return reader.name()
+
+
+def _table(text: str) -> _Path:
+    path, *more = _list(lambda rest: None, "sales.orders")(text)
+    if more or len(path) > 2:
+        raise ValueError("one table, such as 'orders' or 'sales.orders'")
+    return ("public", *path)[-2:]
+
+
+_COMMON: dict[str, Callable[[str], Any]] = {
+    "url": str,
+    "connection": str,
+    "path": str,
+    "on_error": options.OPTIONS["on_error"].convert,
+}
+_OPTIONS: dict[str, dict[str, Callable[[str], Any]]] = {
+    "source": {
+        **_COMMON,
+        "tables": _list(lambda rest: None, "orders, sales.customers"),
+        "kafka_topic": str,
+        "prefix": str,
+        "exclude": _list(lambda rest: None, "customers.password, orders.note"),
+        "types": _list(parser.column_type, "orders.valid_to VARCHAR"),
+        "rename": _list(_new_name, 'orders."unit price" AS unit_price'),
+        "recopy": options.one_of("auto", "manual"),
+        "value_format": options.one_of("avro", "json"),
+        **{name: options.OPTIONS[name].convert for name in ("partitions", "replicas")},
+    },
+    "sink": {
+        **_COMMON,
+        "source": str,
+        "table": _table,
+        "commit": options.duration,
+        **{name: options.OPTIONS[name].convert for name in ("start", "tasks")},
+    },
+}
+_ONLY_FOR_DATABASES = ("tables", "table", "prefix", "recopy")
+_ONLY_FOR_FOLDERS = ("kafka_topic", "path")
+
+
+def convert(kind: str, given: Mapping[str, Any]) -> dict[str, Any]:
+    """Converts each option from its text. A list stands for its items with commas between them."""
+    converted = {}
+    for name, value in given.items():
+        if name == "connector.class":
+            raise SqlError(
+                "connector.class names a plugin of Kafka Connect, which you can run beside Ottla. Ottla's own "
+                "connectors take a url or a connection; see docs/guides/connectors.md"
+            )
+        if name not in _OPTIONS[kind]:
+            raise SqlError(f"a {kind} has no option {name}{options.suggest(name, _OPTIONS[kind])}")
+        if name == "url" or value is None:
+            converted[name] = value
+            continue
+        try:
+            converted[name] = _OPTIONS[kind][name](", ".join(value) if isinstance(value, (list, tuple)) else str(value))
+        except ValueError as error:
+            raise SqlError(f"{name} must be {error}") from None
+    return {name: value for name, value in converted.items() if value is not None}
+
+
+def define(kind: Any, name: str | None, given: Mapping[str, Any], endpoint: Endpoint | None) -> Connector:
+    """The definition for converted options. A sink still lacks its stream or table."""
+    if ("connection" in given) == (endpoint is not None):
+        raise SqlError(f"a {kind} needs either a url, to run in this program, or a connection of the workers")
+    if endpoint is not None:
+        wrong = _ONLY_FOR_FOLDERS if endpoint.system == "postgresql" else _ONLY_FOR_DATABASES
+        if unused := [option for option in (*wrong, "path") if option in given]:
+            raise SqlError(f"the option {unused[0]} has no meaning for {endpoint.location}")
+    if given.get("tasks", 1) > TASKS_MAX:
+        raise SqlError(f"a sink can have at most {TASKS_MAX} tasks")
+    if kind == "sink" and "source" not in given:
+        raise SqlError("a sink needs the stream, table or topic to copy, as in source = 'orders'")
+    own = {field.name: given[field.name] for field in dataclasses.fields(ConnectorOptions) if field.name in given}
+    tables = _tables(given) if kind == "source" else ()
+    if name is None:
+        assert endpoint is not None
+        name = _default_name(given.get("source") or tables[0].topic, kind, endpoint)
+    if not re.fullmatch(r"[A-Za-z0-9._-]{1,150}", name):
+        raise SqlError(
+            f"the name of a connector has up to 150 letters, digits, dots, - and _, so it cannot be {name!r}"
+        )
+    location = "" if endpoint is None else endpoint.location
+    return Connector(name, kind, given.get("connection"), location, tables, options=ConnectorOptions(**own))
+
+
+def _default_name(topic: str, kind: str, endpoint: Endpoint) -> str:
+    if (function := endpoint.function) is not None:  # two functions must not share a position
+        if not (name := getattr(function, "__name__", type(function).__name__)).isidentifier() or name == "partial":
+            raise SqlError("a sink remembers its position by its name, and this function has none; pass name=")
+        name = f"{topic}_{name}"
+    elif (kind, endpoint.system) == ("source", "postgresql"):
+        database = re.search(r"(?:://[^/?]*/|[?&]dbname=)([^?&]+)", endpoint.location)
+        name = urllib.parse.unquote(database[1]) if database else os.environ.get("PGDATABASE", "postgres")
+    else:
+        name = f"{topic}_{endpoint.system}" + "_source" * (kind == "source")
+    return re.sub(r"[^A-Za-z0-9_]", "_", name)
+
+
+def _tables(given: Mapping[str, Any]) -> tuple[SourceTable, ...]:
+    if ("tables" in given) == ("kafka_topic" in given):
+        raise SqlError("a source needs either the tables of a database, or one kafka_topic for its files")
+    topics = {("", given["kafka_topic"]): given["kafka_topic"]} if "kafka_topic" in given else {}
+    for path in given.get("tables", ()):
+        if len(path) > 2:
+            raise SqlError(f"{'.'.join(path)} is not the name of a table; write it as orders or as sales.orders")
+        schema, name = ("public", *path)[-2:]
+        topics[schema, name] = given.get("prefix", "") + re.sub(
+            r"[^A-Za-z0-9_-]", "_", name if schema == "public" else f"{schema}_{name}"
+        )
+    seen: dict[str, tuple[str, str]] = {}
+    for table, topic in topics.items():
+        if not re.fullmatch(r"[A-Za-z0-9._-]{1,249}", topic) or topic.startswith((TOPIC, "__")):
+            raise SqlError(f"{topic!r} cannot be the name of a source's topic")
+        if (other := seen.setdefault(topic.lower(), table)) != table:
+            raise SqlError(f"tables {'.'.join(other)} and {'.'.join(table)} would share topic {topic}; use two sources")
+
+    def columns(option: str, table: tuple[str, str]) -> dict[str, Any]:
+        return {path[-1]: it for path, it in given.get(option, {}).items() if table_of(option, path) == table}
+
+    def table_of(option: str, path: _Path) -> tuple[str, ...]:
+        """A column needs no table if there is only one."""
+        table = next(iter(topics)) if len(path) == len(topics) == 1 else ("public", *path[:-1])[-2:]
+        if table not in topics or len(path) > 3:
+            raise SqlError(f"{option} names {'.'.join(path)}, which is not a column of the source's tables")
+        return table
+
+    return tuple(
+        SourceTable(
+            *table,
+            topic,
+            exclude=tuple(columns("exclude", table)),
+            types=tuple(Column(*item) for item in columns("types", table).items()),
+            rename=columns("rename", table),
+        )
+        for table, topic in topics.items()
+    )

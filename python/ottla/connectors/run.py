@@ -1,0 +1,103 @@
+"""What a source or a sink gets from its task: its position, transactions that move it, and its status."""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import logging
+import pathlib
+import time
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from ottla._client.transactions import Transaction
+from ottla._common.sync import run_blocking
+from ottla.connectors.endpoint import Endpoint
+from ottla.sql.runtime.catalog import Catalog, Connector
+from ottla.sql.runtime.feed import Link
+from ottla.sql.runtime.snapshot import Entry, StateLog
+from ottla.sql.runtime.task import create_dead_letter_topic, dead_letter_topic
+
+_CUT_SIZE = 1 << 20  # older positions are deleted when they have this many bytes
+_COUNTERS = ("records_in", "records_out", "bad")
+
+_log = logging.getLogger("ottla.sql")
+
+
+class Run:
+    """One run of a task, from its takeover until it fails or is stopped. The former owner is fenced by now.
+
+    Its owner loops until something raises. `link.check()` and `sleep` raise when the task is being stopped.
+
+    directory   for temporary files
+    position    the last committed one, as JSON values. A new source has None
+    totals      the counters records_in, records_out and bad. `commit` stores them
+    """
+
+    def __init__(
+        self,
+        link: Link,
+        catalog: Catalog,
+        log: StateLog,
+        connector: Connector,
+        index: int,
+        endpoint: Endpoint,
+        directory: pathlib.Path,
+        on_report: Callable[..., None],
+    ) -> None:
+        self.link, self.catalog, self.connector, self.index = link, catalog, connector, index
+        self.endpoint, self.directory = endpoint, directory
+        self._log, self._on_report = log, on_report
+        last = log.read(directory)[0].entry
+        self.position: Any = last.state
+        self.totals = collections.Counter(last.totals)
+        self._last = last
+        self._uncut_size = _CUT_SIZE
+        self._answered = 0
+        self._warning: str | None = None
+        self._has_dead_letter_topic = False
+
+    @contextlib.contextmanager
+    def commit(self, position: Any) -> Iterator[Transaction]:
+        """A transaction that also stores this position. If it raises, its outcome is unknown, and the run must end."""
+        with self._log.producer.transaction() as out:
+            yield out
+            entry = Entry(self._last.number + 1, {}, totals=dict(self.totals), state=position)
+            sent = self._log.write_position(out, entry)
+        self.position, self._last = position, entry
+        self._uncut_size += len(entry.to_json())
+        if self._uncut_size >= _CUT_SIZE:
+            self._log.cut(sent.result().offset)
+            self._uncut_size = 0
+
+    def send_dead_letters(self, out: Transaction, records: Any) -> None:
+        if not self._has_dead_letter_topic:
+            create_dead_letter_topic(self.link, self.connector)
+            self._has_dead_letter_topic = True
+        out.send_arrow(dead_letter_topic(self.connector), records)
+
+    def report(self, **fields: Any) -> None:
+        """Says that the task is running, and sets these fields of its `Status`. The others keep their values."""
+        if warning := fields.get("warning"):
+            fields["warning"] = warning = self.endpoint.scrub(warning)
+            if warning != self._warning:
+                _log.warning("connector %s: %s", self.connector.name, warning)
+            self._warning = warning
+        counters = {name: self._last.totals.get(name, 0) for name in _COUNTERS}
+        own = {"state": "running", "reason": None, "steps": self._last.number, "revision": self.connector.revision}
+        self._on_report(**{**own, **counters, "reported": time.time(), **fields})
+
+    def request(self) -> int | None:
+        """The number of a `wait` that is not answered yet. It costs no request.
+
+        The task then notes how far its input goes now, commits all that without delay, and calls `answer`.
+        """
+        newest = self.catalog.newest_wait(self.connector)
+        return newest if newest > self._answered else None
+
+    def answer(self, request: int) -> None:
+        self._answered = request
+        self.report(answered=request)
+
+    def sleep(self, seconds: float) -> None:
+        run_blocking(self.link._sleep(seconds))

@@ -1,0 +1,312 @@
+"""Creates, replaces, recopies, drops and waits for connectors. SQL, Python and the commands all come here."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import functools
+import logging
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any
+
+from ottla._common.clock import monotonic
+from ottla._common.error_codes import ErrorCode
+from ottla.connectors import options, postgres, sink
+from ottla.connectors.endpoint import Endpoint
+from ottla.connectors.task import ConnectorTask, explained
+from ottla.errors import Error, SqlError, TimedOutError
+from ottla.sql.context import Context
+from ottla.sql.database import quote_if_needed
+from ottla.sql.dialects.options import suggest
+from ottla.sql.model import Relation
+from ottla.sql.pull import warn
+from ottla.sql.runtime import snapshot, worker
+from ottla.sql.runtime.catalog import Connector
+from ottla.sql.runtime.feed import start_offsets
+from ottla.sql.runtime.task import dead_letter_topic
+from ottla.sql.serialization import formats
+from ottla.sql.serialization.discovery import latest_schema
+
+_REFRESH_SECONDS = 0.1  # between two reads of the catalog in `wait`
+
+_log = logging.getLogger("ottla.sql")
+
+
+def named(context: Context, name: str) -> Connector:
+    if (found := context.catalog.connector(name)) is None:
+        known = [connector.name for connector in context.catalog.connectors()]
+        raise SqlError(f"there is no connector {name}{suggest(name, known) if known else ''}")
+    return found
+
+
+def parse(kind: str, name: str | None, given: Mapping[str, Any]) -> tuple[Connector, Endpoint | None, str | None]:
+    """Returns the definition, the endpoint of its URL, and the name of what a sink reads. It sends no request."""
+    given = options.convert(kind, given)
+    try:
+        endpoint = Endpoint.of(kind, given["url"]) if "url" in given else None
+    except ValueError as error:
+        raise SqlError(str(error)) from None
+    return options.define(kind, name, given, endpoint), endpoint, given.get("source")
+
+
+def create(
+    context: Context,
+    kind: str,
+    name: str | None,
+    given: Mapping[str, Any],
+    lookup: Callable[[str], Relation | None],
+    *,
+    if_exists: str,
+    run: bool,
+) -> Connector:
+    """Stores a connector, and with `run` starts it here if it has a URL or a function.
+
+    if_exists   "refuse", "keep", "replace", or "continue", which replaces it only if that loses nothing
+    """
+    new, endpoint, source = parse(kind, name, given)
+    old = context.catalog.connector(new.name)
+    if old is not None and if_exists == "refuse":
+        raise SqlError(f"connector {old.name} already exists; use CREATE OR REPLACE, or DROP it first")
+    if old is None:
+        new = new if source is None else _with_source(context, new, lookup(source), source)
+        _store(context, new, endpoint)
+    elif if_exists == "keep" and not _means_the_same(old, new, source):
+        warn(f"connector {old.name} exists with a different definition, so this program does not run it")
+        return old
+    else:
+        new = _revise(context, old, _continuing(old, new, source, may_differ=if_exists == "replace"), endpoint)
+    if endpoint is not None:
+        context.endpoints[new.id] = new, endpoint
+        if run:
+            make_task = functools.partial(ConnectorTask, resolve=lambda _: endpoint)
+            context.local_worker().start(new, make_task=make_task)
+    return new
+
+
+def _with_source(context: Context, new: Connector, relation: Relation | None, name: str) -> Connector:
+    if relation is None:
+        raise SqlError(f"there is no stream, table or topic {name}")
+    formats.check(relation, writes=False)
+    if relation.kind == "table" and not relation.key:
+        raise SqlError(
+            f"table {name} has no key columns, so a sink could not tell which row a record replaces or deletes; "
+            f"declare them, as in CREATE TABLE {quote_if_needed(name)} (id BIGINT PRIMARY KEY, ...)"
+        )
+    if relation.topic == dead_letter_topic(new):
+        raise SqlError(f"connector {new.name} cannot read its own dead letters")
+    starts = start_offsets(context.link, relation.topic, new.options.start)
+    if new.options.tasks > len(starts):
+        raise SqlError(f"tasks = {new.options.tasks} needs as many partitions, but {name} has {len(starts)}")
+    return dataclasses.replace(new, sources=(relation,), starts={relation.name: starts})
+
+
+def _continuing(old: Connector, new: Connector, source: str | None, *, may_differ: bool) -> Connector:
+    """The new definition with the identity and the position of the old one."""
+    instead = f"choose another name, or first run DROP CONNECTOR {quote_if_needed(old.name)}"
+    if old.kind != new.kind or any(it.name.lower() != (source or "").lower() for it in old.sources):
+        raise SqlError(f"connector {old.name} is a {describe(old)}; {instead}")
+    for option in ("tasks", "start"):
+        if (before := getattr(old.options, option)) != getattr(new.options, option):
+            raise SqlError(f"connector {old.name} has {option} = {before}, and that cannot change; {instead}")
+    recopies = {(table.schema, table.name): table.recopies for table in old.tables}
+    lost = recopies.keys() - {(table.schema, table.name) for table in new.tables}
+    is_elsewhere = (old.connection, old.location, old.options.table) != (None, new.location, new.options.table)
+    if not may_differ and (lost or (is_elsewhere and new.connection is None)):
+        raise SqlError(
+            f"connector {old.name} is a {describe(old)}; choose another name, or replace it and keep its position: "
+            "--replace, replace=True or CREATE OR REPLACE"
+        )
+    tables = tuple(dataclasses.replace(it, recopies=recopies.get((it.schema, it.name), 0)) for it in new.tables)
+    kept = {name: getattr(old, name) for name in ("name", "id", "revision", "paused", "sources", "starts")}
+    return dataclasses.replace(new, tables=tables, **kept)
+
+
+def _means_the_same(old: Connector, new: Connector, source: str | None) -> bool:
+    with contextlib.suppress(SqlError):
+        return _continuing(old, new, source, may_differ=True) == old
+    return False
+
+
+def describe(connector: Connector) -> str:
+    place = connector.location or f"connection {connector.connection}"
+    if connector.kind == "source":
+        return f"source from {place} into {', '.join(table.topic for table in connector.tables)}"
+    table = f", table {'.'.join(connector.options.table)}" * bool(connector.options.table)
+    return f"sink from {', '.join(source.name for source in connector.sources)} into {place}{table}"
+
+
+@contextlib.contextmanager
+def _driver(connector: Connector, endpoint: Endpoint) -> Iterator[Any]:
+    """Gives the driver, and turns its errors into a SqlError without secrets."""
+    driver = endpoint.driver(connector.kind)
+    try:
+        yield driver
+    except Error:
+        raise
+    except Exception as error:
+        raise SqlError(str(explained(error, endpoint, driver))) from None
+
+
+def _check(context: Context, new: Connector, endpoint: Endpoint | None) -> None:
+    """Refuses a connector that could not work, before anything has changed."""
+    if endpoint is None:
+        return
+    with _driver(new, endpoint) as driver:
+        if new.kind == "sink":
+            return sink.check(context.link, new, endpoint, driver)
+        for warning in driver.check(context.link, context.catalog, new, endpoint):
+            warn(f"connector {new.name}: {endpoint.scrub(warning)}")
+
+
+def _change(context: Context, old: Connector | None, new: Connector | None) -> None:
+    """Changes the catalog, unless another statement has changed this connector, or has taken its name or topics."""
+    catalog, name = context.catalog, (new or old).name  # type: ignore[union-attr]
+
+    def decide() -> Connector | None:
+        found = catalog.connector(name)
+        if not any(found is it or (found and found.is_exactly(it)) for it in (old, new)):
+            raise SqlError(f"another statement changed connector {name} concurrently")
+        if new is not None:
+            _check_conflicts(context, new)
+        return new
+
+    catalog.change_connector(name, decide)
+
+
+def _check_conflicts(context: Context, new: Connector) -> None:
+    if (query := context.catalog.get(new.name)) is not None and query.is_query:
+        raise SqlError(f"a query is named {new.name}; choose another name for the connector")
+    for table in new.tables:
+        for other in context.catalog.writers_of_topic(table.topic):
+            if other.id != new.id:
+                raise SqlError(f"{other.noun} {other.name} already writes topic {table.topic}; set a prefix")
+
+
+def _store(context: Context, new: Connector, endpoint: Endpoint | None) -> None:
+    link = context.link
+    _check_conflicts(context, new)
+    _check(context, new, endpoint)
+    positions = [sink.first_position(link, new, index) if new.sources else None for index in range(new.options.tasks)]
+    try:
+        snapshot.create(link, new, [snapshot.Entry(0, {}, state=position) for position in positions])
+        _change(context, None, new)
+    except BaseException:
+        catalog = context.catalog
+        catalog.change_connector(new.name, lambda: catalog.connector(new.name))  # ends a commit of unknown outcome
+        if catalog.current(new) is None:
+            worker.forget(link, new, keeps_group=True)
+        raise
+
+
+def _revise(context: Context, old: Connector, new: Connector, endpoint: Endpoint | None) -> Connector:
+    """Running a connector again also resumes it, if an error has paused it."""
+    tasks = worker.task_statuses(context.catalog, old, context.local)
+    paused = old.paused and not any(task.state == "paused" for task in tasks)
+    if new == old:
+        if paused != old.paused:
+            context.resume(old)
+        return dataclasses.replace(old, paused=paused)
+    new = dataclasses.replace(new, revision=old.revision + 1, paused=paused)
+    if new.kind == "source":  # a sink's target may have files by now, and its task checks it
+        _check(context, new, endpoint)
+    _change(context, old, new)
+    worker.fence(context.link, old)
+    return new
+
+
+def recopy(context: Context, old: Connector, table: str | None, *, deletes_topic: bool) -> Connector:
+    if not any(it.schema for it in old.tables):
+        raise SqlError(f"connector {old.name} is a {describe(old)}; only the source of a database can recopy")
+    chosen = [it for it in old.tables if table in (None, it.name, f"{it.schema}.{it.name}", it.topic)]
+    if not chosen:
+        raise SqlError(
+            f"connector {old.name} has no table {table}{suggest(table or '', (it.name for it in old.tables))}"
+        )
+    if deletes_topic:
+        _delete_topics(context, old, [it.topic for it in chosen])
+    tables = tuple(dataclasses.replace(it, recopies=it.recopies + (it in chosen)) for it in old.tables)
+    new = dataclasses.replace(old, tables=tables, revision=old.revision + 1, paused=False)
+    _change(context, old, new)
+    worker.fence(context.link, old)
+    return new
+
+
+def _delete_topics(context: Context, source: Connector, topics: list[str]) -> None:
+    """Deletes them with their declarations and their subjects."""
+    catalog, link = context.catalog, context.link
+    if users := [job for job in catalog.jobs() if any(it.topic in topics for it in job.sources)]:
+        names = " and ".join(f"{job.noun} {job.name}" for job in users)
+        raise SqlError(f"the topic cannot be deleted while it is in use; first drop {names}")
+    context.pause(source)
+    for topic in topics:
+        link.delete_topic(topic, missing_ok=True)
+        if latest_schema(link, f"{topic}-value") is not None:
+            link.subject(f"{topic}-value").delete()
+        for definition in catalog.definitions():
+            if definition.relation.topic == topic:
+                catalog.change(definition.name, lambda: None)
+
+
+def drop(context: Context, old: Connector, endpoint: Endpoint | None = None) -> str:
+    """Its topics and its target stay. Returns a message, which says what is left to do if the URL is not known here."""
+    known, own = context.endpoints.get(old.id, (None, None))
+    endpoint = endpoint or (own if known is not None and known.location == old.location else None)
+    context.pause(old)
+    if old.kind == "source" and endpoint is not None:  # first, so that the statement can be repeated if this fails
+        with _driver(old, endpoint) as driver:
+            driver.drop(old, endpoint)
+    _change(context, old, None)
+    worker.forget(context.link, old)
+    context.endpoints.pop(old.id, None)
+    if endpoint is None and any(table.schema for table in old.tables):
+        return (
+            f"Dropped connector {old.name}. Its replication slot keeps all new WAL until you run this in its database: "
+            + postgres.drop_statements(old)
+        )
+    return f"Dropped connector {old.name}"
+
+
+def drop_slots(context: Context) -> None:
+    """For a cluster that is being deleted. A slot that outlives it would fill the database's disk."""
+    for source, endpoint in context.endpoints.values():
+        if source.kind == "source":
+            try:
+                with _driver(source, endpoint) as driver:
+                    driver.drop(source, endpoint)
+            except SqlError as error:
+                _log.warning("%s; to free its WAL, run: %s", error.reason, postgres.drop_statements(source))
+
+
+def wait(
+    context: Context, connector: Connector, timeout: float | None, on_wait: Callable[[], None] | None = None
+) -> None:
+    """Waits until it has copied all that exists now. A sink first waits for the queries that lead to it."""
+    deadline = monotonic() + (float("inf") if timeout is None else timeout)
+    link, catalog = context.link, context.catalog
+    context.flush()
+    catalog.refresh()
+    for source in connector.sources:
+        for query in catalog.writers(source):
+            left = None if timeout is None else max(0, deadline - monotonic())
+            context.warn_of_dead_letters(worker.wait(link, catalog, query, left, context.local))
+    request = catalog.request_wait(connector)
+    if context.local is not None:
+        context.local.wake()
+    for _ in worker.attempts(deadline, on_wait):
+        catalog.refresh(age_max=_REFRESH_SECONDS)
+        if (current := catalog.current(connector)) is None:
+            raise Error(ErrorCode.INVALID_STATE, f"connector {connector.name} was dropped")
+        tasks = worker.task_statuses(catalog, current, context.local)
+        if all(task.answered >= request for task in tasks):
+            break
+        worker.check_not_paused(current, tasks)
+    else:
+        now = context.status(connector)
+        cause = now.reason or now.progress or f"it is {now.state}, with a lag of {now.lag}"
+        raise TimedOutError(
+            ErrorCode.TIMED_OUT, f"connector {connector.name} has not caught up: {cause}", retriable=True
+        )
+    topics = [table.topic for table in connector.tables] + [dead_letter_topic(connector)]
+    for topic in set(topics) & set(link.topics()):
+        worker.wait_until_stable(link, topic, deadline + _REFRESH_SECONDS)
+    context.warn_of_dead_letters([current])

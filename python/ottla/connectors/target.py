@@ -1,0 +1,75 @@
+"""The interface between a sink and what it writes."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Mapping
+from typing import NamedTuple, Protocol
+
+from ottla.connectors.endpoint import Endpoint, Unavailable
+from ottla.sql.model import Column
+from ottla.sql.rows import Rows
+from ottla.sql.runtime.catalog import Connector
+
+
+@dataclasses.dataclass(frozen=True)
+class Step:
+    """One batch of a sink. After a failure, the sink repeats its last step with the same id and the same rows.
+
+    Provisional: this API may change in a minor release.
+
+    id        unique in the cluster, and valid as a file name. Use it as an idempotency key
+    number    counts the steps of this task, from 1
+    key       the key columns of a table. A stream has none
+    starts    the offsets that the target must have before this step. It lacks partitions that the target has not seen
+    ends      the offsets that the target has after it, by "TOPIC/TOPIC_ID/PARTITION"
+    """
+
+    id: str
+    number: int
+    key: tuple[str, ...]
+    starts: Mapping[str, int]
+    ends: Mapping[str, int]
+
+    def check(self, offsets: Mapping[str, int]) -> None:
+        """Raises an error that makes the sink recover, unless the target's offsets are the ones that this step follows.
+
+        A target calls this in the transaction that stores the rows and `ends`. That makes it exactly once.
+        """
+        if any(offsets.get(name) != self.starts.get(name) for name in self.ends):
+            raise Unavailable("another writer has changed the offsets in the target")
+
+
+class Target(Protocol):
+    """What a sink writes to. Pass an object with these two methods to `Connection.sink` to write anywhere exactly once.
+
+    Provisional: this API may change in a minor release.
+    """
+
+    def offsets(self) -> Mapping[str, int] | None:
+        """Returns the newest stored value of each name in `Step.ends`, or None if the target stores no offsets."""
+
+    def commit(self, rows: Rows, step: Step) -> None:
+        """Stores the rows and `step.ends` atomically, after `step.check`.
+
+        The rows of a table have two more columns, `_deleted` and `_offset`. A deleted row has only its key.
+        """
+
+
+class Destination(NamedTuple):
+    """What a driver's `open_target` gets. It returns a context manager for the target, and changes nothing yet."""
+
+    endpoint: Endpoint
+    connector: Connector
+    topic: str
+    columns: tuple[Column, ...]  # as they are now. Later rows may have new and wider ones, but never fewer
+    key: tuple[str, ...]  # empty for a stream
+    offset_names: tuple[str, ...]  # those of `Step.ends`
+    is_new: bool  # this task has never begun a step
+
+
+class Refused(Exception):
+    """The target has rejected some rows, and has stored nothing. The sink repeats the step without them."""
+
+    def __init__(self, reasons: Mapping[int, str]) -> None:
+        self.reasons = reasons  # by the rowid in the table of the `Rows`

@@ -1,0 +1,75 @@
+"""The task of a connector. It takes over from the former owner, runs the driver, and decides what a failure means."""
+
+from __future__ import annotations
+
+import logging
+import pathlib
+import tempfile
+import traceback
+from collections.abc import Callable
+from typing import Any
+
+from ottla.connectors import sink
+from ottla.connectors.endpoint import Endpoint, Unavailable
+from ottla.connectors.run import Run
+from ottla.errors import Error
+from ottla.sql.runtime.catalog import Connector
+from ottla.sql.runtime.feed import Link
+from ottla.sql.runtime.pipeline import Paused
+from ottla.sql.runtime.task import BATCH_SIZE_MAX, Task
+
+_log = logging.getLogger("ottla.sql")
+
+
+class ConnectorTask(Task):
+    definition: Connector
+
+    def __init__(self, *arguments: Any, resolve: Callable[[Connector], Endpoint]) -> None:
+        super().__init__(*arguments)
+        self._resolve = resolve
+
+    def _is_permanent(self, error: Exception) -> bool:
+        return not isinstance(error, Unavailable) and super()._is_permanent(error)
+
+    def _run(self) -> None:
+        connector = self.definition
+        endpoint = self._resolve(connector)
+        try:
+            driver = endpoint.driver(connector.kind)
+        except ImportError as error:  # another worker may have the library
+            raise Unavailable(str(error)) from None
+        with (
+            Link(self._connection, self.stopping, batch_size=BATCH_SIZE_MAX) as link,
+            tempfile.TemporaryDirectory(prefix="ottla-connector-") as directory,
+        ):
+            if (log := self._take_over(link)) is None:
+                return
+            try:
+                run = Run(
+                    link, self._catalog, log, connector, self.index, endpoint, pathlib.Path(directory), self._report
+                )
+                sink.follow(run, driver) if connector.kind == "sink" else driver.follow(run)
+            except Error as error:
+                if super()._is_permanent(error):
+                    log.claim()
+                raise
+            except Exception as error:
+                link.check()
+                log.claim()  # a zombie's failure may come from its successor's work, and must not pause the connector
+                failure = explained(error, endpoint, driver)
+                if isinstance(failure, Paused) and not isinstance(error, Paused):
+                    _log.error("%s", endpoint.scrub("".join(traceback.format_exception(error))))
+                raise failure from None
+
+    def _report(self, **fields: Any) -> None:
+        if fields["records_in"] != self.status.records_in or fields["steps"] > self.status.steps + 1:
+            self._note_progress()
+        self._set(**fields)
+
+
+def explained(error: Exception, endpoint: Endpoint, driver: Any) -> Paused | Unavailable:
+    """Says whether a driver's error can pass by itself, in a message without secrets."""
+    is_own = isinstance(error, (Paused, Unavailable))
+    text = endpoint.scrub(str(error) if is_own else f"{endpoint.location}: {type(error).__name__}: {error}".strip())
+    is_transient = isinstance(error, Unavailable) or (not is_own and driver.is_transient(error))
+    return Unavailable(text) if is_transient else Paused(text)
