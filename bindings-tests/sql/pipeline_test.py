@@ -3,6 +3,7 @@
 import dataclasses
 import itertools
 
+import duckdb
 import engine
 import pytest
 from engine import START
@@ -336,6 +337,20 @@ def test_a_snapshot_keeps_what_parquet_would_round(start, tmp_path):
     assert run.send("a", {"v": 2**62}) == [f"({2**63 + 1}, '00:00:00.000005')"]
     with pytest.raises(Paused, match="is incompatible"):
         start("SELECT sum(k) FROM a").pipeline.load(str(tmp_path / "snapshot"), saved)
+
+
+def test_only_a_small_state_is_saved_in_small_blocks(start, tmp_path):
+    def save(run, name):
+        run.pipeline.save(str(tmp_path / name))
+        (file,) = (tmp_path / name).iterdir()
+        with duckdb.connect(file, read_only=True) as db:
+            return db.sql("SELECT block_size FROM pragma_database_size()").fetchall()[0][0], file.stat().st_size
+
+    run = start("SELECT n, count(*) FROM a, range(k) AS _(n) GROUP BY n")
+    run.send("a", {"k": 10})
+    assert save(run, "small")[1] < 50_000
+    run.send("a", {"k": 30_000})
+    assert save(run, "large")[0] == 256 << 10
 
 
 def test_a_result_that_mixes_partitions_is_in_the_order_of_time_and_of_each_partition(start):

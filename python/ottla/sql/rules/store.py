@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import os
 from collections.abc import Iterator, Mapping
 from typing import Any
 
 from ottla.sql.database import Connection, literal
 
 _GARBAGE_MIN = 50_000  # a table with fewer deleted rows is not rewritten
+_SMALL_ROWS_MAX = 20_000  # a snapshot with more rows gets DuckDB's default blocks
+_SMALL_SIZE_MAX = 1 << 20  # and so does one whose predecessor was larger, because a row may hold long lists
 _PARSED_MAX = 256  # statements that are kept parsed; most of those of a step are the same each time
 
 
@@ -26,6 +29,7 @@ class Store:
         self.state: list[str] = []
         self.marks: dict[str, int] = {}
         self._garbage: dict[str, int] = {}
+        self._snapshot_size = 0  # of the last file
         self._parse = functools.lru_cache(_PARSED_MAX)(db.extract_statements)
 
     def fetch(self, sql: str) -> list[Any]:
@@ -86,7 +90,10 @@ class Store:
     # A snapshot is a file of DuckDB. Parquet would round HUGEINT, which is the type of sums, and intervals.
 
     def save(self, path: str) -> None:
-        with self._attached(path, "BLOCK_SIZE 16384"):
+        """Small blocks make the least file 44 KB instead of 524 KB. But compressing texts into them is slow."""
+        rows = sum(self.counts[table] for table in self.state)
+        is_small = rows <= _SMALL_ROWS_MAX and self._snapshot_size <= _SMALL_SIZE_MAX
+        with self._attached(path, f"BLOCK_SIZE {16 << 10 if is_small else 256 << 10}"):
             for table in self.state:
                 self.db.execute(f"CREATE TABLE snapshot.{table} AS FROM {table}")
 
@@ -104,3 +111,4 @@ class Store:
             yield
         finally:
             self.db.execute("DETACH snapshot")
+        self._snapshot_size = os.path.getsize(path)
