@@ -13,6 +13,7 @@ from ottla.sql.planning import replacing
 from ottla.sql.runtime import evolution, task, worker
 from ottla.sql.runtime.catalog import Catalog
 from ottla.sql.runtime.feed import Link
+from ottla.sql.runtime.snapshot import StateLog
 from shop import definition_of, stream
 
 D = decimal.Decimal
@@ -117,6 +118,24 @@ def test_a_query_does_not_follow_a_type_that_would_change_its_keys_or_its_state(
     assert replacing.changes_rows(plan_with(texts, "INTEGER"), plan_with(texts, "DECIMAL(12,2)"))
 
 
+def test_the_rows_that_a_join_of_streams_has_kept_have_null_in_a_new_column(tmp_path):
+    join = "SELECT a.*, b.v AS theirs FROM a JOIN b ON a.id = b.id AND a.ts = b.ts"
+    narrow = dataclasses.replace(RELATIONS["a"], columns=(Column("id", "BIGINT"), Column("ts", "TIMESTAMP")))
+    wide = dataclasses.replace(narrow, columns=(Column("v", "BIGINT"), *narrow.columns))
+    old, new = (plan(join, relations={**RELATIONS, "a": it}) for it in (narrow, wide))
+    assert replacing.obstacle(old, new) is None
+    assert "different state" in replacing.obstacle(
+        old, plan(join.replace("b.v", "b.k"), relations={**RELATIONS, "a": wide})
+    )
+    run = Run(old, tmp_path)
+    run.send("a", {"id": 1})
+    saved, run.plan = run.pipeline.save(str(tmp_path / "snapshot")), new
+    run.restart()
+    run.pipeline.load(str(tmp_path / "snapshot"), saved, old)
+    run.send("a", {"id": 2, "v": 5})
+    assert [row[:8] for row in run.send("b", {"id": 1}, {"id": 2})] == ["(5, 2, '", "(NULL, 1"]
+
+
 ORDERS = "CREATE OR REPLACE STREAM orders (customer VARCHAR, {}) WITH (value_format = '{}')".format
 CHAIN = """CREATE OR REPLACE STREAM big AS FROM orders WHERE amount > 1;
     CREATE OR REPLACE TABLE spent AS SELECT customer, sum(amount) AS total FROM big GROUP BY customer"""
@@ -127,7 +146,6 @@ CHAIN = """CREATE OR REPLACE STREAM big AS FROM orders WHERE amount > 1;
 def test_a_chain_of_queries_follows_wider_types_and_replays_with_the_old_ones(kafka, other, monkeypatch, format):
     monkeypatch.setattr(task, "_REPLAY_SECONDS_MIN", 3600)
     monkeypatch.setattr(task._Attempt, "finish", lambda self: None)
-    monkeypatch.setattr(worker.LocalWorker, "_tick_seconds", 3600)  # only the tasks notice the change
     kafka.sql(ORDERS("amount DECIMAL(4,1), at_ STRUCT(x INT)", format))
     spent = kafka.sql(f"INSERT INTO orders VALUES ('ann', 7.5, {{x: 1}}); {CHAIN}")
     assert rows(spent) == [("ann", D("7.5"))]
@@ -140,6 +158,18 @@ def test_a_chain_of_queries_follows_wider_types_and_replays_with_the_old_ones(ka
     ]
     assert columns(kafka, "spent")["total"] == "DECIMAL(38,3)"
     assert len(list(kafka.topic("spent").read())) == 2, "no row is written again"
+
+
+def test_a_task_runs_no_record_with_types_that_were_replaced(kafka, other, monkeypatch):
+    copied = kafka.sql(ORDERS("amount INT", "json") + "; CREATE STREAM copied AS FROM orders")
+    copied.wait()
+    with monkeypatch.context() as patch:
+        patch.setattr(worker.LocalWorker, "_reconcile", lambda self: None)  # its supervisor is slow to notice
+        other.sql(ORDERS("amount BIGINT", "json") + "; INSERT INTO orders VALUES ('ann', 5000000000)")
+        [task_] = (running.task for running in copied._context.local._running.values())
+        eventually(lambda: task_.status.bad or task_.status.state == "stopped", "the task has fetched the record")
+        assert not task_.status.bad, "the task has misread the record"
+    assert rows(copied) == [("ann", 5_000_000_000)]
 
 
 @pytest.mark.thorough
@@ -197,6 +227,48 @@ def test_a_change_that_cannot_be_followed_changes_nothing(kafka):
     for types, reason in cases.items():
         refused(kafka, declare(*types), reason)
     assert {*columns(kafka, "t").values()} == {"INTEGER"} and definition_of(kafka, "copied").revision == 0
+
+
+def test_alter_adds_columns_to_a_declaration(kafka):
+    kafka.sql("CREATE STREAM s (a INT); CREATE STREAM copied AS FROM s", run=False)
+    kafka.sql("ALTER STREAM s ADD COLUMN b MAP<STRING, INT>, ADD c DECIMAL(4, 2)")
+    assert columns(kafka, "s") == {"a": "INTEGER", "b": "MAP(VARCHAR, INTEGER)", "c": "DECIMAL(4,2)"}
+    refused(kafka, "ALTER STREAM s ADD COLUMN B INT", "s already has a column B")
+    refused(kafka, "ALTER STREAM s ADD COLUMN k INT KEY", "KEY")
+    refused(kafka, "ALTER STREAM s DROP COLUMN b", "ALTER can only ADD COLUMN")
+    refused(kafka, "ALTER STREAM s", "ADD COLUMN")
+    refused(kafka, "ALTER STREAM copied ADD COLUMN b INT", "to change a query, use CREATE OR REPLACE")
+
+
+@pytest.mark.thorough
+def test_a_state_is_converted_and_filled_from_a_compacted_topic_despite_failures(kafka, monkeypatch):
+    failures, write = [], StateLog.write_snapshot
+
+    def write_snapshot(*arguments):
+        if not failures or failures[0] == "after":
+            write(*arguments)
+        if failures:
+            raise ottla.Error(ottla.ErrorCode.TRANSPORT, f"it fails {failures.pop(0)} the snapshot", retriable=True)
+
+    monkeypatch.setattr(StateLog, "write_snapshot", write_snapshot)
+    settings = {"cleanup.policy": "compact", "segment.ms": 1, "min.cleanable.dirty.ratio": "0"}
+    kafka.create_topic("t", settings=settings)
+    declare = "CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, n {}, note VARCHAR)".format
+    copy = "CREATE OR REPLACE TABLE copied AS SELECT id, n{} FROM t".format
+    kafka.sql(declare("INT"))
+    kafka.sql("INSERT INTO t VALUES (1, 7, 'one'), (2, 8, 'two'), (3, 9, 'three')")
+    kafka.sql(copy("")).wait()
+    kafka.sql(f"PAUSE copied; {declare('DECIMAL(12,2)')}; INSERT INTO t VALUES (2, 8.25, 'new')")
+    kafka.topic("t", key="bytes").send(None, key=(3).to_bytes(4, "big"))
+
+    def is_compacted():
+        kafka.sql("INSERT INTO t VALUES (4, 0, 'four')")
+        return not {1, 2} & {record.offset for record in kafka.topic("t", key="bytes").read()}
+
+    eventually(is_compacted, "compaction has removed the records behind two rows")
+    failures += ["before", "after"]
+    assert rows(kafka.sql(copy(", note"))) == [(1, 7, "one"), (2, D("8.25"), "new"), (4, 0, "four")]
+    assert not failures
 
 
 def test_a_writer_declares_its_table_as_often_as_it_likes(kafka):

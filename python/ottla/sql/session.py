@@ -121,6 +121,8 @@ class Session:
             return self._push(statement, names) if statement.emit else self._pull(statement.select(names), names)
         if isinstance(statement, parser.Create):
             return self._create(statement, run)
+        if isinstance(statement, parser.Alter):
+            return self._alter(statement)
         if isinstance(statement, (parser.InsertValues, parser.InsertSelect)):
             return self._insert(statement, run, names)
         if isinstance(statement, parser.Drop):
@@ -243,6 +245,23 @@ class Session:
 
         given = functools.partial(self._definition, statement)
         return self._define(statement.name, define, given, run, statement.partitions, statement.replicas)
+
+    def _alter(self, statement: parser.Alter) -> Message:
+        name, old = statement.name, self.catalog.get(statement.name)
+        if old is None or old.is_query or old.relation.kind != statement.kind:
+            reason = f"no {statement.kind} {name} is declared; to change a query, use CREATE OR REPLACE"
+            raise _error(reason, statement, name)
+        relation = old.relation
+        for column in statement.columns:
+            if column.name.lower() in (it.name.lower() for it in relation.columns):
+                raise _error(f"{name} already has a column {column.name}", statement, column.name)
+            relation = dataclasses.replace(relation, columns=(*relation.columns, column))
+        formats.check(relation, writes=False)
+        if unfit := replacing.unfit_for_readers(old.relation, relation):
+            raise _error(f"{name} cannot change, because {unfit}", statement, name)
+        new = Definition(old.name, statement.text, relation, read_only=old.read_only)
+        self._change(name, old, lambda: new)
+        return Message(f"Added {', '.join(column.name for column in statement.columns)} to {statement.kind} {name}")
 
     def _revision(self, old: Definition, new: Definition, *, has_start: bool) -> Definition:
         """Returns the revision that continues from the old query, or the old query itself if both mean the same."""

@@ -128,6 +128,13 @@ class Create(Statement):
 
 
 @dataclasses.dataclass(frozen=True)
+class Alter(Statement):
+    name: str
+    kind: Kind
+    columns: tuple[Column, ...]  # to add
+
+
+@dataclasses.dataclass(frozen=True)
 class InsertValues(Statement):
     name: str
     columns: tuple[str, ...]  # empty for all
@@ -248,7 +255,6 @@ QUERY_STARTS = ("SELECT", "WITH", "FROM", "VALUES", "PIVOT", "UNPIVOT", "(")
 _KINDS = ("STREAM", "TABLE")
 _NO_CHANGE = "records cannot be changed; INSERT a newer row with the same key, or send a tombstone"
 _INSTEAD = {
-    "ALTER": "there is no ALTER; use CREATE OR REPLACE",
     "RUN": "there is no RUN SCRIPT; use ottla sql -f FILE",
     "UPDATE": _NO_CHANGE,
     "DELETE": _NO_CHANGE,
@@ -266,7 +272,7 @@ def _statement(reader: Reader, dialect: Dialect) -> Statement:
         return _query(reader, {}, dialect, alone=True)
     if reader.sees(*_INSTEAD):
         raise reader.error(_INSTEAD[reader.next.word])
-    verbs = "SELECT CREATE INSERT DROP SHOW LIST DESCRIBE EXPLAIN PAUSE RESUME TERMINATE RECOPY SET UNSET PRINT"
+    verbs = "SELECT CREATE ALTER INSERT DROP SHOW LIST DESCRIBE EXPLAIN PAUSE RESUME TERMINATE RECOPY SET UNSET PRINT"
     verb = reader.expect(*verbs.split())
     statement: Statement
     names_connector = len(reader.rest) > 1 and reader.sees("CONNECTOR") and not reader.sees("CONNECTOR EXTENDED")
@@ -274,6 +280,8 @@ def _statement(reader: Reader, dialect: Dialect) -> Statement:
         statement = _create(reader, dialect)
     elif verb == "RECOPY" or (verb in ("DROP", "DESCRIBE") and names_connector):
         statement = _on_connector(reader, cast(Any, verb.lower()))
+    elif verb == "ALTER":
+        statement = _alter(reader)
     elif verb == "INSERT":
         statement = _insert(reader, dialect)
     elif verb == "DROP":
@@ -391,6 +399,19 @@ def _create(reader: Reader, dialect: Dialect) -> Create | CreateConnector:
     return Create(
         reader.text, name, kind, topic, query, columns, key, given, partitions, replicas, replace, if_not_exists, source
     )
+
+
+def _alter(reader: Reader) -> Alter:
+    kind, name, columns = cast(Kind, reader.expect(*_KINDS).lower()), reader.name(), []
+    for item in reader.items():
+        if not item.take("ADD"):
+            raise item.error("ALTER can only ADD COLUMN; CREATE OR REPLACE can also widen a column")
+        item.take("COLUMN")
+        columns.append(Column(item.name(), column_type(item)))
+        item.end()
+    if not columns:
+        raise reader.unexpected("ADD COLUMN")
+    return Alter(reader.text, name, kind, tuple(columns))
 
 
 def _columns(reader: Reader, kind: Kind) -> tuple[tuple[Column, ...], tuple[str, ...], tuple[tuple[str, ...], ...]]:
