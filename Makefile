@@ -46,7 +46,7 @@ help: ## Show this list
 	@awk -F ':.*## ' '/^##@/ { printf "\n%s\n", substr($$0, 5) } /^[a-z].*## / { printf "  %-19s %s\n", $$1, $$2 }' Makefile
 
 ##@ Test and check
-.PHONY: test test-thorough test-ci test-all test-kafka test-safety asan tsan debug format lint
+.PHONY: test test-thorough test-ci test-all test-connectors test-kafka test-safety asan tsan debug format lint
 
 test: test-env ## Check a checkout: tests of every module and binding, and librdkafka as a foreign client
 	@.ci/build test smoke_tests
@@ -62,6 +62,10 @@ test-ci: test-build all-clients ## Add the slow tests: all clients, Apache Kafka
 test-all: test-build all-clients ## Add the long tests: the large model checks, 2,000 seeds, Apache Kafka 3.9
 	@.ci/build test microbench
 	@.ci/test test-all
+
+test-connectors: test-env ## Run the tests of the connectors, with a real PostgreSQL
+	@.ci/setup connectors
+	@build/connectors-env/bin/python -m pytest -q -nauto -m "not long" bindings-tests/connectors
 
 test-kafka: program ## Run Apache Kafka's own integration tests against nodes; ONLY='Class set' picks some
 	@.ci/setup python test java kafka-tests
@@ -121,6 +125,7 @@ STRESS = ulimit -n "$$(ulimit -Hn)"; $(PYTEST) -s -rs -o faulthandler_timeout=0 
 BROKER = bindings-tests/broker
 
 mutants: test-build ## Check that the tests catch (all) mutants; ONLY=name,name picks some
+	@.ci/setup connectors
 	@.ci/mutants build/release $(if $(ONLY),--only '$(ONLY)') $(if $(COUNT),--sample $(COUNT))
 
 fuzz: ## Run every fuzzer for (60) seconds
@@ -295,4 +300,4 @@ java-clients: ## Fetch Apache Kafka, its tools and its Java client into build/
 	@.ci/setup python java java-clients
 
 all-clients: ## Fetch all foreign clients and a browser, and list those that are not available
-	@.ci/setup python java clang browser valgrind clients all-clients
+	@.ci/setup python java clang browser valgrind clients all-clients connectors

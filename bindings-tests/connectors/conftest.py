@@ -1,5 +1,6 @@
 """Fixtures for the tests of connectors. `make test-connectors` installs PostgreSQL and the libraries, and runs them."""
 
+import importlib.util
 import itertools
 import os
 
@@ -7,6 +8,7 @@ import ottla
 import pytest
 from harness.postgres import PASSWORD, Postgres
 
+collect_ignore_glob = ["*"] * (importlib.util.find_spec("psycopg") is None)  # they run in build/connectors-env
 os.environ["PGPASSWORD"] = PASSWORD
 _numbers = itertools.count()
 

@@ -1,4 +1,4 @@
-"""A real PostgreSQL for one test or file, from Debian's package. `.ci/setup postgres` installs it."""
+"""A real PostgreSQL for one test or file, from Debian's package. `.ci/setup connectors` installs it."""
 
 import contextlib
 import os
@@ -23,7 +23,7 @@ def programs():
     found = sorted(pathlib.Path("/usr/lib/postgresql").glob("*/bin/initdb"), key=lambda path: int(path.parts[-3]))
     initdb = shutil.which("initdb") or (found and found[-1])
     if not initdb:
-        pytest.skip("PostgreSQL is not installed; run `.ci/setup postgres`")
+        pytest.skip("PostgreSQL is not installed; run `.ci/setup connectors`")
     return pathlib.Path(initdb).resolve().parent
 
 

@@ -354,7 +354,7 @@ REFUSED = {  # ^ marks the place
     "SELECT (1^]": "has no matching opening bracket",
     "SELECT '^\0'": "cannot contain",
     "SELECT " + "(" * 100 + "^(": "at most 100 levels deep",
-    "SHOW ^FUNCTIONS": "TOPICS, STREAMS, TABLES or QUERIES",
+    "SHOW ^FUNCTIONS": "TOPICS, STREAMS, TABLES, QUERIES or CONNECTORS",
     "DROP STREAM ^my-topic": "needs quotes",
     "DROP STREAM^": "expected a name",
     "SET ^'ksql.functions.collect_list.limit' = '9'": "WITH",

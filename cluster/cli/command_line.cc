@@ -159,7 +159,7 @@ class CommandLineReader {
   }
 
   [[nodiscard]] std::string unknown_command(const std::string& word) const {
-    if (path_.empty() && (word == "sim" || word == "sql"))
+    if (path_.empty() && (word == "sim" || word == "sql" || word == "source" || word == "sink"))
       return word + " comes with the Python package; after `make venv` it is .venv/bin/ottla " + word;
     const std::string text = title() + " has no command \"" + word + "\"";
     const auto suggest = [&](const std::string& line) { return text + "; did you mean `" + line + "`?"; };

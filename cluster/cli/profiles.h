@@ -1,5 +1,5 @@
 // A profile is a client configuration file with a name: NAME.properties in $XDG_CONFIG_HOME/ottla/profiles, by default
-// under ~/.config. The file `current` there names the one in use. python/ottla/_commands/sql.py reads them, too.
+// under ~/.config. The file `current` there names the one in use. python/ottla/_commands/common.py reads them, too.
 //
 // The functions throw a CommandError that says what is wrong.
 #pragma once

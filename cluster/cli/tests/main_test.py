@@ -23,6 +23,7 @@ COMMANDS = (
             "sim comes with the Python package; after `make venv` it is .venv/bin/ottla sim",
         ),
         (["sql"], "sql comes with the Python package; after `make venv` it is .venv/bin/ottla sql"),
+        (["sink", "orders"], "sink comes with the Python package; after `make venv` it is .venv/bin/ottla sink"),
         (["wire"], "ottla wire needs a command: decode, encode, list; see --help"),
         (["broker", "--config", "x"], f'ottla has no command "broker"; its commands are {COMMANDS}'),
         (["wire", "parse", "00"], 'ottla wire has no command "parse"; its commands are decode, encode, list'),

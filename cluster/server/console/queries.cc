@@ -1,4 +1,4 @@
-// The streams, tables and continuous queries of a cluster. Workers keep them in a compacted topic, as JSON
+// The streams, tables, continuous queries and connectors of a cluster. Workers keep them in a compacted topic, as JSON
 // (python/ottla/sql/runtime/catalog.py).
 #include <map>
 
@@ -11,6 +11,7 @@ namespace {
 
 constexpr const char* kCatalogTopic = "_ottla_sql";
 constexpr std::string_view kDefinitionKey = "definition/";
+constexpr std::string_view kConnectorKey = "connector/";
 constexpr size_t kCatalogEntrySize = 128;  // beside its key and its value
 
 // The last value of each key.
@@ -47,6 +48,17 @@ Fields copy_members(const JsonValue& from, std::initializer_list<const char*> na
   return copies;
 }
 
+// The topics that a source writes, or the one that a sink reads.
+JsonArray topics_of(const JsonValue& connector) {
+  JsonArray topics;
+  for (const char* name : {"tables", "sources"}) {
+    const JsonValue* list = connector.find(name);
+    if (list == nullptr || !list->is_array()) continue;
+    for (const JsonValue& item : list->elements()) topics.add(std::string(text_member(item, "topic").value_or("")));
+  }
+  return topics;
+}
+
 }  // namespace
 
 Json list_queries(Call& call) {
@@ -59,33 +71,43 @@ Json list_queries(Call& call) {
     if (size > call.budget().result_size_max) throw LimitError("the queries", call.budget().result_size_max);
     return parse_json(text, {.value_count_max = call.budget().json_values_max / 2});
   };
-  JsonArray definitions;
-  for (const auto& [key, text] : values) {
-    if (!key.starts_with(kDefinitionKey)) continue;
-    const auto stored = parse(text);
-    if (!stored.ok() || integer_member(*stored, "version") != 1 || stored->find("relation") == nullptr) {
-      definitions.add(Fields{{"name", key.substr(kDefinitionKey.size())},
-                             {"error", "its definition is damaged, or from a later version"}});
-      continue;
-    }
+  const auto tasks_of = [&](const JsonValue& stored) {
     JsonArray tasks;
-    const std::string prefix = "status/" + std::string(text_member(*stored, "id").value_or("")) + "/";
+    const std::string prefix = "status/" + std::string(text_member(stored, "id").value_or("")) + "/";
     for (auto at = values.lower_bound(prefix); at != values.end() && at->first.starts_with(prefix); ++at) {
       const auto status = parse(at->second);
       if (!status.ok()) continue;
       tasks.add(Fields{{"task", read_integer(at->first.substr(prefix.size())).value_or(-1)}} +
                 copy_members(*status, {"state", "worker", "reason", "lag", "watermark", "records_in", "records_out",
-                                       "late", "bad", "state_size", "waits_for", "updated"}));
+                                       "late", "bad", "state_size", "waits_for", "updated", "failures", "progress",
+                                       "warning", "wal_size"}));
     }
-    const JsonValue* select = stored->find("select");
-    const JsonValue* options = stored->find("options");
-    definitions.add(copy_members(*stored, {"name", "text", "paused"}) +
-                    copy_members(*stored->find("relation"), {"kind", "topic"}) +
-                    Fields{{"query", select != nullptr && !select->is_null()},
-                           {"taskCount", options == nullptr ? 1 : integer_member(*options, "tasks").value_or(1)},
-                           {"tasks", std::move(tasks)}});
+    const JsonValue* options = stored.find("options");
+    return Fields{{"taskCount", options == nullptr ? 1 : integer_member(*options, "tasks").value_or(1)},
+                  {"tasks", std::move(tasks)}};
+  };
+  JsonArray definitions;
+  JsonArray connectors;
+  for (const auto& [key, text] : values) {
+    const bool is_connector = key.starts_with(kConnectorKey);
+    if (!is_connector && !key.starts_with(kDefinitionKey)) continue;
+    const auto stored = parse(text);
+    if (!stored.ok() || integer_member(*stored, "version") != 1 ||
+        stored->find(is_connector ? "kind" : "relation") == nullptr) {
+      definitions.add(Fields{{"name", key.substr(key.find('/') + 1)},
+                             {"error", "its definition is damaged, or from a later version"}});
+    } else if (is_connector) {
+      connectors.add(copy_members(*stored, {"name", "kind", "connection", "location", "paused"}) +
+                     Fields{{"topics", topics_of(*stored)}} + tasks_of(*stored));
+    } else {
+      const JsonValue* select = stored->find("select");
+      definitions.add(copy_members(*stored, {"name", "text", "paused"}) +
+                      copy_members(*stored->find("relation"), {"kind", "topic"}) +
+                      Fields{{"query", select != nullptr && !select->is_null()}} + tasks_of(*stored));
+    }
   }
-  return Fields{{"now", wall_now().ms()}, {"definitions", std::move(definitions)}};
+  return Fields{
+      {"now", wall_now().ms()}, {"definitions", std::move(definitions)}, {"connectors", std::move(connectors)}};
 }
 
 }  // namespace ottla::console

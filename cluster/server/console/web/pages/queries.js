@@ -1,4 +1,4 @@
-// Continuous queries with the status that their workers report, and the streams and tables that they read.
+// Continuous queries and connectors with the status that their workers report, and the streams and tables that they read.
 
 import { h } from "../dom.js";
 import * as format from "../format.js";
@@ -15,8 +15,8 @@ const integer = (value) => (/^\d+$/.test(String(value)) ? BigInt(value) : 0n);
 /** @param {any} value */
 const text = (value) => (typeof value === "string" ? value : "");
 
-/** @param {any} query @param {number} now */
-function queryCard(query, now) {
+/** The status of a query or a connector, over all its tasks. @param {any} query @param {number} now */
+function statusOf(query, now) {
   const tasks = query.tasks.map((/** @type {any} */ task) =>
     task.state === "paused" || now - Number(task.updated) * 1000 < STALE_MS
       ? task
@@ -34,11 +34,65 @@ function queryCard(query, now) {
     tasks
       .flatMap((/** @type {any} */ task) => [
         text(task.reason),
+        text(task.warning),
         text(task.waits_for) && `it waits for ${task.waits_for}`,
       ])
       .filter(Boolean),
   );
   const workers = [...new Set(tasks.map((/** @type {any} */ task) => text(task.worker)).filter(Boolean))];
+  return { tasks, state, sum, reasons, workers };
+}
+
+/** @param {string} topic */
+const topicLink = (topic) => h("a", { href: link(["topics", topic, "records"]) }, topic);
+
+/** @param {any} connector @param {number} now */
+function connectorCard(connector, now) {
+  const { tasks, state, sum, reasons, workers } = statusOf(connector, now);
+  const name = text(connector.name);
+  const place = text(connector.location) || `connection ${text(connector.connection)}`;
+  const topics = connector.topics.map((/** @type {string} */ topic, /** @type {number} */ at) => [
+    at > 0 && ", ",
+    topic && topicLink(topic),
+  ]);
+  const hasSlot = tasks.some((/** @type {any} */ task) => typeof task.wal_size !== "object" && "wal_size" in task);
+  const progress = text(tasks[0]?.progress);
+  return h(
+    "section.card.query",
+    { key: `connector ${name}` },
+    h(
+      "header",
+      h("div.title", h("h2", name), badge(TONES[state], state)),
+      h(
+        "span.summary",
+        connector.kind === "source" ? [`source from ${place} into `, topics] : ["sink from ", topics, ` into ${place}`],
+        workers.length > 0 && state !== "paused" && `, run by ${workers.join(", ")}`,
+      ),
+    ),
+    h(
+      "div.notices",
+      progress && notice("info", format.sentence(progress)),
+      [...reasons].map((reason) => notice("warn", format.sentence(reason))),
+      state === "stopped" && notice("bad", "No process runs this connector."),
+      hasSlot &&
+        state !== "running" &&
+        notice("bad", "While it does not run, its replication slot makes the database keep all new WAL."),
+    ),
+    figures([
+      ["Reported lag", hasSlot ? format.bytes(Number(sum("lag"))) : format.number(sum("lag"))],
+      ["Records in", format.number(sum("records_in"))],
+      ["Records out", format.number(sum("records_out"))],
+      ["Bad", format.number(sum("bad")), sum("bad") > 0n ? "warn" : ""],
+      ["Failures", format.number(sum("failures"))],
+      ["WAL held", hasSlot ? format.bytes(Number(sum("wal_size"))) : "–"],
+    ]),
+    commandLine(format.command("sql", `${state === "paused" ? "RESUME" : "DESCRIBE CONNECTOR"} ${name}`)),
+  );
+}
+
+/** @param {any} query @param {number} now */
+function queryCard(query, now) {
+  const { state, sum, reasons, workers } = statusOf(query, now);
   const next = state === "stopped" ? ["--serve"] : [`${state === "paused" ? "RESUME" : "PAUSE"} ${text(query.name)}`];
   return h(
     "section.card.query",
@@ -49,7 +103,7 @@ function queryCard(query, now) {
       h(
         "span.summary",
         `${text(query.kind)} in `,
-        h("a", { href: link(["topics", text(query.topic), "records"]) }, text(query.topic)),
+        topicLink(text(query.topic)),
         workers.length > 0 && state !== "paused" && `, run by ${workers.join(", ")}`,
       ),
     ),
@@ -78,11 +132,12 @@ export default function queries(page) {
     heading("Continuous queries"),
     h(
       "div.stack",
-      loaded(catalog, ({ now, definitions }) => {
+      loaded(catalog, ({ now, definitions, connectors }) => {
         const declared = definitions.filter((/** @type {any} */ definition) => !definition.query);
         const running = definitions.filter((/** @type {any} */ definition) => definition.query);
         return [
-          running.length > 0
+          connectors.map((/** @type {any} */ connector) => connectorCard(connector, now)),
+          running.length + connectors.length > 0
             ? running.map((/** @type {any} */ definition) => queryCard(definition, now))
             : h(
                 "div.card",
