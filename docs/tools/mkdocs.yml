@@ -201,6 +201,7 @@ nav:
       - internals/share-groups.md
       - internals/schema-registry.md
       - internals/sql.md
+      - internals/connectors.md
       - internals/mirror.md
       - internals/archive-format.md
       - internals/log-format.md

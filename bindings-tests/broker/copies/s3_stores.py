@@ -2,7 +2,6 @@
 
 import contextlib
 import dataclasses
-import json
 import os
 import shutil
 import subprocess
@@ -12,12 +11,10 @@ import ottla
 import pytest
 import suite
 from copy_load import PARTITIONS, Load, create_topics, read_all
+from harness import s3
 from harness.fleet import StaticFleet
-from harness.node import PROGRAM, reserved_port
-from harness.waiting import eventually
+from harness.node import PROGRAM
 
-SERVERS = suite.ROOT / "build/s3-servers/bin"
-KEY, SECRET = "operator", "a-secret-key"
 INTERVAL = 2
 
 
@@ -26,46 +23,10 @@ class Order:
     id: int
 
 
-def minio(folder, port):
-    return [SERVERS / "minio", "server", folder, f"--address=127.0.0.1:{port}", "--console-address=127.0.0.1:0"]
-
-
-def seaweedfs(folder, port):
-    user = {"name": KEY, "credentials": [{"accessKey": KEY, "secretKey": SECRET}], "actions": ["Admin"]}
-    (folder / "s3.json").write_text(json.dumps({"identities": [user]}))
-    ports = [
-        f"-{part}.port{kind}={reserved_port()}" for part in ("master", "volume", "filer") for kind in ("", ".grpc")
-    ]
-    options = [f"-s3.port={port}", f"-s3.port.grpc={reserved_port()}", f"-s3.config={folder}/s3.json", *ports]
-    options += ["-master.volumeSizeLimitMB=64", "-volume.max=100", "-s3.port.iceberg=0"]
-    return [SERVERS / "weed", "server", f"-dir={folder}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-s3", *options]
-
-
-@pytest.fixture(params=[minio, seaweedfs])
+@pytest.fixture(params=[s3.minio, s3.seaweedfs])
 def archive(request, tmp_path, monkeypatch):
-    if not SERVERS.exists():  # Debian has neither
-        fetch = ["micromamba", "create", "-yq", "-p", SERVERS.parent, "--override-channels", "-c", "conda-forge"]
-        subprocess.run([*fetch, "minio-server", "seaweedfs"], check=True)
-    folder, port = tmp_path / "store", reserved_port()
-    folder.mkdir()
-    variables = {"AWS_ENDPOINT_URL": f"http://127.0.0.1:{port}", "AWS_ACCESS_KEY_ID": KEY}
-    for name, value in (variables | {"AWS_SECRET_ACCESS_KEY": SECRET}).items():
-        monkeypatch.setenv(name, value)
-    environment = os.environ | {"MINIO_ROOT_USER": KEY, "MINIO_ROOT_PASSWORD": SECRET, "MINIO_BROWSER": "off"}
-    with (tmp_path / "store.log").open("w") as log:
-        server = subprocess.Popen(request.param(folder, port), env=environment, stdout=log, stderr=log, cwd=folder)
-    try:
-        put = ["curl", "-sf", "--noproxy", "*", "-XPUT", "--aws-sigv4", "aws:amz:us-east-1:s3", f"-u{KEY}:{SECRET}"]
-        put += ["-Hx-amz-content-sha256:UNSIGNED-PAYLOAD"]
-        url = f"http://127.0.0.1:{port}/backups"
-        # SeaweedFS has buckets long before it has volumes, which only a large object needs.
-        (tmp_path / "first").write_bytes(os.urandom(10_000_000))
-        for words in ([url], [f"{url}/first", f"-T{tmp_path}/first"]):
-            eventually(lambda: subprocess.run([*put, *words], capture_output=True).returncode == 0, "the store")
+    with s3.bucket("backups", tmp_path, monkeypatch, request.param):
         yield "s3://backups/prod"
-    finally:
-        server.kill()
-        server.wait()
 
 
 def test_a_destroyed_cluster_is_restored(confluent, archive, tmp_path, monkeypatch):

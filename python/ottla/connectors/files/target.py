@@ -1,0 +1,76 @@
+"""A folder of Parquet or JSON lines files. A step names its file, so a repeat replaces it with the same rows."""
+
+# mypy: disable-error-code="import-not-found,import-untyped"
+
+from __future__ import annotations
+
+import contextlib
+import glob
+import os
+import secrets
+
+import pyarrow
+
+from ottla.connectors.files import columns
+from ottla.connectors.files.folder import Folder, whole_file
+from ottla.connectors.files.folder import is_transient as is_transient
+from ottla.connectors.target import Destination, Step, Target
+from ottla.sql.database import literal, quote
+from ottla.sql.model import SECOND
+from ottla.sql.rows import Rows
+from ottla.sql.serialization import json_values
+
+COMMIT = 60 * SECOND
+MERGES = False
+
+
+def open_target(destination: Destination) -> contextlib.AbstractContextManager[Target]:
+    folder = Folder(destination.endpoint)
+    if destination.is_new:
+        advice = "A new sink cannot tell which rows they have, so choose an empty folder"
+        folder.require_empty(advice, but=f"{destination.connector.id}-")
+    return contextlib.nullcontext(_Files(folder, destination.endpoint.system))
+
+
+class _Files:
+    def __init__(self, folder: Folder, format: str) -> None:
+        self._folder, self._format = folder, format
+        self._may_repeat = True
+
+    def offsets(self) -> None:
+        return None
+
+    def commit(self, rows: Rows, step: Step) -> None:
+        typed = list(zip(map(quote, rows.columns), rows.types))
+        if self._format == "parquet":
+            items = ", ".join(f"{name}::{columns.stored(columns.PARQUET, type)} AS {name}" for name, type in typed)
+            options = "FORMAT parquet, COMPRESSION zstd"
+        else:
+            texts = [json_values.write(type, name, "json") for name, type in typed]
+            items = json_values.write_object(list(zip(rows.columns, texts)))
+            if any("JSON" in type for type in rows.types):  # such a value keeps the line breaks between its tokens
+                items = f"replace(replace({items}, chr(10), ' '), chr(13), ' ')"
+            options = "FORMAT csv, HEADER false, QUOTE '', ESCAPE ''"
+        local = f"{rows._store.directory}/step"
+        columns.refusing(rows, items, lambda db, select: db.execute(f"COPY ({select}) TO {literal(local)} ({options})"))
+        with pyarrow.memory_map(local) as file:
+            self._put(f"{step.id}.{self._format}", file.read_buffer())
+        os.remove(local)
+
+    def _put(self, name: str, data: pyarrow.Buffer) -> None:
+        folder, system = self._folder.path, self._folder.system
+        if self._folder.is_local:
+            for left in glob.glob(glob.escape(f"{folder}/.{name}.") + "*.tmp") if self._may_repeat else ():
+                with contextlib.suppress(FileNotFoundError):  # of a task that was killed while it wrote this step
+                    os.remove(left)
+            self._may_repeat = False
+            with whole_file(f"{folder}/{name}") as file:
+                file.write(data)
+            return
+        is_atomic = system.type_name != "abfs"  # in Azure, opening a blob empties it
+        path = f"{folder}/{name}" if is_atomic else f"{folder}/.{name}.{secrets.token_hex(8)}.tmp"
+        with system.open_output_stream(path, compression=None) as file:
+            file.write(data)  # in one call, because closing after an error would publish the first part
+        if not is_atomic:
+            system.copy_file(path, f"{folder}/{name}")
+            system.delete_file(path)
