@@ -141,6 +141,17 @@ def make_flink(to):
     run("the local Flink", ["javac", "-proc:none", "-d", to, "-cp", f"{to}/*", sources / "LocalFlink.java"])
 
 
+def make_debezium(to):
+    artifact, checksum = (SOURCES / "debezium" / "plugin.txt").read_text().split()
+    copy = [f"{DEPENDENCY_PLUGIN}:copy", f"-Dartifact={artifact}", f"-DoutputDirectory={to}"]
+    run("Debezium", ["mvn", "-q", "-B", *copy])
+    (archive,) = to.glob("*.tar.gz")
+    if hashlib.sha256(archive.read_bytes()).hexdigest() != checksum:
+        raise Missing(f"{archive.name} does not have the checksum that plugin.txt names")
+    run("Debezium", ["tar", "-xzf", archive], cwd=to)
+    archive.unlink()
+
+
 def make_keycloak(to):
     artifact = "-Dartifact=org.keycloak:keycloak-quarkus-dist:26.5.6:tar.gz"
     run("Keycloak", ["mvn", "-q", "-B", f"{DEPENDENCY_PLUGIN}:copy", artifact, f"-DoutputDirectory={to}"])
@@ -245,6 +256,7 @@ GROUPS = {
     "java": Group(CLIENTS / "java", ("javac",), ("../pom.xml", "java/*.java"), make_java),
     "avro": Group(CLIENTS / "avro", ("javac", "mvn"), ("../../schemas/avro_java/*",), make_avro),
     "flink": Group(BUILD / "flink", ("javac", "mvn"), ("flink/*",), make_flink),
+    "debezium": Group(BUILD / "debezium", ("java", "mvn"), ("debezium/*",), make_debezium),
     "node": Group(CLIENTS / "node", (), ("node/*",), make_node),
     "oidc": Group(CLIENTS / "oidc", (), ("oidc/*",), lambda to: make_node(to, "oidc")),
     "keycloak": Group(BUILD / "keycloak", ("java", "mvn"), (), make_keycloak),
@@ -312,12 +324,12 @@ def get(name, again=True):
         return group.folder
 
 
-def java(program, *classpath, logging=None):
+def java(program, *classpath, logging=None, jvm=SHORT_LIVED_JVM):
     """The command line of a program that uses Kafka's jars, which must be there.
 
-    Its compiler is limited, since such programs are short-lived.
+    By default its compiler is limited, since most such programs are short-lived.
     """
-    options = [*SHORT_LIVED_JVM]
+    options = [*jvm]
     options += [
         f"-Dorg.slf4j.simpleLogger.{name}={level}" for name, level in (logging or {"defaultLogLevel": "off"}).items()
     ]
@@ -336,7 +348,7 @@ def main():
     """Fetches from several registries at once. The groups of Java take turns, since they share Maven's repository."""
     names = sys.argv[1:]
     if "all" in names:
-        names = [name for name in GROUPS if name not in ("flink", "keycloak")]  # large, with targets of their own
+        names = [name for name in GROUPS if name not in ("flink", "keycloak", "debezium")]  # large, and seldom used
     of_java = [name for name in names if {"mvn", "javac"} & set(GROUPS[name].needs)]
     with concurrent.futures.ThreadPoolExecutor() as pool:
         list(pool.map(get_each, [of_java, *([name] for name in names if name not in of_java)]))

@@ -12,10 +12,10 @@ LONGEST_SECONDS = 120  # a JVM starts slowly on a busy machine
 class Program:
     """A Java program. Its warnings go to `log`, and so does everything that `verbose` classes log."""
 
-    def __init__(self, log, main, *arguments, classpath=(), verbose=()):
+    def __init__(self, log, main, *arguments, classpath=(), verbose=(), jvm=fetched.SHORT_LIVED_JVM):
         self.log = log
         logging = {"defaultLogLevel": "warn", **{f"log.{name}": "info" for name in verbose}}
-        self.command = [*fetched.java(main, *classpath, logging=logging), *map(str, arguments)]
+        self.command = [*fetched.java(main, *classpath, logging=logging, jvm=jvm), *map(str, arguments)]
         self.start()
 
     def start(self):

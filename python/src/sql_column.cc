@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "python/src/arrow_buffers.h"
+#include "python/src/sql_connect.h"
 
 namespace ottla::python::sql {
 namespace {
@@ -15,13 +16,26 @@ using Kind = Column::Kind;
 
 constexpr int64_t kMillisecond = 1'000'000;
 constexpr int64_t kTimestampMin = -9'223'286'400'000'000'000;  // DuckDB cannot print all that 64 bits hold
-constexpr size_t kDigitsMax = 10'000;                          // DuckDB takes quadratic time for them
+constexpr int64_t kDay = 1000 * kMillisecond * kSecondsPerDay;
+constexpr int64_t kMillisecondsMin = -62'167'219'200'000;  // the year 0
+constexpr int64_t kMillisecondsEnd = 253'402'300'800'000;  // the year 10,000
+constexpr int64_t kDatabaseDaysMin = -2'440'588;           // 4714 BC
+constexpr size_t kDigitsMax = 10'000;                      // DuckDB takes quadratic time for them
 
 // DuckDB's infinite times are the greatest number and its negation.
 template <class Cell>
 std::optional<Cell> infinity_of(std::string_view text) {
   constexpr Cell kMax = std::numeric_limits<Cell>::max();
   return text == "infinity" ? std::optional(kMax) : text == "-infinity" ? std::optional(-kMax) : std::nullopt;
+}
+
+// The text of the infinity for which Debezium writes this number, or an empty one. Its dates are the results of overflows,
+// which differ between a snapshot and a change.
+std::string_view debezium_infinity(int64_t count, int64_t unit_ns) {
+  if (unit_ns == kDay && (count == -622'191'234 || count == -2'147'472'692)) return "infinity";
+  if (unit_ns == kDay && (count == -625'821'272 || count == -2'147'472'691)) return "-infinity";
+  const auto is = [&](int64_t ms) { return count == 1000 * ms || (unit_ns == kMillisecond && count == ms); };
+  return is(9'223'372'036'825'200) ? "infinity" : is(-9'223'372'036'832'400) ? "-infinity" : "";
 }
 
 std::optional<int32_t> date_cell(std::optional<int64_t> days) {
@@ -57,6 +71,8 @@ void pack(const Flags& flags, Bits& bits) {
 }
 
 }  // namespace
+
+const Meaning Meaning::kNone;
 
 Column::Column(Type type, std::vector<Column> parts, Reading& reading)
     : type_(std::move(type)), parts_(std::move(parts)), reading_(&reading), width_(width()) {
@@ -144,8 +160,18 @@ void Column::truncate(size_t size) {
 
 // --- Values
 
-bool Column::add_json(std::string_view value) {
+bool Column::refuse(const char* hint) {
+  reading_->hint = hint;
+  return false;
+}
+
+bool Column::add_json(std::string_view value, const Meaning& meaning) {
   if (value.empty() || value == "null") return add_null();
+  if (reading_->refuses_placeholders && is_placeholder(value))
+    return refuse("; Debezium did not get this unchanged value, so set REPLICA IDENTITY FULL on the database's table");
+  if (meaning.kind != Meaning::Kind::plain) {
+    if (const std::optional<bool> is_added = add_logical(value, meaning)) return *is_added;
+  }
   const bool is_string = value[0] == '"';
   if (type_.kind == Kind::json && is_string && reading_->quotes_json) {
     const std::string_view inner = unescaped(value, characters_);
@@ -157,8 +183,8 @@ bool Column::add_json(std::string_view value) {
   }
   if (is_string) return add_string(unescaped(value, characters_));
   if (type_.kind == Kind::text) return add_bytes(value);
-  if (value[0] == '[') return add_array(value);
-  if (value[0] == '{') return add_object(value);
+  if (value[0] == '[') return add_array(value, meaning);
+  if (value[0] == '{') return add_object(value, meaning);
   if (type_.kind != Kind::boolean) return add_number(value);
   return (value == "true" || value == "false") && add_cell<bool>(value == "true");
 }
@@ -216,6 +242,8 @@ bool Column::add_number(std::string_view digits) {
     case Kind::timestamp: {
       const std::optional<int64_t> ms = integer_of(digits);
       if (!ms || (type_.kind == Kind::time && (*ms < 0 || *ms >= 1000 * kSecondsPerDay))) return false;
+      if (*ms < kMillisecondsMin || *ms >= kMillisecondsEnd)
+        return refuse("; as milliseconds it is outside the years 0 to 9999, so read it as a BIGINT and convert that");
       return add_time(Int128{*ms} * kMillisecond);
     }
     default: return false;
@@ -240,33 +268,99 @@ bool Column::add_big_endian(std::string_view bytes) {
   return bytes.size() == 8 && number >= type_.low && number <= type_.high && add_cell<int64_t>(number);
 }
 
-bool Column::add_array(std::string_view array) {
+bool Column::add_array(std::string_view array, const Meaning& meaning) {
   const bool is_tuple = type_.kind == Kind::tuple;
   if (type_.kind != Kind::list && !is_tuple) return false;
   const int64_t wanted = is_tuple ? std::ssize(parts_) : type_.low;
   int64_t count = 0;
   for (JsonItems elements(array); elements.next(); ++count) {
-    if (count == wanted || !parts_[is_tuple ? static_cast<size_t>(count) : 0].add_json(elements.value())) return false;
+    const size_t at = is_tuple ? static_cast<size_t>(count) : 0;
+    if (count == wanted || !parts_[at].add_json(elements.value(), meaning.part(at))) return false;
   }
   return (wanted < 0 || count == wanted) && end_row();
 }
 
-bool Column::add_object(std::string_view object) {
+bool Column::add_object(std::string_view object, const Meaning& meaning) {
   JsonItems members(object);
   if (type_.kind == Kind::structure) {
     const std::vector<std::string_view>& values = find_parts(members);
     for (size_t at = 0; at < parts_.size(); ++at) {
-      if (!parts_[at].add_json(values[at])) return false;
+      if (!parts_[at].add_json(values[at], meaning.part(at))) return false;
     }
     return end_row();
   }
   if (type_.kind != Kind::map) return false;
   const size_t first = parts_[0].size();
   while (members.next()) {
-    if (!parts_[0].add_unquoted(unescaped(members.name(), characters_)) || !parts_[1].add_json(members.value()))
+    if (!parts_[0].add_unquoted(unescaped(members.name(), characters_)) ||
+        !parts_[1].add_json(members.value(), meaning.part(1)))
       return false;
   }
   return parts_[0].has_distinct_rows(first) && end_row();
+}
+
+// --- Logical types
+
+std::optional<bool> Column::add_logical(std::string_view value, const Meaning& meaning) {
+  const Kind kind = type_.kind;
+  const bool is_string = value[0] == '"';
+  const bool is_time = kind == Kind::time || kind == Kind::timestamp;
+  std::string buffer;
+  std::string_view text = is_string ? unescaped(value, buffer) : value;
+  switch (meaning.kind) {
+    case Meaning::Kind::plain: break;
+    case Meaning::Kind::unknown: {
+      std::string bytes;
+      const bool may_be_bytes = kind == Kind::decimal && (reading_->is_printed || append_from_base64(text, bytes));
+      if (is_string ? may_be_bytes : is_time) return refuse("; the record has no schema that gives its unit or scale");
+      if (!is_string && kind == Kind::date) return add_instant(integer_of(value), kDay);
+      break;
+    }
+    case Meaning::Kind::decimal: return add_unscaled(value, meaning.scale);
+    case Meaning::Kind::scaled: return add_unscaled(member_of(value, "value"), integer_of(member_of(value, "scale")));
+    case Meaning::Kind::json:
+      if (!is_string || kind == Kind::text) break;
+      if (const auto inner = json_value(text)) return kind == Kind::json ? add_bytes(*inner) : add_json(*inner);
+      return false;
+    case Meaning::Kind::instant: return add_instant(integer_of(value), meaning.unit_ns);
+    case Meaning::Kind::time_of_day: {
+      if (!is_time && kind != Kind::date) break;
+      const Int128 time = Int128{integer_of(value).value_or(-1)} * meaning.unit_ns;
+      return kind == Kind::time && time >= 0 && time <= kDay && add_time(time);
+    }
+    case Meaning::Kind::duration:
+      if (is_time || kind == Kind::date) return false;
+      if (kind != Kind::string) break;
+      return integer_of(value) && add_string(std::string(value) + " microseconds");
+    case Meaning::Kind::iso:
+      if (!is_string || kind == Kind::text || kind == Kind::json) break;
+      if (text.starts_with('+')) text.remove_prefix(1);
+      if (text.ends_with('Z')) text.remove_suffix(1);
+      return add_string(text);
+  }
+  return std::nullopt;
+}
+
+std::optional<bool> Column::add_unscaled(std::string_view value, std::optional<int64_t> scale) {
+  const Kind kind = type_.kind;
+  if (!value.starts_with('"') || kind == Kind::bytes || kind == Kind::string || kind == Kind::structure)
+    return std::nullopt;
+  std::string bytes;
+  const std::string_view text = unescaped(value, characters_);
+  if (!scale || !(reading_->is_printed ? append_from_escaped(text, bytes) : append_from_base64(text, bytes)))
+    return false;
+  const std::optional<std::string> digits = decimal_text(std::move(bytes), *scale);
+  return digits && (add_json(*digits) || refuse("; that is a decimal with more digits than the column has"));
+}
+
+std::optional<bool> Column::add_instant(std::optional<int64_t> count, int64_t unit_ns) {
+  if (type_.kind != Kind::date && type_.kind != Kind::timestamp && type_.kind != Kind::time) return std::nullopt;
+  if (!count || type_.kind == Kind::time) return false;
+  if (const std::string_view text = debezium_infinity(*count, unit_ns); !text.empty()) return add_string(text);
+  const Int128 time = Int128{*count} * unit_ns;
+  if (time < Int128{kDatabaseDaysMin} * kDay) return false;  // another overflow
+  if (type_.kind == Kind::timestamp) return add_time(time);
+  return time % kDay == 0 && add_cell(date_cell(static_cast<int64_t>(time / kDay)));
 }
 
 // --- Names and keys

@@ -17,10 +17,40 @@ namespace ottla::python::sql {
 
 // What all columns of a key, or of a value, have in common.
 struct Reading {
-  bool coerces = false;      // as ksqlDB: a number may be in quotes, and an integer may be 7.0
-  bool quotes_json = false;  // a value of the type JSON is a string
+  bool coerces = false;               // as ksqlDB: a number may be in quotes, and an integer may be 7.0
+  bool quotes_json = false;           // a value of the type JSON is a string
+  bool is_printed = false;            // DuckDB has printed the JSON, so bytes are not in Base64
+  bool refuses_placeholders = false;  // those of Debezium
   std::map<std::string, std::string, std::less<>> small_letters;  // of the capitals beyond ASCII that names may have
   size_t cells_left = 0;                                          // of the record that is being read
+  const char* hint = "";  // why a value is wrong, if the value does not show that
+};
+
+// What a schema of Kafka Connect says about the values of a column.
+struct Meaning {
+  enum class Kind : uint8_t {
+    plain,
+    unknown,  // it may be any of the others
+    decimal,  // the bytes of an unscaled value
+    scaled,   // an object with those bytes and their scale
+    json,     // in a string
+    instant,  // units since 1970
+    time_of_day,
+    duration,
+    iso,  // a date or a time as Java prints it
+  };
+  static const Meaning kNone;
+
+  // Of a part of the column.
+  [[nodiscard]] const Meaning& part(size_t at) const {
+    return kind == Kind::unknown ? *this : at < parts.size() ? parts[at] : kNone;
+  }
+
+  Kind kind = Kind::plain;
+  bool is_in_schema = false;
+  int64_t unit_ns = 0;
+  std::optional<int64_t> scale;
+  std::vector<Meaning> parts;
 };
 
 class Column {
@@ -63,7 +93,7 @@ class Column {
 
   // Each of these adds a row. False says that the value is wrong, or that the record has no cells left. The caller
   // must then truncate().
-  bool add_json(std::string_view value);
+  bool add_json(std::string_view value, const Meaning& meaning = Meaning::kNone);
   // A text in UTF-8 that is JSON, or the characters of a JSON string.
   bool add_unquoted(std::string_view text);
   bool add_null();
@@ -89,8 +119,13 @@ class Column {
   bool add_string(std::string_view characters);
   bool add_number(std::string_view digits);
   bool add_time(std::optional<Int128> nanoseconds);
-  bool add_array(std::string_view array);
-  bool add_object(std::string_view object);
+  bool add_array(std::string_view array, const Meaning& meaning);
+  bool add_object(std::string_view object, const Meaning& meaning);
+  // These return nothing if the column takes the value as it is written.
+  std::optional<bool> add_logical(std::string_view value, const Meaning& meaning);
+  std::optional<bool> add_unscaled(std::string_view value, std::optional<int64_t> scale);
+  std::optional<bool> add_instant(std::optional<int64_t> count, int64_t unit_ns);
+  bool refuse(const char* hint);
   template <class Cell>
   bool add_cell(std::optional<Cell> cell);
   bool end_row(bool is_set = true);

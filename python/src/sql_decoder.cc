@@ -11,6 +11,7 @@
 #include "python/src/arrow_buffers.h"
 #include "python/src/module.h"
 #include "python/src/sql_column.h"
+#include "python/src/sql_connect.h"
 #include "python/src/table.h"
 
 namespace py = pybind11;
@@ -71,6 +72,22 @@ bool is_numeral(std::string_view text) {
   return is_digits(text.substr(0, point)) && (point == text.npos || is_digits(text.substr(point + 1)));
 }
 
+bool is_object(std::string_view text) { return text.starts_with("{\"") && sql::json_value(text); }
+
+size_t count_of_values(std::string_view object) {
+  size_t count = 0;
+  for (sql::JsonItems members(object); members.next();) count += members.value() == "null" ? 0U : 1U;
+  return count;
+}
+
+// Whether columns are read from a layer around the row. `Layer` in connect.py describes the cases.
+enum class Layer : uint8_t { never, also, only };
+
+Layer layer_of(const py::handle& given) {
+  const auto name = given.cast<std::string>();
+  return name == "only" ? Layer::only : name == "also" ? Layer::also : Layer::never;
+}
+
 // The key or the value of each record, and the columns that it gives. `Payload` in decoding.py describes the fields.
 class Payload {
  public:
@@ -83,26 +100,39 @@ class Payload {
         places_(given.attr("places").cast<std::vector<size_t>>()),
         place_count_(given.attr("place_count").cast<size_t>()),
         expects_(given.attr("expects").cast<std::vector<std::string>>()),
+        is_key_(what_ == "key"),
+        is_table_(given.attr("is_table").cast<bool>()),
+        obeys_deleted_(given.attr("obeys_deleted").cast<bool>()),
+        wrapper_(layer_of(given.attr("wrapper"))),
+        envelope_(layer_of(given.attr("envelope"))),
         reading_{.coerces = given.attr("is_ksqldb").cast<bool>(),
                  .quotes_json = given.attr("quotes_json").cast<bool>(),
+                 .is_printed = given.attr("is_printed").cast<bool>(),
+                 .refuses_placeholders = !is_key_,
                  .small_letters = given.attr("small_letters").cast<decltype(sql::Reading::small_letters)>()},
-        row_(column_of(given.attr("row"), reading_)) {}
+        row_(column_of(given.attr("row"), reading_)),
+        schemas_(row_, given.attr("logical_types").cast<sql::LogicalTypes>()) {}
   Payload(const Payload&) = delete;
   Payload& operator=(const Payload&) = delete;
 
   [[nodiscard]] const std::string& source() const { return source_; }
   [[nodiscard]] std::string name_of(size_t column) const { return "_" + what_ + std::to_string(column); }
   [[nodiscard]] std::vector<Column>& columns() { return row_.parts(); }
+  // Of the last record: whether it had a schema or an envelope, and whether it stands for a tombstone.
+  [[nodiscard]] bool is_from_connect() const { return is_from_connect_; }
+  [[nodiscard]] bool is_deletion() const { return is_deletion_; }
 
   // Adds a row to each column, and returns the number of its cells. It sets `reason` only if that is empty.
   size_t add(std::optional<std::string_view> bytes, std::string& reason) {
     const size_t row = row_count_++;
     reading_.cells_left = kRecordCellsMax;
+    reading_.hint = "";
+    is_from_connect_ = is_deletion_ = false;
     std::string problem = bytes ? read(*bytes) : std::string();
     const size_t cell_count = kRecordCellsMax - reading_.cells_left;
     if (cell_count == kRecordCellsMax)
       problem = "the " + what_ + " has more than " + std::to_string(cell_count) + " cells";
-    if (bytes && problem.empty()) return cell_count;
+    if (bytes && problem.empty() && !is_deletion_) return cell_count;
     reading_.cells_left = kRecordCellsMax;
     for (Column& column : columns()) {
       column.truncate(row);
@@ -125,26 +155,92 @@ class Payload {
     bytes.remove_suffix(suffix_size_);
     if (layout_[0] == 'k') return columns().empty() ? std::string() : read_kafka(bytes);
     if (layout_[0] == 'd') return sql::is_utf8(bytes) ? read_delimited(bytes) : "the " + what_ + " is not UTF-8";
-    const std::string_view text = bytes.substr(std::min(bytes.find_first_not_of(" \n\r\t"), bytes.size()));
-    if (layout_[0] == 'o' && text.starts_with('{')) return read_object(text);
+    return read_json(bytes.substr(std::min(bytes.find_first_not_of(" \n\r\t"), bytes.size())));
+  }
+
+  std::string read_json(std::string_view text) {
+    const sql::Meanings* meanings = nullptr;
+    if (const std::optional<std::string_view> payload = payload_of(text)) {
+      text = *payload;
+      meanings = schemas_.meanings();
+      is_from_connect_ = true;
+      is_deletion_ = text == "null" && !is_key_;
+      if (is_deletion_) return {};
+    }
+    if (text.starts_with('{') && (layout_[0] == 'o' || is_key_in_object(text))) {
+      if (const auto envelope = is_key_ ? std::nullopt : sql::envelope_of(text))
+        return read_change(text, *envelope, meanings != nullptr ? *meanings : schemas_.without_schema());
+      return read_object(text, meanings != nullptr ? meanings->of_object : sql::Meaning::kNone);
+    }
     const std::optional<std::string_view> value = sql::json_value(text);
     if (!value) return no_json(text);
     if (layout_[0] == 'o') return "the " + what_ + " is no object";
-    return columns().empty() || columns()[0].add_json(*value) ? std::string() : expects_[0] + shown(*value, true);
+    if (columns().empty()) return {};
+    return add_value(0, *value, meanings != nullptr ? meanings->of_bare : sql::Meaning::kNone);
+  }
+
+  // Nothing if there is no schema around it, or if the columns are meant for both.
+  std::optional<std::string_view> payload_of(std::string_view text) {
+    const std::optional<std::string_view> payload = wrapper_ == Layer::only ? std::nullopt : schemas_.payload_of(text);
+    if (!payload || wrapper_ == Layer::never || columns().empty()) return payload;
+    const sql::Meanings* meanings = schemas_.meanings();
+    const bool is_in_row =
+        meanings != nullptr && (meanings->of_object.part(0).is_in_schema || meanings->of_after.part(0).is_in_schema);
+    return is_in_row ? payload : std::nullopt;
+  }
+
+  // Connect puts even a single key column into an object.
+  bool is_key_in_object(std::string_view text) {
+    if (!is_key_ || columns().empty() || !columns()[0].parts().empty()) return false;
+    sql::JsonItems members(text);
+    return !row_.find_parts(members)[0].empty() &&
+           (columns()[0].type().kind != Column::Kind::text || is_from_connect_ || count_of_values(text) <= 1);
   }
 
   [[nodiscard]] std::string no_json(std::string_view text) const {
     return "the " + what_ + (sql::is_utf8(text) ? " is not JSON" : " is not UTF-8");
   }
 
-  std::string read_object(std::string_view text) {
+  std::string add_value(size_t column, std::string_view value, const sql::Meaning& meaning) {
+    if (columns()[column].add_json(value, meaning)) return {};
+    return expects_[column] + shown(value, true) + reading_.hint;
+  }
+
+  std::string read_object(std::string_view text, const sql::Meaning& meaning) {
     sql::JsonItems members(text);
     const std::vector<std::string_view>& values = row_.find_parts(members);
     if (!members.is_complete()) return no_json(text);
-    for (size_t at = 0; at < values.size(); ++at) {
+    is_deletion_ = obeys_deleted_ && sql::is_marked_as_deleted(text);
+    for (size_t at = 0; at < values.size() && !is_deletion_; ++at) {
       // Keys that differ would become the same.
-      if (values[at].empty() && what_ == "key") return "the key lacks " + columns()[at].type().name;
-      if (!columns()[at].add_json(values[at])) return expects_[at] + shown(values[at], true);
+      if (values[at].empty() && is_key_) return "the key lacks " + columns()[at].type().name;
+      if (std::string problem = add_value(at, values[at], meaning.part(at)); !problem.empty()) return problem;
+    }
+    const bool may_have_more = reading_.coerces && layout_[0] == 'o';  // as in ksqlDB
+    if (is_key_ && is_table_ && !may_have_more && count_of_values(text) > place_count_)
+      return "the key has more fields than the primary key has columns: " + shown(text, true);
+    return {};
+  }
+
+  std::string read_change(std::string_view text, const sql::Envelope& envelope, const sql::Meanings& meanings) {
+    is_from_connect_ = true;
+    if (envelope_ == Layer::only) return read_object(text, meanings.of_object);
+    const bool keeps_events = !is_table_ && envelope_ == Layer::also;
+    const bool has_row = envelope.op != R"("d")" && envelope.op != R"("t")";
+    if (envelope.op == R"("t")" && !keeps_events)
+      return "the database's table was truncated, but its earlier rows remain in the topic";
+    is_deletion_ = !has_row && !keeps_events;
+    if (is_deletion_) return {};
+    if (has_row && !envelope.after.starts_with('{')) return "the change has no object in its field after";
+    outer_.assign(columns().size(), {});
+    if (sql::JsonItems members(text); envelope_ == Layer::also) outer_ = row_.find_parts(members);
+    // The old row of a delete only tells which columns are the row's. Most of its values may be made up.
+    sql::JsonItems members(has_row ? envelope.after : envelope.before.starts_with('{') ? envelope.before : "{}");
+    const std::vector<std::string_view>& values = row_.find_parts(members);
+    for (size_t at = 0; at < values.size(); ++at) {
+      std::string problem = values[at].empty() ? add_value(at, outer_[at], meanings.of_object.part(at))
+                                               : add_value(at, has_row ? values[at] : "", meanings.of_after.part(at));
+      if (!problem.empty()) return problem;
     }
     return {};
   }
@@ -157,11 +253,17 @@ class Payload {
     if (has_escapes && bytes == kNull) return column.add_null() ? std::string() : expects_[0];
     if (has_escapes && bytes.starts_with(kNull) && bytes.substr(kNull.size()).starts_with(kNull))
       bytes.remove_prefix(kNull.size());
+    const Column::Kind kind = column.type().kind;
+    const bool takes_objects = kind == Column::Kind::text || kind == Column::Kind::bytes ||
+                               kind == Column::Kind::json || !column.parts().empty();
+    if (!takes_objects && is_object(bytes))
+      return is_key_ && has_escapes ? read_json(bytes) : expects_[0] + shown(bytes, true);
     bool is_right = false;
     if (layout_ == "kafka number") {
-      const bool is_escaped = bytes.size() % 4 == 1 && bytes[0] == '\0' && is_numeral(bytes.substr(1));
+      const bool is_escaped = bytes.size() % 4 == 1 && bytes[0] == '\0' &&
+                              (is_numeral(bytes.substr(1)) || bytes.substr(1).starts_with("{\""));
       is_right = !(has_escapes && is_numeral(bytes)) && column.add_big_endian(bytes.substr(is_escaped ? 1 : 0));
-    } else if (column.type().kind == Column::Kind::bytes) {
+    } else if (kind == Column::Kind::bytes) {
       is_right = column.add_bytes(bytes);
     } else {
       is_right = sql::is_utf8(bytes) && column.add_unquoted(bytes);
@@ -210,8 +312,17 @@ class Payload {
   const std::vector<size_t> places_;
   const size_t place_count_;
   const std::vector<std::string> expects_;
+  const bool is_key_;
+  const bool is_table_;
+  const bool obeys_deleted_;
+  const Layer wrapper_;
+  const Layer envelope_;
   sql::Reading reading_;
   Column row_;
+  sql::ConnectSchemas schemas_;
+  bool is_from_connect_ = false;
+  bool is_deletion_ = false;
+  std::vector<std::string_view> outer_;  // the value of each column in an envelope
   size_t row_count_ = 0;
   std::string unquoted_;
 };
@@ -254,7 +365,8 @@ class DecodedStream {
       for (size_t at = 0; at < payload.columns().size(); ++at)
         table->schemas.push_back(payload.columns()[at].schema(payload.name_of(at)));
     }
-    table->schemas.push_back(reasons_.schema("_reason"));
+    for (const Column* added : {&reasons_, &from_connect_, &deletions_})
+      table->schemas.push_back(added->schema(added->type().name));
     out = finish_schema(std::move(table));
   }
 
@@ -275,6 +387,8 @@ class DecodedStream {
       auto source = sources_.begin();
       for (Payload& payload : payloads_) cell_count += payload.add(bytes_of(*source++), reason);
       reason.empty() ? reasons_.add_null() : reasons_.add_bytes(reason);
+      from_connect_.add_bytes({payloads_.back().is_from_connect() ? "\1" : "", 1});
+      deletions_.add_bytes({payloads_.back().is_deletion() ? "\1" : "", 1});
     }
     auto table = std::make_unique<ArrowBuffers>();
     table->buffers = {nullptr};
@@ -285,7 +399,7 @@ class DecodedStream {
       if (column.null_count != 0) column.null_count = -1;  // not counted
     }
     for (Payload& payload : payloads_) payload.take(table->arrays);
-    table->arrays.push_back(reasons_.take());
+    for (Column* added : {&reasons_, &from_connect_, &deletions_}) table->arrays.push_back(added->take());
     out = finish_array(std::move(table), next_row_ - first);
     return 0;
   }
@@ -321,10 +435,12 @@ class DecodedStream {
                             static_cast<size_t>(bound(row + 1) - bound(row)));
   }
 
-  std::list<Payload> payloads_;
+  std::list<Payload> payloads_;  // the value is the last
   std::vector<Source> sources_;  // of each payload
   sql::Reading no_limit_{.small_letters = {}, .cells_left = SIZE_MAX};
-  Column reasons_{{"", Column::Kind::text, 0, 0, false}, {}, no_limit_};
+  Column reasons_{{"_reason", Column::Kind::text, 0, 0, false}, {}, no_limit_};
+  Column from_connect_{{"_is_from_connect", Column::Kind::boolean, 0, 0, false}, {}, no_limit_};
+  Column deletions_{{"_is_deletion", Column::Kind::boolean, 0, 0, false}, {}, no_limit_};
   const std::shared_ptr<ArrowArrayStream> records_ = shared_arrow<ArrowArrayStream>();
   const std::shared_ptr<ArrowSchema> schema_ = shared_arrow<ArrowSchema>();
   std::shared_ptr<ArrowArray> batch_ = shared_arrow<ArrowArray>();
@@ -341,8 +457,9 @@ int with_stream(ArrowArrayStream* stream, Call call) {
   }
 }
 
-// Takes an Arrow stream of records, and returns one with these columns added: those of each payload, and `_reason`,
-// which says why a record is bad. The stream needs no GIL. No record makes it fail.
+// Takes an Arrow stream of records, and returns one with these columns added: those of each payload, `_reason`,
+// which says why a record is bad, and the value's `_is_from_connect` and `_is_deletion`. The stream needs no GIL. No
+// record makes it fail.
 py::capsule decode_rows(const py::capsule& records, const py::sequence& payloads) {
   return capsule_of_stream({
       .get_schema =

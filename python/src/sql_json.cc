@@ -201,6 +201,14 @@ bool JsonItems::next() {
   return (closer_ == ']' || skip_name(rest_, name_)) && skip_value(rest_, value_);
 }
 
+std::string_view member_of(std::string_view object, std::string_view name) {
+  if (!object.starts_with('{')) return {};
+  for (JsonItems members(object); members.next();) {
+    if (members.name().substr(1, members.name().size() - 2) == name) return members.value();
+  }
+  return {};
+}
+
 std::string_view unescaped(std::string_view string, std::string& buffer) {
   std::string_view rest = string.substr(1, string.size() - 2);
   if (plain_size(string.substr(1)) == rest.size()) return rest;

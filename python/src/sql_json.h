@@ -38,6 +38,9 @@ class JsonItems {
   bool is_complete_ = false;
 };
 
+// The value of the first member with this name, which needs no escapes. Empty if there is none, or no object.
+std::string_view member_of(std::string_view object, std::string_view name);
+
 // The characters of a string. They are in `buffer` if the string has escapes.
 std::string_view unescaped(std::string_view string, std::string& buffer);
 

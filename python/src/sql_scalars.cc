@@ -12,6 +12,8 @@ namespace ottla::python::sql {
 namespace {
 
 constexpr int64_t kSecond = 1'000'000'000;
+constexpr size_t kUnscaledSizeMax = 512;  // its digits take quadratic time; Postgres declares up to 1,000 of them
+constexpr int64_t kScaleMax = 1000;
 
 // Reads a text from its front. After a mistake all further results mean nothing.
 class TextReader {
@@ -223,6 +225,45 @@ bool append_from_base64(std::string_view text, std::string& out) {
     if (at % 4 != 0) out += static_cast<char>(bits >> (6 - at % 4 * 2));
   }
   return true;
+}
+
+bool append_from_escaped(std::string_view text, std::string& out) {
+  while (!text.empty()) {
+    auto byte = static_cast<uint8_t>(text[0]);
+    const size_t size = text.starts_with("\\x") ? 4 : 1;
+    if (size > text.size()) return false;
+    if (size > 1 && std::from_chars(text.data() + 2, text.data() + size, byte, 16).ptr != text.data() + size)
+      return false;
+    out += static_cast<char>(byte);
+    text.remove_prefix(size);
+  }
+  return true;
+}
+
+std::optional<std::string> decimal_text(std::string unscaled, int64_t scale) {
+  if (unscaled.empty() || unscaled.size() > kUnscaledSizeMax || scale < -kScaleMax || scale > kScaleMax)
+    return std::nullopt;
+  const bool is_negative = (unscaled[0] & 0x80) != 0;
+  unsigned carry = 1;
+  for (auto byte = unscaled.rbegin(); is_negative && byte != unscaled.rend(); ++byte, carry >>= 8) {
+    carry += static_cast<uint8_t>(~*byte);
+    *byte = static_cast<char>(carry);
+  }
+  const auto is_zero = [&] { return unscaled.find_first_not_of('\0') == unscaled.npos; };
+  std::string text(scale < 0 && !is_zero() ? static_cast<size_t>(-scale) : 0, '0');  // from its end
+  for (int64_t count = 0; count <= std::max<int64_t>(scale, 0) || !is_zero(); ++count) {
+    unsigned remainder = 0;
+    for (char& byte : unscaled) {
+      remainder = remainder << 8 | static_cast<uint8_t>(byte);
+      byte = static_cast<char>(remainder / 10);
+      remainder %= 10;
+    }
+    if (count == scale && count > 0) text += '.';
+    text += static_cast<char>('0' + remainder);
+  }
+  if (is_negative) text += '-';
+  std::ranges::reverse(text);
+  return text;
 }
 
 }  // namespace ottla::python::sql

@@ -31,5 +31,10 @@ bool is_time_with_offset(std::string_view text);  // it may also have none
 
 // After false, `out` may have a part of the bytes.
 bool append_from_base64(std::string_view text, std::string& out);
+// The same for DuckDB's text of a BLOB, which has \x and two digits for most bytes.
+bool append_from_escaped(std::string_view text, std::string& out);
+
+// The digits of a decimal whose unscaled value is in two's complement, big-endian.
+std::optional<std::string> decimal_text(std::string unscaled, int64_t scale);
 
 }  // namespace ottla::python::sql

@@ -190,7 +190,7 @@ class Session:
         relation = Relation("t", "stream", topic, (Column("value", "BLOB"),), value_format="kafka")
         key, value = "rowkey", "coalesce(try(decode(value)), value::VARCHAR)"
         with contextlib.suppress(SqlError):  # nothing tells its columns
-            if (found := discover(self.link, topic)).value_format in REGISTRY_FORMATS:
+            if (found := discover(self.link, topic, wanted="stream")).value_format in REGISTRY_FORMATS:
                 relation = dataclasses.replace(found, name="t", kind="stream")
                 key = f"concat_ws(',', {', '.join(map(database.quote, found.key))})" if found.key else key
                 value = json_values.write_object(
@@ -305,6 +305,8 @@ class Session:
             if "kafka_topic" not in statement.text.lower():
                 statement = dataclasses.replace(statement, topic=names.topic(statement.name) or statement.topic)
             relation = statement.relation(self._inferred(statement, names))
+            if relation.dialect != "ksqldb" and statement.given.get("key_format") in (None, *REGISTRY_FORMATS):
+                formats.check_key(self.link, relation)
             definition = Definition(statement.name, statement.text, relation, read_only=statement.source)
         else:
             select = statement.query.select(names)
@@ -331,8 +333,10 @@ class Session:
             what = "columns" if statement.discovers else "key's columns"
             raise _error(f"there is no topic {topic} to infer the {what} from; declare them", statement, statement.name)
         found = Relation(statement.name, statement.kind, topic, ())
-        found = discover(self.link, topic, given.get("value_format")) if statement.discovers else found
-        if given.get("dialect") != "ksqldb":
+        is_ksqldb = given.get("dialect") == "ksqldb"
+        if statement.discovers:  # ksqlDB takes the fields of a value as they are, as a stream does
+            found = discover(self.link, topic, given.get("value_format"), "stream" if is_ksqldb else found.kind, warn)
+        if not is_ksqldb:
             return found
         if found.key and not statement.key and "key_format" not in given:  # ksqlDB does not look for a schema then
             warn(f"{statement.name} does not read its keys; to infer them, add key_format = '{found.key_format}'")
@@ -814,7 +818,7 @@ class _Names:
         if (topic := self.topic(name)) is None:
             return None
         if topic.lower() not in self._discovered:
-            self._discovered[topic.lower()] = self._with_known_types(discover(self._session.link, topic))
+            self._discovered[topic.lower()] = self._with_known_types(discover(self._session.link, topic, warn=warn))
         relation = self._discovered[topic.lower()]
         if relation.topic != topic:
             raise SqlError(f"SQL cannot distinguish topic {topic} from {relation.topic}; declare one with another name")

@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ottla import _native
 from ottla.sql.database import Connection, literal, quote
 from ottla.sql.model import KEY_BYTES, WINDOW_BOUNDS, Column, Relation
-from ottla.sql.serialization import formats, json_values, patterns
+from ottla.sql.serialization import connect, formats, json_values, patterns
 from ottla.sql.serialization.formats import NULL, NUMBER_SIZES, field_name, is_typed, parts_of
 
 _REASON_MAX = 300  # characters; a reason ends with the wrong value
 _TYPE_SHOWN_MAX = 100
+_MS_END = 253_402_300_800_000  # the year 10,000; a number from here on is in another unit
+_IS_EMPTY = '("value" IS NULL OR _is_deletion)'
+_LOGICAL_TYPES = {name: (logical.meaning, logical.unit_ns) for name, logical in connect.LOGICAL.items()}
 _INTEGER_BITS = {"TINYINT": 8, "SMALLINT": 16, "INTEGER": 32, "BIGINT": 64}
 _PLACES = {"TIMESTAMP_S": 0, "TIMESTAMP_MS": 3, "TIMESTAMP_NS": 9, "TIME_NS": 9, "TIMESTAMPTZ_NS": 9}
 _KINDS = {"BOOLEAN": "boolean", "FLOAT": "float32", "DOUBLE": "float64", "VARCHAR": "text", "JSON": "json"}
@@ -49,7 +52,13 @@ class Payload(NamedTuple):
     suffix_size: int  # so many bytes at its end are a window
     is_ksqldb: bool
     quotes_json: bool
+    is_printed: bool
     small_letters: dict[str, str]
+    is_table: bool
+    obeys_deleted: bool  # a field `__deleted` that is true makes the record a tombstone
+    wrapper: connect.Layer
+    envelope: connect.Layer
+    logical_types: Mapping[str, tuple[str, int]] = _LOGICAL_TYPES
 
 
 def _field(name: str, type: str, has_bytes: bool) -> Field:
@@ -81,7 +90,7 @@ class Decoder:
 
     Its columns are `_partition`, `_offset`, `_timestamp`, `_deleted`, `_problem` (why the record is bad, or NULL), and
     then `columns`. Those may be pseudocolumns and KEY_BYTES. No other column is checked. `_deleted` marks a record
-    without a value, except in a stream of the default dialect, where that is a row of NULLs.
+    without a value, and a delete of Debezium. In a stream of the default dialect, those are rows of NULLs instead.
     """
 
     def __init__(self, relation: Relation, columns: Sequence[str]) -> None:
@@ -89,8 +98,9 @@ class Decoder:
         self._relation = relation
         self._columns = columns
         self._payloads: list[Payload] = []
-        self._printed: list[str] = []  # the JSON of the keys or values that a schema decodes
-        self._problems = ["""if("key" IS NULL, 'the record has no key', NULL)"""] * (relation.kind == "table")
+        self._printed: dict[str, str] = {}  # the JSON of the key or the value, if a schema decodes it
+        no_key = """if("key" IS NULL, coalesce(if(_is_from_connect, _reason, NULL), 'the record has no key'), NULL)"""
+        self._problems = [no_key] * (relation.kind == "table")  # Debezium's record of a TRUNCATE has none
         self._problems += ["problem"] * (is_typed(relation, "key") or is_typed(relation, "value")) + ["_reason"]
         time = 'make_timestamp(nullif(epoch_us("timestamp"), -1000))'  # a record without a timestamp has -1 ms
         self._values = {"_timestamp": time, **_record_columns(relation, time)}
@@ -104,7 +114,7 @@ class Decoder:
             value = self._values[name]
             event = _time_of(type, value, relation.timestamp_format)
             self._check(event, value, _expects(name, "a time"))
-            self._values["rowtime"] = f'CASE WHEN "value" IS NULL THEN coalesce({event}, {time}) ELSE {event} END'
+            self._values["rowtime"] = f"CASE WHEN {_IS_EMPTY} THEN coalesce({event}, {time}) ELSE {event} END"
 
     def _check(self, value: str, given: str, expects: str) -> None:
         self._problems.append(f"CASE WHEN {value} IS NULL THEN {literal(expects)} || {given}::VARCHAR END")
@@ -118,10 +128,17 @@ class Decoder:
                 bare = json_values.write_object([(field_name(relation, every[0].name), text)])
                 is_record = every[0].type.startswith("STRUCT") and formats.is_bare(relation, what)
                 text = bare if is_record else f"if(typeof(decoded_{what}) LIKE 'STRUCT%)', {text}, {bare})"
-            self._printed.append(f"CASE WHEN {quote(what)} IS NOT NULL THEN coalesce({text}, 'null') END AS {source}")
+            self._printed[what] = f"CASE WHEN {quote(what)} IS NOT NULL THEN coalesce({text}, 'null') END"
         elif layout == "kafka" and columns and (size := NUMBER_SIZES.get(columns[0].type)):
             layout, hint = "kafka number", f" as {size} bytes, big-endian"
             hint += " (key_format = 'json' reads digits)" * (what == "key")
+        elif (what, layout, relation.dialect, every[0].type if every else "") == ("key", "kafka", "duckdb", "VARCHAR"):
+            advice = literal(f"the key is a JSON object; set key_format = 'json' to read its field {every[0].name}")
+            self._problems.append(f"""if(_is_from_connect AND "key"[1:2] = '{{"'::BLOB, {advice}, NULL)""")
+        # A column that holds a whole key or value must get any JSON as it is.
+        is_any = layout == "json" and every[0].type.startswith(("JSON", "MAP"))
+        fields_read = json_values.shape(every[0].type).parts if layout == "json" else every
+        has_mark = any(name.lower() == "__deleted" for name, _ in every)
         twins = {field_name(relation, name).lower() for name in relation.renamed}
         has_bytes = is_printed and getattr(relation, f"{what}_format") != "json_sr"  # JSON has them in Base64
         fields = [_field(field_name(relation, name), type, has_bytes) for name, type in columns]
@@ -140,7 +157,12 @@ class Decoder:
                 suffix_size=0 if what == "value" or relation.window is None else 8 if relation.window else 16,
                 is_ksqldb=relation.dialect == "ksqldb",
                 quotes_json=is_printed or what == "key",
+                is_printed=is_printed,
                 small_letters={form: letter.lower() for letter in letters for form in (letter, letter.upper())},
+                is_table=relation.kind == "table",
+                obeys_deleted=(relation.kind, what) == ("table", "value") and not has_mark,
+                wrapper="only" if is_any or is_printed else connect.wrapper_layer(fields_read),
+                envelope=connect.envelope_layer(relation.kind, every),
             )
         )
         for at, ((name, type), field) in enumerate(zip(columns, fields)):
@@ -156,7 +178,7 @@ class Decoder:
         has_tombstones = self._relation.kind == "table" or self._relation.dialect == "ksqldb"
         selected = [
             f'"partition" AS _partition, "offset" AS _offset, {self._values["_timestamp"]} AS _timestamp',
-            '"value" IS NULL AS _deleted' if has_tombstones else "false AS _deleted",
+            f"{_IS_EMPTY} AS _deleted" if has_tombstones else "false AS _deleted",
             f"left(coalesce({', '.join(self._problems)}), {_REASON_MAX}) AS _problem",
             *(f"{self._values[name]} AS {quote(name)}" for name in self._columns),
         ]
@@ -166,26 +188,38 @@ class Decoder:
 class _Decoded:
     """Records with the columns of their keys and values. They are decoded while DuckDB reads them."""
 
-    def __init__(self, db: Connection, records: Any, printed: list[str], payloads: list[Payload]) -> None:
+    def __init__(self, db: Connection, records: Any, printed: dict[str, str], payloads: list[Payload]) -> None:
         self._db, self._records, self._printed, self._payloads = db, records, printed, payloads
         self._cursors: list[Connection] = []  # a cursor has one open result
 
     def __arrow_c_stream__(self, requested_schema: Any = None) -> Any:
-        records = self._records
+        records, payloads = self._records, self._payloads
         if self._printed:
             self._cursors.append(cursor := self._db.cursor())
             cursor.register("_records", records)
-            records = cursor.sql(
-                f"SELECT COLUMNS(lambda c: c NOT LIKE 'decoded%'), {', '.join(self._printed)} FROM _records"
-            )
-        return _native.decode_rows(records.__arrow_c_stream__(), self._payloads)
+            names = cursor.table("_records").columns
+            described = [what for what in self._printed if f"decoded_{what}_schema" in names]
+            texts = self._printed | {what: _with_schema(what, self._printed[what]) for what in described}
+            items = ", ".join(f"{text} AS _{what}_json" for what, text in texts.items())
+            records = cursor.sql(f"SELECT COLUMNS(lambda c: c NOT LIKE 'decoded%'), {items} FROM _records")
+            payloads = [it._replace(wrapper="never") if it.what in described else it for it in payloads]
+        return _native.decode_rows(records.__arrow_c_stream__(), payloads)
+
+
+def _with_schema(what: str, text: str) -> str:
+    """The form in which Connect's JsonConverter would have written the key or the value."""
+    return f"""'{{"schema":' || coalesce(decoded_{what}_schema, 'null') || ',"payload":' || {text} || '}}'"""
 
 
 def _record_columns(relation: Relation, time: str) -> dict[str, str]:
     """The pseudocolumns, and the columns that come from headers or from the window at the end of a key."""
     key = f'CASE WHEN "key" = {NULL} THEN NULL WHEN "key"[1:10] = {NULL} || {NULL} THEN "key"[6:] ELSE "key" END'
+    identity = '"key"'
+    if relation.kind == "table" and not relation.key:  # a row stays the same when the schema in its key changes
+        payload = r"""regexp_replace(decode("key"), '^\{"schema":\{"type":.*?\},"payload":(.*)\}$', '\1')"""
+        identity = f"""if("key"[1:11] = '{{"schema":{{'::BLOB, coalesce(try(encode({payload})), "key"), "key")"""
     found = {
-        KEY_BYTES: '"key"',
+        KEY_BYTES: identity,
         "rowkey": f'CASE WHEN encode(decode("key", \'replace\')) = "key" THEN decode({key}) ELSE "key"::VARCHAR END',
         "rowtime": time,
         "rowpartition": '"partition"',
@@ -207,9 +241,9 @@ def _record_columns(relation: Relation, time: str) -> dict[str, str]:
 def _time_of(type: str, value: str, pattern: str | None) -> str:
     """A number is milliseconds since 1970. A text has the pattern, or else is ISO 8601 or such a number."""
     if json_values.is_integer(type):
-        return f"try(epoch_ms({value}::BIGINT))"
+        return f"try(epoch_ms(if({value}::BIGINT < {_MS_END}, {value}::BIGINT, NULL)))"
     if type.startswith(("DOUBLE", "FLOAT", "DECIMAL")):
-        return f"try(make_timestamp(({value}::DOUBLE * 1000)::BIGINT))"
+        return f"try(make_timestamp((if({value}::DOUBLE < {_MS_END}, {value}::DOUBLE, NULL) * 1000)::BIGINT))"
     if type.startswith("TIMESTAMP"):
         return f"{value}::TIMESTAMP"
     text = f"{value}::VARCHAR"
@@ -218,4 +252,4 @@ def _time_of(type: str, value: str, pattern: str | None) -> str:
     iso = r"\d{4,}-\d\d-\d\d([T ]\d\d:\d\d(:\d\d(\.\d*)?)?"  # DuckDB's casts accept much else, and TIMESTAMPTZ is slow
     return f"""CASE WHEN regexp_full_match({text}, '{iso}Z?)?') THEN try_cast({text} AS TIMESTAMP)
         WHEN regexp_full_match({text}, '{iso}[-+]\\d\\d(:?\\d\\d)?)') THEN try({text}::TIMESTAMPTZ::TIMESTAMP)
-        WHEN regexp_full_match({text}, '-?\\d+') THEN try(epoch_ms({text}::BIGINT)) END"""
+        WHEN regexp_full_match({text}, '-?\\d+') THEN {_time_of("BIGINT", text, None)} END"""

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import datetime
 import decimal
 import itertools
 import json
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
 import duckdb
@@ -18,12 +19,14 @@ from ottla._serialization.schema import Schema
 from ottla.errors import Error, SqlError
 from ottla.sql.database import concrete, quote
 from ottla.sql.model import INTERNAL_COLUMNS, Column, Format, Kind, Relation
+from ottla.sql.serialization import connect
 from ottla.sql.serialization.json_values import shape
-from ottla.sql.widening import follows
+from ottla.sql.widening import follows, widens
 
 _SAMPLE_MAX = 500  # records from the beginning, and as many from the end
 _SAMPLE_SIZE_MAX = 4 << 20  # bytes, likewise
 _TOMBSTONES_MAX = 100_000  # that are passed over, likewise
+_PAIRS_MAX = 100  # records whose typed keys and values are compared
 _COLUMNS_MAX = 1000  # with more, the value is one column of JSON
 _FIELDS_MAX = 50  # with more, a nested object is JSON
 _DEPTH_MAX = 4  # and so is anything deeper
@@ -32,18 +35,28 @@ FORMATS: dict[str, Format] = {"AVRO": "avro", "PROTOBUF": "protobuf", "JSON": "j
 _TIME = re.compile(r"\d{4}-\d\d-\d\d([T ]\d\d:\d\d:\d\d(?:\.(\d{1,9}))?(?:Z|[-+]\d\d(?::?\d\d)?)?)?", re.ASCII)
 
 
-def discover(connection: Any, topic: str, value_format: Format | None = None) -> Relation:
-    """The topic as a stream, or as a table if it is compacted. A declaration without columns may name the format.
+_Sample = list[tuple[bytes, Any]]  # values, each with its record
 
+
+def discover(
+    connection: Any,
+    topic: str,
+    value_format: Format | None = None,
+    wanted: Kind | None = None,
+    warn: Callable[[str], None] = lambda text: None,
+) -> Relation:
+    """The topic as a stream, or as a table if it is compacted or has Debezium's changes.
+
+    A declaration without columns names the kind, and may name the format.
     Raises UnknownTopicError if there is no such topic, and SqlError if its columns cannot be inferred.
     """
     sample = _sample(connection, topic)
     values = [value for value, _ in sample]
-    kind: Kind = "table" if "compact" in _cleanup_policy(connection, topic) else "stream"
+    kind: Kind = wanted or ("table" if "compact" in _cleanup_policy(connection, topic) else "stream")
     # Topics of plain JSON do not depend on a registry that answers.
-    may_be_typed = not sample or 2 * sum(is_framed for _, is_framed in sample) >= len(sample)
+    may_be_typed = not sample or 2 * sum(_is_framed(record) for _, record in sample) >= len(sample)
     if value_format in FORMATS.values() or (value_format is None and may_be_typed):
-        if (relation := _from_registry(connection, topic, kind)) is not None:
+        if (relation := _from_registry(connection, topic, kind, wanted, sample)) is not None:
             return relation
         if value_format is not None:
             raise SqlError(f"the schema registry has no subject {topic}-value; register it, or declare the columns")
@@ -55,7 +68,9 @@ def discover(connection: Any, topic: str, value_format: Format | None = None) ->
     if value_format == "delimited":
         raise SqlError(f"the delimited format does not name the columns of topic {topic}; {declare}")
     if value_format != "kafka" and 2 * len(objects) >= len(values):
-        fields = _fields(objects)
+        if (relation := _from_connect(topic, kind, wanted, sample, warn)) is not None:
+            return relation
+        fields = _fields([payload for _, payload in map(connect.unwrapped, objects) if isinstance(payload, dict)])
         if 0 < len(fields) <= _COLUMNS_MAX:
             return _relation(topic, kind, [Column(name, _type(found, 1)) for name, found in fields.items()], "json")
         type = "JSON"
@@ -84,7 +99,13 @@ def widened(connection: Any, relation: Relation, values: Iterable[bytes]) -> Rel
     """A relation that was inferred from JSON, with wider numbers if these values need them."""
 
     def holding(values: list[bytes]) -> Relation:
-        return dataclasses.replace(relation, columns=_holding_fields(relation.columns, [*map(_parsed, values)]))
+        documents = [*map(_parsed, values)]
+        columns = _holding_fields(relation.columns, documents)
+        for schema, _ in itertools.groupby(connect.unwrapped(document)[0] for document in documents):
+            given = dict(connect.columns_of(schema)) | dict(connect.columns_of(connect.row_of(schema)))
+            wider = {name: given[name] for name, old in columns if name in given and widens(old, given[name])}
+            columns = tuple(Column(name, wider.get(name, old)) for name, old in columns)
+        return dataclasses.replace(relation, columns=columns)
 
     values = list(values)
     if holding(values) == relation:
@@ -128,28 +149,30 @@ def _cleanup_policy(connection: Any, topic: str) -> str:
     return str(policy["value"])
 
 
-def _sample(connection: Any, topic: str) -> list[tuple[bytes, bool]]:
-    """Values, and for each whether it may name a schema."""
+def _sample(connection: Any, topic: str) -> _Sample:
     records = connection.topic(topic, key="bytes").read()
     starts, ends = records._starts, records._ends
 
-    def some(starts: dict[int, int]) -> Iterator[tuple[bytes, bool]]:
+    def some(starts: dict[int, int]) -> Iterator[tuple[bytes, Any]]:
         count = size = 0
         for record in itertools.islice(itertools.chain.from_iterable(records._read(starts)), _TOMBSTONES_MAX):
             if (value := record.value) is not None:
-                yield (
-                    value,
-                    value[:1] in (b"\0", b"\1") or any(name == "__value_schema_id" for name, _ in record.headers),
-                )
+                yield value, record
                 count, size = count + 1, size + len(value)
                 if count == _SAMPLE_MAX or size >= _SAMPLE_SIZE_MAX:
                     return
 
-    each = max(1, _SAMPLE_MAX // len(starts))
-    return [
-        *some(starts),
-        *some({partition: max(start, ends[partition] - each) for partition, start in starts.items()}),
-    ]
+    def last(count: int) -> _Sample:
+        return [*some({partition: max(start, ends[partition] - count) for partition, start in starts.items()})]
+
+    ending = last(max(1, _SAMPLE_MAX // len(starts)))
+    is_cut = sum(len(value) for value, _ in ending) >= _SAMPLE_SIZE_MAX
+    return [*some(starts), *ending, *(last(3) if is_cut else ())]  # a tombstone and a marker may follow the newest
+
+
+def _is_framed(record: Any) -> bool:
+    """Whether its value may name a schema."""
+    return record.value[:1] in (b"\0", b"\1") or any(name == "__value_schema_id" for name, _ in record.headers)
 
 
 def schema_columns(connection: Any, topic: str, what: str, *, is_bare: bool = False) -> list[Column]:
@@ -162,17 +185,108 @@ def schema_columns(connection: Any, topic: str, what: str, *, is_bare: bool = Fa
         return [Column(name, concrete(str(type))) for name, type in children]
 
 
-def _from_registry(connection: Any, topic: str, kind: Kind) -> Relation | None:
+def _from_registry(connection: Any, topic: str, kind: Kind, wanted: Kind | None, sample: _Sample) -> Relation | None:
     value, key = latest_schema(connection, f"{topic}-value"), latest_schema(connection, f"{topic}-key")
     if value is None:
         return None
-    values = schema_columns(connection, topic, "value")
-    keys = [] if key is None else schema_columns(connection, topic, "key")
+    keys, values, row = [], [], None
+    if key is not None:
+        key_schema = connect.from_avro(key) if connect.is_debezium(key) else None
+        keys = connect.columns_of(key_schema) or schema_columns(connection, topic, "key")
+    if connect.is_debezium(value):
+        schema = connect.from_avro(value)
+        row = connect.row_of(schema)
+        has_keys = key is not None or any(record.key is not None for _, record in sample)
+        if has_keys and (row or (key is not None and connect.is_unwrapped_row(key_schema, schema))):
+            kind = wanted or "table"
+        values = connect.columns_of(row if row and kind == "table" else schema)
+
+    def pairs() -> Iterator[tuple[Any, Any]]:
+        typed = connection.topic(topic, key="registry", value="registry")
+        for _, record in sample[:_PAIRS_MAX] if not row else ():
+            with contextlib.suppress(ValueError):  # a query reports it as bad
+                both = (typed._typed_key, record.key or b""), (typed._typed_value, record.value)
+                first, second = (serde.decode(data, serde.header_in(record.headers)) for serde, data in both)
+                yield first, second
+
+    values = values or schema_columns(connection, topic, "value")
+    return _keyed(topic, kind, keys, values, pairs(), FORMATS[(key or value).type], FORMATS[value.type])
+
+
+def _from_connect(
+    topic: str, kind: Kind, wanted: Kind | None, sample: _Sample, warn: Callable[[str], None]
+) -> Relation | None:
+    """Returns None unless the newest record has a schema of Connect, or an envelope of Debezium."""
+    newest = max((record for _, record in sample), key=lambda record: (record.timestamp_ms, record.offset))
+    schema, payload = connect.unwrapped(_parsed(newest.value))
+    if schema is None and not connect.is_envelope(payload):
+        return None
+    documents = [connect.unwrapped(_parsed(value)) for value, _ in sample]
+    key_documents = [connect.unwrapped(_parsed(record.key or b"")) for _, record in sample]
+    key_schema = connect.unwrapped(_parsed(newest.key or b""))[0] or next((it for it, _ in key_documents if it), None)
+    is_change = connect.is_envelope(payload)
+    has_keys = any(record.key is not None for _, record in sample)
+    if has_keys and (is_change or connect.is_unwrapped_row(key_schema, schema)):
+        kind = wanted or "table"
+
+    opens = is_change and kind == "table"
+    if schema is None:
+        warn(
+            f"the records of topic {topic} have no schema, so times are numbers and decimals may be Base64; declare "
+            "the columns to accept that, or set schemas.enable=true for Connect's converters"
+        )
+        changes = [payload for _, payload in documents if connect.is_envelope(payload)]
+        values = _inferred([change.get("after") or change.get("before") for change in changes] if opens else changes)
+    elif connect.fields_of(schema):
+        schemas = [connect.row_of(it) if opens else it for it in (schema, *(it for it, _ in documents))]
+        values = connect.columns_of(schemas[0])
+        if added := connect.added_with_default(schemas[0], schemas[1:]):
+            warn(
+                f"the older records of topic {topic} lack the column {added}, so it is NULL there, although the "
+                "database may have filled in its default; a new snapshot sends those values"
+            )
+    else:
+        return _relation(topic, kind, [Column("value", connect.type_of(schema))], "json", wraps=False)
+    if not 0 < len(values) <= _COLUMNS_MAX:
+        return None
+    keys = connect.columns_of(key_schema) or _inferred([key for _, key in key_documents])
+    pairs = [(key, value) for (_, key), (_, value) in zip(key_documents, documents) if not is_change]
+    return _keyed(topic, kind, keys[:_COLUMNS_MAX], values, pairs, "json", "json")
+
+
+def _inferred(documents: Sequence[Any]) -> list[Column]:
+    fields = _fields([document for document in documents if isinstance(document, dict)])
+    return [Column(name, _type(found, 1)) for name, found in fields.items()]
+
+
+def _keyed(
+    topic: str,
+    kind: Kind,
+    keys: list[Column],
+    values: list[Column],
+    pairs: Iterable[tuple[Any, Any]],
+    key_format: Format,
+    value_format: Format,
+) -> Relation:
+    """A table always gets its key columns, since equal keys differ in their bytes when their schemas do.
+
+    A field that the key and the value both have is one column, unless they differ in one of the `pairs`.
+    """
     taken = {*INTERNAL_COLUMNS, "rowtime", *(name.lower() for name, _ in values)}
-    if key is None or any(name.lower() in taken for name, _ in keys):
-        return _relation(topic, kind, values, FORMATS[value.type])  # a name cannot be read from both
-    names = tuple(name for name, _ in keys)
-    return _relation(topic, kind, keys + values, FORMATS[value.type], key=names, key_format=FORMATS[key.type])
+    if kind == "table":
+        values = [column for column in values if column.name != "__deleted"]
+    if not keys or (kind == "stream" and any(name.lower() in taken for name, _ in keys)):
+        return _relation(topic, kind, values, value_format)
+    shared = {key.name: key for key in keys if key.name in dict(values)}
+    for key, value in pairs if shared else ():
+        if isinstance(key, dict) and isinstance(value, dict):
+            shared = {name: column for name, column in shared.items() if key.get(name) == value.get(name)}
+    first = [key for key in keys if key.name.lower() not in taken]
+    last = [key for key in keys if key not in first and key.name not in shared]  # these get a number
+    fields = [*first, *(shared.get(column.name, column) for column in values), *last]
+    relation = _relation(topic, kind, fields, value_format, key_format=key_format)
+    names = tuple(column.name for column, field in zip(relation.columns, fields) if any(field is key for key in keys))
+    return dataclasses.replace(relation, key=names)
 
 
 def _relation(topic: str, kind: Kind, fields: Sequence[Column], format: Format, **more: Any) -> Relation:

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Any
 from ottla._common.error_codes import ErrorCode
 from ottla._serialization.schema import Schema
 from ottla.errors import Error, SqlError
-from ottla.sql.database import literal, quote
+from ottla.sql.database import Connection, for_types, literal, quote
 from ottla.sql.model import INTERNAL_COLUMNS, REGISTRY_FORMATS, Column, Format, Relation
-from ottla.sql.serialization import avro, json_schema, json_values, protobuf
+from ottla.sql.serialization import avro, connect, json_schema, json_values, protobuf
 from ottla.sql.serialization.discovery import FORMATS, latest_schema, schema_columns
 from ottla.sql.serialization.json_values import Form
 
@@ -116,10 +116,11 @@ def _unquoted(type: str, value: str, form: Form, is_ksqldb: bool) -> str:
 def _write_kafka(type: str, value: str, form: Form, is_ksqldb: bool) -> str:
     if type in NUMBER_SIZES:
         data = f"{json_values.normal(type, value) if form == 'key' else value}::BIT::BLOB"
-        # Nobody can tell the text "12345678" from a number of eight bytes. So that number gets a zero before it.
+        # Nobody can tell the text 12345678 or {"id":1} from a number of eight bytes. So that number gets a zero first.
         is_numeral = f"regexp_full_match({data}::VARCHAR, '[-+]?[0-9]+([.][0-9]+)?')"
+        is_object = f"""CASE WHEN ({data})[1:2] = '{{"'::BLOB THEN json_valid(try(decode({data}))) END"""
         is_large = f"{value} >= {ord('+') << 8 * NUMBER_SIZES[type] - 8}" if json_values.is_integer(type) else "true"
-        escape = f"WHEN CASE WHEN {is_large} THEN {is_numeral} END THEN '\\x00'::BLOB"
+        escape = f"WHEN CASE WHEN {is_large} THEN {is_numeral} OR {is_object} END THEN '\\x00'::BLOB"
     else:
         data = f"({value})" if type == "BLOB" else f"encode({_unquoted(type, value, form, is_ksqldb)})"
         escape = f"WHEN {data}[1:5] = {NULL} THEN {NULL}"
@@ -206,6 +207,44 @@ def _is_own(schema: Schema) -> bool:
     return {"AVRO": avro.is_own, "PROTOBUF": protobuf.is_own, "JSON": json_schema.is_own}[schema.type](schema.text)
 
 
+def _schema_of_record(what: str, versions: list[Schema], column: str | None) -> str:
+    """SQL for Connect's schema of a key or a value, by the id before it. `column` holds the whole record."""
+    cases = []
+    for version in versions:
+        schema = connect.for_decoder(connect.from_avro(version))
+        schema = {"fields": [{"field": column, **schema}]} if column else schema
+        text = json.dumps({"type": "struct", **schema}, separators=(",", ":"))
+        cases.append(f"WHEN unhex('00{version.id:08x}') THEN {literal(text)}")
+    return f"CASE {quote(what)}[1:5] {' '.join(cases)} ELSE {literal(json.dumps(connect.UNKNOWN))} END"
+
+
+class _WithSchemas:
+    """Records with `decoded_key_schema` or `decoded_value_schema`. As columns, these survive a copy for recovery."""
+
+    def __init__(self, records: Any, schemas: dict[str, str]) -> None:
+        self._records = records
+        self._items = ", ".join(f"{sql} AS decoded_{what}_schema" for what, sql in schemas.items())
+        self._cursors: list[Connection] = []  # a cursor has one open result
+
+    def __len__(self) -> int:
+        return len(self._records)
+
+    def __arrow_c_stream__(self, requested_schema: Any = None) -> Any:
+        self._cursors.append(cursor := for_types().cursor())
+        return cursor.from_arrow(self._records).select(f"*, {self._items}").__arrow_c_stream__()
+
+
+def check_key(connection: Any, relation: Relation) -> None:
+    """Raises SqlError if it would take a key's bytes as they are, although they begin with the id of a schema."""
+    if is_typed(relation, "value") and not is_typed(relation, "key") and (relation.key or relation.kind == "table"):
+        if (schema := latest_schema(connection, f"{relation.topic}-key")) is not None:
+            raise SqlError(
+                f"the keys of topic {relation.topic} have a schema; declare their fields as the key of "
+                f"{relation.name}, with key_format = '{FORMATS[schema.type]}'. If they are plain bytes, set "
+                "key_format = 'kafka'"
+            )
+
+
 class Codec:
     """What reading and writing a relation need besides SQL: the schemas of the registry's formats."""
 
@@ -217,6 +256,7 @@ class Codec:
         self._written: Topic[Any, Any] | None = None
         self._readers: dict[str, Any] = dict(self._serdes)
         self._latest: dict[str, Schema] = {}  # the versions that `_read` was made for
+        self._connect_schemas: dict[str, str] = {}  # for Debezium's Avro: the SQL that gives a record's own schema
         self._followed = [what for what in ("key", "value") if is_typed(relation, what)]
 
     def prepare(self, records: Any) -> Any:
@@ -231,7 +271,8 @@ class Codec:
                 self._latest[what], self._read = latest, None
         if self._read is None:
             self._read = self._connection.topic(relation.topic, **self._readers)
-        return records.decoded(self._read)
+        decoded = records.decoded(self._read)
+        return _WithSchemas(decoded, dict(self._connect_schemas)) if self._connect_schemas else decoded
 
     def _reader(self, what: str, latest: Schema) -> Schema | str:
         relation = self._relation
@@ -242,6 +283,11 @@ class Codec:
                 subject.schema(version) for version in subject.versions()[-_VERSIONS_MAX:] if version < latest.version
             ]
             versions = [latest, *(schema for schema in reversed(older) if schema.type == "AVRO")]
+            if any(map(connect.is_debezium, versions)):
+                is_wrapped = len(fields) == 1 and fields[0].type.startswith("STRUCT") and is_bare(relation, what)
+                self._connect_schemas[what] = _schema_of_record(what, versions, fields[0].name if is_wrapped else None)
+                # Debezium makes up a default for a column that the database fills, so older records get none.
+                return avro.reader([*map(connect.without_logical_types, versions)], fields, -1)
             return avro.reader(versions, fields, relation.version if what == "value" else 0)
         found = {name.lower(): type for name, type in schema_columns(self._connection, relation.topic, what)}
         types = [(type, found.get(name.lower())) for name, type in fields]
