@@ -392,3 +392,19 @@ def test_no_damage_to_a_record_makes_the_decoder_raise(db):
     changed = [whole[:at] + byte + whole[at + 1 :] for at in range(len(whole)) for byte in (b"", b"9", b'"', b"}")]
     *rows, last = decoded(db, relation, [*cut, *changed, whole])
     assert all(isinstance(it, str) for it in rows[: len(cut)]) and last == ("0.1", "0.1", "[1970-01-02]", "c")
+
+
+@pytest.mark.parametrize("format", ["json", "avro"])
+def test_a_sink_gets_the_rows_and_the_deletes(kafka, format):
+    table, seen = Table(kafka, format, price=numeric(5, 1)), []
+    table.send("c", 1, price=unscaled(15))
+    table.send("d", 2)
+    sink = kafka.sink("t", lambda rows, step: seen.extend(map(tuple, rows)), name="out")
+    sink.wait()
+    assert sink.status().warning is None
+    assert sorted(seen) == [(1, decimal.Decimal("1.5"), False, 0), (2, None, True, 1)]
+    if format == "json":
+        table.row["note"] = TEXT
+        table.send("c", 3)
+        sink.wait()
+        assert "leaves out the fields note," in sink.status().warning

@@ -27,7 +27,7 @@ from ottla.sql.runtime import snapshot
 from ottla.sql.runtime.catalog import Connector, typed
 from ottla.sql.runtime.feed import Link, identity_of, topic_settings
 from ottla.sql.runtime.pipeline import Paused, dead_letter_headers
-from ottla.sql.serialization import formats
+from ottla.sql.serialization import connect, formats
 from ottla.sql.serialization.decoding import Decoder
 from ottla.sql.serialization.discovery import discover, latest_schema
 from ottla.sql.widening import widens
@@ -313,7 +313,8 @@ class _Sink:
     def _warn_of_fields(self, batches: list[Any]) -> None:
         relation = self._position.relation
         known = {formats.field_name(relation, name).lower() for name, _ in relation.columns}
-        sql = 'SELECT DISTINCT unnest(try(json_keys(decode("value")))) FROM _records'
+        names = connect.field_names(relation.kind, formats.parts_of(relation, "value"), 'decode("value")')
+        sql = f"SELECT DISTINCT unnest(try({names})) FROM _records"
         found = {name for (name,) in self._scan(batches, sql) if name.lower() not in known}
         if found - self._left_out and len(self._left_out) < _LEFT_OUT_MAX:
             self._left_out = set(sorted(self._left_out | found)[:_LEFT_OUT_MAX])

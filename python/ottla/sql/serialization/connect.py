@@ -76,6 +76,15 @@ def envelope_layer(kind: Kind, columns: Sequence[Column]) -> Layer:
     return "also" if has_rows or "op" in types or types.get("source", "").startswith("STRUCT") else "never"
 
 
+def field_names(kind: Kind, columns: Sequence[Column], text: str) -> str:
+    """SQL for the names of the fields that these columns could be read from. It raises if the text is not JSON."""
+    if wrapper_layer(columns) != "only":
+        text = f"if(list_sort(json_keys({text})) = ['payload', 'schema'], {text} ->> 'payload', {text})"
+    is_change = f"json_exists({text}, '$.source.connector') AND json_exists({text}, '$.op')"
+    path = "'$'" if envelope_layer(kind, columns) == "only" else f"if({is_change}, '$.after', '$')"
+    return f"list_filter(json_keys({text}, {path}), lambda name: name <> '__deleted')"
+
+
 # --- Documents and their schemas
 
 
