@@ -119,7 +119,7 @@ sim-log: ## Random histories of one log (100,000)
 
 ##@ Stress. COUNT sets the number in parentheses
 .PHONY: mutants fuzz stress-soak stress-hostile stress-routine stress-faults stress-gray stress-mirror stress-s3 stress-oauth \
-        stress-portable stress-kits stress-chaos stress-sql-cases stress-sql-faults stress-flink
+        stress-portable stress-kits stress-chaos stress-sql-cases stress-sql-faults stress-connectors stress-flink
 
 STRESS = ulimit -n "$$(ulimit -Hn)"; $(PYTEST) -s -rs -o faulthandler_timeout=0 --stress $(if $(COUNT),--count $(COUNT))
 BROKER = bindings-tests/broker
@@ -174,6 +174,10 @@ stress-sql-cases: test-env ## Compare (2,000) random continuous queries with the
 
 stress-sql-faults: test-env ## Run continuous queries through (100) kills of workers and leaders
 	@$(STRESS) bindings-tests/sql/workers_test.py bindings-tests/sql/recovery_test.py
+
+stress-connectors: test-env ## Send pgbench through a source, a join and every sink, with (50) kills and a move
+	@.ci/setup connectors
+	@$(subst python-env,connectors-env,$(STRESS)) bindings-tests/connectors/pgbench_test.py
 
 stress-flink: test-env ## Compare the results of queries on Ottla and on Apache Flink
 	@.ci/setup java flink

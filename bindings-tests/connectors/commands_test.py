@@ -1,10 +1,9 @@
 """Connectors as commands and in workers: takeover, metrics, the console and secrets."""
 
-import json
 import signal
-import urllib.parse
 
 import pytest
+from console.consoles import Api
 from harness.node import get, reserved_port, samples
 from harness.postgres import PASSWORD
 from harness.waiting import eventually
@@ -91,11 +90,7 @@ def test_workers_take_over_from_a_program_and_from_each_other(cluster, kafka, db
     db.server.start()
     sink.wait()
 
-    console = urllib.parse.urlsplit(cluster.console().url)
-    token = urllib.parse.parse_qs(console.fragment.partition("?")[2] or console.query or console.fragment)["token"][0]
-    code, text = get(f"http://{console.netloc}/api/v1/list_queries", headers={"Authorization": f"Bearer {token}"})
-    assert code == 200, text
-    [listed] = json.loads(text)["connectors"]
+    [listed] = Api(cluster.console().url).list_queries()["connectors"]
     assert (listed["connection"], listed["topics"], len(listed["tasks"])) == ("dwh", ["orders"], 1)
 
     records = [record.value or b"" for topic in kafka.topics() for record in kafka.topic(topic).read()]

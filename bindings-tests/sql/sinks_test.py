@@ -305,7 +305,8 @@ def test_statements_show_pause_resume_and_drop_a_connector(kafka):
 
 
 def test_a_source_names_its_tables_and_columns_as_postgres_does(kafka):
-    kafka.sql("""CREATE SOURCE CONNECTOR shop WITH (connection = 'c', prefix = 'shop_', tables = 'Orders, sales."Line Items"',
+    kafka.sql("""CREATE SOURCE CONNECTOR shop WITH (connection = 'c', prefix = 'shop_',
+                 tables = 'Orders, sales."Line Items"',
                  exclude = 'orders.note', types = 'orders.price DECIMAL(10, 2), orders.at STRING',
                  rename = 'sales."Line Items"."a b" AS ab')""")
     catalog = Catalog(kafka)

@@ -956,18 +956,24 @@ class Connection(_Closeable[LoopConnection], AttributeHints):
         self, url: str, *tables: str, name: str | None = None, replace: bool = False, **options: Any
     ) -> Any:
         """Starts a source, like `ottla.Connection.source`. Returns a `Connector` from `ottla.sql.aio`."""
-        return await self._connector("source", name, _sql.source_options(url, tables, options), replace)
+        given = _sql.source_options(url, tables, options)
+        return await self._connector(lambda session: session.connector("source", name, given, replace=replace))
 
     async def sink(
         self, source: str, target: Any, *, name: str | None = None, replace: bool = False, **options: Any
     ) -> Any:
         """Starts a sink, like `ottla.Connection.sink`. A function runs on the sink's thread, so it cannot be async."""
-        return await self._connector("sink", name, {**options, "source": source, "url": target}, replace)
+        given = {**options, "source": source, "url": target}
+        return await self._connector(lambda session: session.connector("sink", name, given, replace=replace))
 
-    async def _connector(self, kind: str, name: str | None, given: dict[str, Any], replace: bool) -> Any:
+    async def connector(self, name: str) -> Any:
+        """Returns the `Connector` of an existing source or sink, wherever it runs."""
+        return await self._connector(lambda session: session.named_connector(name))
+
+    async def _connector(self, get: Callable[[Any], Any]) -> Any:
         connection = self._inner
         session = await connection._call(lambda: connection._sql_session(flushes=False))
-        return await _sql.module("aio").connector(connection, session, kind, name, given, replace)
+        return await _sql.module("aio").connector(connection, session, get)
 
     def subject(self, name: str) -> Subject:
         """Returns a schema registry subject, for registering, checking, reading and deleting its versions."""

@@ -353,6 +353,13 @@ class ClientApi(AttributeHints):
         given = {**options, "source": source, "url": target}
         return self._sql_session().connector("sink", name, given, replace=replace)
 
+    def connector(self, name: str) -> Any:
+        """Returns the `ottla.connectors.Connector` of an existing source or sink, wherever it runs.
+
+        Provisional: this API may change in a minor release.
+        """
+        return self._sql_session().named_connector(name)
+
     @property
     def admin(self) -> Admin:
         """Admin operations on nodes, replicas, settings, users, ACLs, quotas and transactions.

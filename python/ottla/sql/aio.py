@@ -63,10 +63,9 @@ async def execute(
 
 
 async def connector(
-    connection: BaseConnection, session: Session, kind: str, name: str | None, given: dict[str, Any], replace: bool
+    connection: BaseConnection, session: Session, get: Callable[[Session], connectors.Connector]
 ) -> Connector:
-    create = functools.partial(session.connector, kind, name, given, replace=replace)
-    return Connector(connection, await _cancellable(connection, session.context, create))
+    return Connector(connection, await _cancellable(connection, session.context, lambda: get(session)))
 
 
 class Connector:

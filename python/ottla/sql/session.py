@@ -680,6 +680,12 @@ class Session:
         created = statements.create(self.context, kind, name, given, _Names(self, {}), if_exists=if_exists, run=run)
         return handle.Connector(self.context, created)
 
+    def named_connector(self, name: str) -> handle.Connector:
+        if self.is_read_only:  # even its `wait` writes to the catalog
+            raise SqlError("this connection may only read topics; SHOW CONNECTORS has the statuses")
+        self.catalog.refresh()
+        return handle.Connector(self.context, statements.named(self.context, name))
+
     def _on_connector(self, statement: parser.CreateConnector | parser.OnConnector, run: bool, names: _Names) -> Result:
         context, name = self.context, statement.name
         if isinstance(statement, parser.CreateConnector):
