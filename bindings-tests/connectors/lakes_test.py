@@ -65,11 +65,11 @@ class Task:
 
     rows_store = Store(is_locked=True)
 
-    def __init__(self, url, select="SELECT 1 AS id", *, key=(), id="a1", topic_id="T", number=0):
+    def __init__(self, url, select="SELECT 1 AS id", *, key=(), id="a1", topic_id="T", number=0, task=0):
         self.key, self.id, self.number, self.name = key, id, number, f"orders/{topic_id}/0"
         rows, endpoint = self.rows(select), Endpoint.of("sink", url)
         columns, sink = tuple(map(Column, rows.columns, rows.types)), Connector("lake", "sink", None, id=id)
-        destination = Destination(endpoint, sink, "orders", columns, key, (self.name,), not number)
+        destination = Destination(endpoint, sink, "orders", columns, key, (self.name,), task, number)
         self.stack = contextlib.ExitStack()
         self.target = self.stack.enter_context(endpoint.driver("sink").open_target(destination))
         self.stored = dict(self.target.offsets() or {})
@@ -165,10 +165,20 @@ def test_a_repeat_removes_the_part_that_a_killed_task_has_left(url):
     assert os.listdir(folder_of(url)) == ["a1-0-0000000001.parquet"]
 
 
+@on_disk("parquet")
+def test_files_of_steps_that_the_cluster_has_lost_pause_the_sink(url):
+    task = Task(url)
+    task.write("SELECT 1 AS id")
+    task.write("SELECT 2 AS id")
+    Task(url, number=2)
+    with pytest.raises(Paused, match="has a1-0-0000000002.parquet.*delete this task's files after a1-0-0000000001"):
+        Task(url, number=1)
+
+
 @each("parquet")
 def test_a_new_sink_refuses_a_folder_with_files(url):
     Task(url).write("SELECT 1 AS id")
-    Task(url)  # another task of the same sink
+    Task(url, task=1)
     with pytest.raises(Paused, match="already has files, such as a1-0-0000000001.parquet"):
         Task(url, id="b2")
     for system in LAKES[: 1 if "s3:" in url else 2]:

@@ -61,7 +61,9 @@ def test_a_declaration_creates_its_topic_and_every_connection_knows_it(kafka, ot
 
 
 def test_a_script_that_cannot_be_parsed_does_nothing(kafka):
-    refused(kafka, "CREATE STREAM a (id INT); CREATE STREM b (id INT)", "expected STREAM or TABLE")
+    refused(
+        kafka, "CREATE STREAM a (id INT); CREATE STREM b (id INT)", "expected STREAM, TABLE, SOURCE CONNECTOR or SINK"
+    )
     refused(kafka, "CREATE STREAM a (id INT); FROM a EMIT CHANGES; SHOW TOPICS", "must be the last")
     assert "a" not in kafka.topics()
 

@@ -80,7 +80,7 @@ def first_position(link: Link, sink: Connector, index: int) -> Any:
 def check(link: Link, sink: Connector, endpoint: Endpoint, driver: Any) -> None:
     """Raises if a new sink could not write its target. It changes nothing."""
     position = typed(_Position, first_position(link, sink, 0))
-    with driver.open_target(_destination(sink, endpoint, position)) as target:
+    with driver.open_target(_destination(sink, 0, endpoint, position)) as target:
         _own_offsets(target, position)
 
 
@@ -94,10 +94,10 @@ def _key_of(relation: Relation) -> tuple[str, ...]:
     return relation.key if relation.kind == "table" else ()
 
 
-def _destination(sink: Connector, endpoint: Endpoint, position: _Position) -> Destination:
+def _destination(sink: Connector, index: int, endpoint: Endpoint, position: _Position) -> Destination:
     relation, names = position.relation, tuple(position.named(position.offsets))
     columns = (*relation.columns, *position.dropped)
-    return Destination(endpoint, sink, relation.topic, columns, _key_of(relation), names, position.number == 0)
+    return Destination(endpoint, sink, relation.topic, columns, _key_of(relation), names, index, position.number)
 
 
 def _own_offsets(target: Target, position: _Position) -> dict[str, int] | None:
@@ -130,9 +130,8 @@ class _Sink:
             raise Paused(f"topic {self._topic} was deleted and created again. {_AGAIN}")
         owned = range(run.index, self._found.partition_count, options.tasks)
         position = dataclasses.replace(position, offsets={at: position.offsets.get(at, 0) for at in owned})
-        self._target: Target = stack.enter_context(
-            driver.open_target(_destination(run.connector, run.endpoint, position))
-        )
+        self._destination = _destination(run.connector, run.index, run.endpoint, position)
+        self._target: Target = stack.enter_context(driver.open_target(self._destination))
         self._position = position = self._reconciled(position)
         self._next = dict(position.offsets)  # of the consumer
         self._check_bounds()
@@ -348,13 +347,8 @@ class _Sink:
             run.totals.update(records_in=count, records_out=count)
             self._commit_step(batches)
         ends = position.named(position.ends)
-        step = Step(
-            f"{run.connector.id}-{run.index}-{position.number:010}",
-            position.number,
-            _key_of(position.relation),
-            position.stored,
-            ends,
-        )
+        number = position.number
+        step = Step(self._destination.step_id(number), number, _key_of(position.relation), position.stored, ends)
         while True:
             self._db.execute("DELETE FROM _step WHERE _problem NOTNULL")
             if not len(rows := self._rows()):

@@ -65,7 +65,16 @@ class Destination(NamedTuple):
     columns: tuple[Column, ...]  # as they are now. Later rows may have new and wider ones, but never fewer
     key: tuple[str, ...]  # empty for a stream
     offset_names: tuple[str, ...]  # those of `Step.ends`
-    is_new: bool  # this task has never begun a step
+    task: int
+    step_count: int  # that this task has begun
+
+    @property
+    def is_new(self) -> bool:
+        return self.step_count == 0
+
+    def step_id(self, number: int) -> str:
+        """The ids of one task sort by their numbers."""
+        return f"{self.connector.id}-{self.task}-{number:010}"
 
 
 class Refused(Exception):

@@ -18,6 +18,7 @@ from ottla.connectors.target import Destination, Step, Target
 from ottla.sql.database import literal, quote
 from ottla.sql.model import SECOND
 from ottla.sql.rows import Rows
+from ottla.sql.runtime.pipeline import Paused
 from ottla.sql.serialization import json_values
 
 COMMIT = 60 * SECOND
@@ -29,6 +30,13 @@ def open_target(destination: Destination) -> contextlib.AbstractContextManager[T
     if destination.is_new:
         advice = "A new sink cannot tell which rows they have, so choose an empty folder"
         folder.require_empty(advice, but=f"{destination.connector.id}-")
+    last = destination.step_id(destination.step_count)
+    for name in folder.files():
+        if name.startswith(last.rpartition("-")[0] + "-") and name.partition(".")[0] > last:
+            raise Paused(
+                f"{folder.name} has {name}, from a step that this cluster does not know, as after a restore. The sink "
+                f"will write those rows again, so delete this task's files after {last}, then RESUME"
+            )
     return contextlib.nullcontext(_Files(folder, destination.endpoint.system))
 
 
