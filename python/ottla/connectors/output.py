@@ -1,0 +1,222 @@
+"""The topic that a source writes: it creates and declares the topic, and turns rows into records."""
+
+from __future__ import annotations
+
+import dataclasses
+import logging
+import math
+from collections.abc import Sequence
+from typing import Literal
+
+from ottla._client.transactions import Transaction
+from ottla._common.clock import monotonic
+from ottla._common.error_codes import ErrorCode
+from ottla._common.sync import run_blocking
+from ottla.connectors.run import Run
+from ottla.errors import Error, SqlError
+from ottla.sql import database
+from ottla.sql.database import literal, quote_if_needed
+from ottla.sql.model import Column, Kind, Relation
+from ottla.sql.runtime import evolution
+from ottla.sql.runtime.catalog import Catalog, Connector
+from ottla.sql.runtime.feed import ANY_TIMESTAMP, RECORD_SIZE_MAX, Link, identity_of, topic_settings
+from ottla.sql.runtime.pipeline import Paused
+from ottla.sql.serialization import formats
+from ottla.sql.widening import widens
+
+ValueFormat = Literal["avro", "json"]
+
+HEADERS, ORIGINAL = '"ottla headers"', '"ottla original"'
+"""Columns of the rows that `Output.send` takes."""
+
+_WEEK_MS = 7 * 86_400_000
+_SETTINGS: dict[Kind, dict[str, str | int]] = {
+    "stream": {"cleanup.policy": "delete"},
+    "table": {"cleanup.policy": "compact", "min.compaction.lag.ms": _WEEK_MS, "delete.retention.ms": _WEEK_MS},
+}
+_OVERHEAD_SIZE = 4096  # for the headers of a record and of its batch
+_CHECK_SECONDS = 2  # how old the proof may be that the topic exists. A record would create it with other settings
+_REASON_SIZE_MAX = 500  # characters
+
+_log = logging.getLogger("ottla.sql")
+
+
+@dataclasses.dataclass(frozen=True)
+class Owned:
+    """What a source keeps in its position about a topic. It commits this no later than its first row."""
+
+    topic_id: str
+    value_format: ValueFormat
+
+
+def headers(prefix: str, **values: str) -> str:
+    """The SQL for a list of headers. The values are SQL for texts."""
+    items = (f"{{'name': '{prefix}.{name}', 'value': encode({value})}}" for name, value in values.items())
+    return f"[{', '.join(items)}]"
+
+
+def value_format(link: Link, catalog: Catalog, connector: Connector, topic: str) -> ValueFormat:
+    """The format for a new topic: Avro, unless there is no registry or the user has chosen JSON."""
+    if connector.options.value_format is not None:
+        return connector.options.value_format
+    if (declared := catalog.get(topic)) is not None:
+        return "avro" if declared.relation.value_format == "avro" else "json"
+    try:
+        link.subject(f"{topic}-value").schema()
+    except Error as error:
+        if error.code == ErrorCode.INVALID_STATE:
+            return "json"
+        if error.code != ErrorCode.RESOURCE_NOT_FOUND:
+            raise
+    return "avro"
+
+
+def is_new(catalog: Catalog, connector: Connector, topic: str) -> bool:
+    """For a driver's `check`: whether this definition adds the topic."""
+    stored = catalog.current(connector)
+    return stored is None or all(table.topic != topic for table in stored.tables)
+
+
+def check_unused(link: Link, topic: str, kind: Kind) -> None:
+    """Raises Paused unless a source may take this topic."""
+    if topic not in link.topics(internal=True):
+        return
+    instead = f"set a prefix, or delete it: DROP {kind.upper()} {quote_if_needed(topic)} DELETE TOPIC"
+    _, starts, ends = run_blocking(link._offset_bounds(topic))
+    if starts != ends:
+        raise Paused(f"topic {topic} has records that this connector did not write; {instead}")
+    policy = topic_settings(link, topic).get("cleanup.policy")
+    if policy not in (None, _SETTINGS[kind]["cleanup.policy"]):
+        raise Paused(f"topic {topic} has cleanup.policy={policy}, so a {kind} would lose rows; {instead}")
+
+
+class Output:
+    """One topic of a source. Without `owned` it takes a topic that is missing or empty.
+
+    remedy     the statement that starts the topic anew, for messages
+    relation   the topic's declaration, or None before the first `declare`
+    """
+
+    def __init__(self, run: Run, topic: str, kind: Kind, owned: Owned | None, remedy: str) -> None:
+        self._run, self._link, self._kind, self._remedy = run, run.link, kind, remedy
+        self.topic, options = topic, run.connector.options
+        if owned is None:
+            check_unused(run.link, topic, kind)
+            settings = {**_SETTINGS[kind], **ANY_TIMESTAMP, "max.message.bytes": RECORD_SIZE_MAX}
+            run.link.create_topic(
+                topic, options.partitions, replication_factor=options.replicas, settings=settings, exist_ok=True
+            )
+        if (found := current_id(run.link, topic, owned)) is None:
+            raise self._deleted()
+        self._id, self._checked = found, -math.inf
+        self.owned = owned or Owned(
+            identity_of(run.link, topic, found), value_format(run.link, run.catalog, run.connector, topic)
+        )
+        if options.value_format not in (None, self.owned.value_format):
+            raise Paused(f"topic {topic} has the format {self.owned.value_format}; to change that, run {remedy}")
+        limit = int(topic_settings(run.link, topic).get("max.message.bytes", RECORD_SIZE_MAX))
+        self._size_max = min(limit, RECORD_SIZE_MAX) - _OVERHEAD_SIZE
+        declared = run.catalog.get(topic)
+        self.relation = declared.relation if declared else None
+        self._codec: formats.Codec | None = None
+
+    def _deleted(self) -> Paused:
+        return Paused(f"topic {self.topic} was deleted, and with it the rows that were copied; run {self._remedy}")
+
+    def check(self) -> None:
+        """Raises Paused if the topic was deleted, even if it exists again."""
+        if current_id(self._link, self.topic) != self._id:
+            raise self._deleted()
+        self._checked = monotonic()
+
+    def ends(self) -> dict[int, int]:
+        """The high watermarks. They are beyond all committed rows, whereas the last stable offsets may lag."""
+        return run_blocking(self._link._offsets_at(self.topic, "latest", readCommitted=False))
+
+    def declare(self, columns: Sequence[Column], key: tuple[str, ...] = ()) -> Relation:
+        """Makes the declaration hold these columns. It never loses a column, and no type gets narrower."""
+        types = dict(self.relation.columns if self.relation else ())
+        if self.relation is not None and self.relation.key != key:
+            keys = (", ".join(names) for names in (self.relation.key, key))
+            raise Paused("the key of {} has changed from ({}) to ({}); run {}".format(self.topic, *keys, self._remedy))
+        for name, type in columns:
+            if name not in types or widens(types[name], type):
+                types[name] = type
+            elif not widens(type, types[name]):
+                raise Paused(
+                    f"column {name} of {self.topic} has changed from {types[name]} to {type}. Keep the old type with "
+                    f"the option types, or run {self._remedy}"
+                )
+        relation = dataclasses.replace(
+            self.relation or Relation(self.topic, self._kind, self.topic, ()),
+            kind=self._kind,
+            topic=self.topic,
+            columns=tuple(Column(*item) for item in types.items()),
+            key=key,
+            key_format="json" if key else "kafka",
+            value_format=self.owned.value_format,
+            dialect="duckdb",
+        )
+        if self._codec is None or relation != self.relation:
+            try:
+                evolution.declare(self._link, self._run.catalog, relation)
+            except SqlError as error:
+                raise Paused(f"{error.reason}. To start {self.topic} anew, run {self._remedy}") from None
+            self.relation, self._codec = relation, formats.Codec(self._link, relation)
+        return relation
+
+    def send(self, out: Transaction, db: database.Connection, rows: str, *, skips: bool = False) -> None:
+        """Sends the rows of a SELECT, and counts them in `run.totals`.
+
+        A row has the declared columns, and `_deleted`, `_timestamp`, `_problem` (why it is bad, or NULL), HEADERS, and
+        ORIGINAL: the text for its dead letter. With `skips`, a bad row that would pause the source is left out.
+        """
+        assert self.relation is not None and self._codec is not None
+        if monotonic() - self._checked > _CHECK_SECONDS:
+            self.check()
+        parts = ", ".join(map(database.quote, self.relation.key))
+        keyed = f"(SELECT *, {f'struct_pack({parts})' if parts else 'NULL'} AS _key, NULL AS _partition FROM ({rows}))"
+        records = formats.encode(self.relation, keyed, keyed=bool(parts)).removeprefix("SELECT ")
+        size = 'coalesce(octet_length("key"), 0) + coalesce({}, 0)'.format(
+            'strlen("value")' if formats.is_typed(self.relation, "value") else 'octet_length("value")'
+        )
+        too_large = f"'it has ' || {size} || ' bytes, but a record can have at most {self._size_max}'"
+        db.execute(
+            f"""CREATE OR REPLACE TABLE _records AS
+            SELECT * REPLACE (coalesce(_problem, CASE WHEN {size} > {self._size_max} THEN {too_large} END) AS _problem)
+            FROM (SELECT _problem, {HEADERS}, if(_problem ISNULL, NULL, {ORIGINAL}) AS {ORIGINAL}, {records})"""
+        )
+        [(count, bad)] = db.execute("SELECT count(*), count(_problem) FROM _records").fetchall()
+        self._run.totals.update(records_in=count, records_out=count - bad)
+        if bad:
+            self._set_aside(out, db, bad, skips)
+        good = f'SELECT "key", "value", "timestamp", {HEADERS} AS headers FROM _records WHERE _problem ISNULL'
+        self._codec.send(out, db.sql(good))
+
+    def _set_aside(self, out: Transaction, db: database.Connection, count: int, skips: bool) -> None:
+        """A skipped change leaves a stale row in a table, so that is not the default."""
+        bad, reason = "FROM _records WHERE _problem NOTNULL", f"left(_problem, {_REASON_SIZE_MAX})"
+        if (self._run.connector.options.on_error or ("stop" if self._kind == "table" else "dead_letter")) != "stop":
+            added = headers("ottla.sql", source=literal(self.topic), kind="'bad'", reason=reason)
+            value = f"CASE WHEN strlen({ORIGINAL}) <= {RECORD_SIZE_MAX - 4 * _OVERHEAD_SIZE} THEN {ORIGINAL} END"
+            items = f'"key", encode({value}) AS "value", "timestamp", list_concat({HEADERS}, {added}) AS headers'
+            self._run.send_dead_letters(out, db.sql(f"SELECT {items} {bad}"))
+            return self._run.totals.update(bad=count)
+        [(key, problem)] = db.execute(f'SELECT decode("key"), {reason} {bad} LIMIT 1').fetchall()
+        text = f"{'a row' if key is None else f'the row {key:.200}'} of {self.topic} is bad: {problem}"
+        if not skips:
+            raise BadRow(text)
+        _log.warning("%s. It is skipped, because a copy will replace it (changes skipped: %d)", text, count)
+
+
+class BadRow(Paused):
+    """A row cannot become a record, and the connector has on_error = 'stop'. The source adds what would help."""
+
+
+def current_id(link: Link, topic: str, owned: Owned | None = None) -> str | None:
+    """The topic's id in this cluster. None if it is missing, or is neither the owned topic nor a copy of that."""
+    try:
+        found = link.describe(topic).id
+    except Paused:
+        return None
+    return found if owned is None or owned.topic_id in (found, identity_of(link, topic, found)) else None

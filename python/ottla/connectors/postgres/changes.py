@@ -1,0 +1,208 @@
+"""Follows the replication stream, and commits its changes in steps."""
+
+from __future__ import annotations
+
+import math
+import operator
+from collections import deque
+from collections.abc import Callable, Iterable
+from typing import Any, NamedTuple
+
+from ottla._common.clock import monotonic
+from ottla.connectors.postgres import pgoutput, tables
+from ottla.connectors.postgres.pgoutput import DELETE, INSERT, KIND, NULL, UNCHANGED, UPDATE
+from ottla.connectors.postgres.position import Sweep
+from ottla.connectors.postgres.session import TICK_SECONDS
+from ottla.connectors.postgres.topics import NEXT_VALUE, STEP_ROWS_MAX, STEP_SIZE_MAX, Batch, Topic, Writer, row_end
+from ottla.connectors.run import Run
+from ottla.sql.runtime.pipeline import Paused
+
+_STEP_SECONDS = 0.2
+_IDLE_SECONDS = 10  # between steps without rows, which let the database delete its WAL
+_GATHER_SECONDS = 0.01  # waking up for each message would cost more than the message
+_OPERATIONS = {INSERT: "insert", UPDATE: "update", DELETE: "delete"}
+
+
+class _Route(NamedTuple):
+    """Where the changes of one relation go."""
+
+    batch: Batch
+    places: list[int] | None  # of the batch's fields in a change; None if it has no others
+    key: Callable[[list[bytes]], Any]
+
+
+class Changes:
+    """It moves the writer's position as it reads. So only its `commit` may store that, while it has rows."""
+
+    def __init__(
+        self,
+        run: Run,
+        stream: pgoutput.Stream,
+        writer: Writer,
+        inspector: tables.Inspector,
+        topics: Iterable[Topic],
+        on_tick: Callable[[], None],
+    ) -> None:
+        self._run, self._stream, self._writer, self._inspector = run, stream, writer, inspector
+        self._topics, self._on_tick = list(topics), on_tick
+        self._position = position = writer.position
+        self._messages: deque[bytes] = deque()
+        self._relations: dict[int, pgoutput.Relation] = {}
+        self._routes: dict[int, _Route | None] = {}
+        self._batches: list[Batch] = []  # in the order in which their first rows came
+        self._row_count = self._size = 0
+        self._earlier = 0, 0  # those two at the start of the transaction
+        self._stored, self._stepped = (position.lsn, position.count), -math.inf
+        self._transaction: tuple[int, int, int] | None = None
+        self._ends: dict[int, bytes] = {}  # of its rows, by operation
+        self._repeats = 0  # its changes that an earlier run has written, and that are still to come
+
+    @property
+    def lsn(self) -> int:
+        """All transactions before it are committed in the topics."""
+        return self._stored[0] if self._row_count else self._position.lsn
+
+    def catch_up(self, lsn: int) -> None:
+        """Commits all transactions before this LSN, and no later one."""
+        self._stream.ask()
+        self.follow(lambda: self._position.lsn >= lsn)
+        self.commit()
+
+    def follow(self, is_done: Callable[[], bool]) -> None:
+        """Returns when the condition holds between two transactions."""
+        position, messages = self._position, self._messages
+        while position.count or not is_done():
+            if not messages:
+                self._receive()
+            elif (message := messages.popleft())[0] == pgoutput.KEEPALIVE:
+                if self._transaction is None and (lsn := pgoutput.keepalive(message)) > position.lsn:
+                    position.lsn, position.count = lsn, 0
+            elif (kind := message[KIND]) in _OPERATIONS or kind == pgoutput.TRUNCATE:
+                self._change(kind, message)
+            elif kind == pgoutput.BEGIN:
+                self._begin(message)
+            elif kind == pgoutput.COMMIT:
+                position.lsn, position.count, self._transaction = pgoutput.commit(message), 0, None
+                if self._row_count >= STEP_ROWS_MAX or self._size >= STEP_SIZE_MAX or self._is_due():
+                    self.commit()
+            elif kind == pgoutput.RELATION:
+                relation = pgoutput.relation(message)
+                if self._relations.get(relation.oid) != relation:
+                    self._relations[relation.oid] = relation
+                    self._routes.pop(relation.oid, None)
+
+    def _receive(self) -> None:
+        self._run.link.check()
+        self._on_tick()
+        self._messages.extend(self._stream.receive())
+        if self._transaction is None and self._is_due():
+            self.commit()
+        elif not self._messages and self._row_count and self._transaction is None:
+            self._run.sleep(_GATHER_SECONDS)
+        elif not self._messages:
+            self._stream.wait(TICK_SECONDS)
+
+    def _is_due(self) -> bool:
+        return monotonic() - self._stepped >= (_STEP_SECONDS if self._row_count else _IDLE_SECONDS)
+
+    def commit(self, *, has_news: bool = False) -> None:
+        """`has_news` says that the state of a table has changed. Only what Kafka has is confirmed to the database."""
+        reached = self._position.lsn, self._position.count
+        if has_news or reached != self._stored:
+            self._writer.commit(self._batches)
+            self._stream.confirm(reached[0])
+            self._stepped = monotonic() - _STEP_SECONDS * (not self._row_count)
+        for batch in self._batches:
+            batch.rows.clear()
+        self._batches.clear()
+        self._stored, self._row_count, self._size, self._earlier = reached, 0, 0, (0, 0)
+
+    def forget_routes(self) -> None:
+        """For after a new description of the tables."""
+        self._routes.clear()
+
+    def _begin(self, message: bytes) -> None:
+        self._transaction = lsn, time, _ = pgoutput.begin(message)
+        self._ends, self._earlier = {}, (self._row_count, self._size)
+        if lsn > self._position.lsn:
+            self._position.lsn, self._position.count = lsn, 0
+        self._repeats = self._position.count
+
+    def _change(self, kind: int, message: bytes) -> None:
+        if self._repeats:
+            self._repeats -= 1
+            return
+        if kind == pgoutput.TRUNCATE:
+            return self._truncate(pgoutput.truncated(message))
+        oid, old, new = pgoutput.change(message)
+        if (route := self._routes[oid] if oid in self._routes else self._route(oid)) is not None:
+            if old and new:
+                if UNCHANGED in new:  # a NULL in the old row is a value that was not logged
+                    new = [was if it == UNCHANGED and was != NULL else it for was, it in zip(old, new)]
+                if route.key(old) != route.key(new):
+                    self._add(route, DELETE, old)
+                    kind = INSERT
+            self._add(route, kind, new or old)
+        self._position.count += 1
+        if self._row_count - self._earlier[0] >= STEP_ROWS_MAX or self._size - self._earlier[1] >= STEP_SIZE_MAX:
+            self.commit()  # only a transaction that fills a step by itself is split
+
+    def _add(self, route: _Route, kind: int, values: list[bytes]) -> None:
+        if kind not in self._ends:
+            assert self._transaction is not None
+            self._ends[kind] = row_end(_OPERATIONS[kind], *self._transaction[:2])
+        kept = values if route.places is None else [values[at] for at in route.places]
+        row = NEXT_VALUE.join(kept) + self._ends[kind]
+        if not route.batch.rows:
+            self._batches.append(route.batch)
+        route.batch.rows.append(row)
+        self._row_count += 1
+        self._size += len(row)
+
+    def _topic_of(self, relation: pgoutput.Relation) -> Topic | None:
+        """The name finds a table that was created again, and the oid one that has another name for a while."""
+        name = relation.schema, relation.name
+        by_name = (it for it in self._topics if (it.table.given.schema, it.table.given.name) == name)
+        return next(by_name, None) or next((it for it in self._topics if it.table.oid == relation.oid), None)
+
+    def _route(self, oid: int) -> _Route | None:
+        relation, self._routes[oid] = self._relations[oid], None
+        if (topic := self._topic_of(relation)) is None:
+            return None
+        table = topic.table
+        left_out = {*table.given.exclude, *(it["name"] for it in table.attributes if it["generated"])}
+        kept = {at: it for at, it in enumerate(relation.attributes) if it.name not in left_out}
+        key = [at for at, it in kept.items() if table.column_name(it.name) in topic.key and it.is_identity]
+        identity_count = sum(it.is_identity for it in relation.attributes)
+        if len(key) != len(topic.key) or (relation.identity == "d" and identity_count != len(key)):
+            if topic.forgives:
+                return None
+            raise Paused(
+                f"a change of {table.name} is not identified by ({', '.join(topic.key)}). If the primary key has "
+                f"changed, run {topic.recopy} DELETE TOPIC. If only the replica identity had, run {topic.recopy}"
+            )
+        new = {f"column {it.name}" for it in kept.values()} - topic.state.facts.keys()
+        if new and not topic.forgives:
+            for now in self._inspector.tables([table.given]).values():  # the new one may be a renamed secret
+                for problem in tables.unknown_columns(now, "exclude", table.given.exclude):
+                    raise Paused(problem)
+            topic.state.facts.update(dict.fromkeys(new, tables.NEW))
+        fields = tuple(topic.field(it.name, self._inspector.type(it.type, it.modifier)) for it in kept.values())
+        places = None if len(kept) == len(relation.attributes) else list(kept)
+        self._routes[oid] = _Route(Batch(topic, fields), places, operator.itemgetter(*key))
+        return self._routes[oid]
+
+    def _truncate(self, oids: list[int]) -> None:
+        assert self._transaction is not None
+        lsn, time, xid = self._transaction
+        self.commit()
+        self._position.count += 1
+        topics = [topic for oid in oids if (topic := self._topic_of(self._relations[oid])) is not None]
+        for topic in topics:
+            topic.state.sweep = Sweep(topic.output.ends(), lsn, time)
+            for now in self._inspector.tables([topic.table.given]).values():  # these new files are no rewrite
+                emptied = {f"file {part['oid']}": part["file"] for part in now.leaves if part["writer"] == xid}
+                topic.state.facts.update({fact: emptied[fact] for fact in emptied.keys() & topic.state.facts.keys()})
+        self.commit(has_news=True)
+        for topic in topics:
+            self._writer.sweep(topic)

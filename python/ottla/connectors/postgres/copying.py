@@ -1,0 +1,113 @@
+"""Copies tables in the order of their keys, from a snapshot that fits the position of the stream."""
+
+from __future__ import annotations
+
+import re
+import time
+from collections.abc import Callable, Iterator
+
+from ottla._common.clock import monotonic
+from ottla.connectors.postgres.pgoutput import NULL
+from ottla.connectors.postgres.position import WHOLE, Copy, Sweep
+from ottla.connectors.postgres.session import TICK_SECONDS, Session, lsn_number
+from ottla.connectors.postgres.tables import Inspector, Table
+from ottla.connectors.postgres.topics import NEXT_VALUE, STEP_ROWS_MAX, STEP_SIZE_MAX, Batch, Topic, Writer, row_end
+from ottla.sql.database import literal, quote
+from ottla.sql.model import SECOND
+
+_SNAPSHOT_SECONDS_MAX = 300  # a snapshot holds back VACUUM, and the stream with its WAL
+_ESCAPES = {b"N": NULL, b"b": b"\b", b"f": b"\f", b"n": b"\n", b"r": b"\r", b"t": b"\t", b"v": b"\v", b"\\": b"\\"}
+_BACKSLASH = b"\0\0"
+
+
+def _unescaped(text: bytes) -> bytes:
+    """Undoes the escapes of COPY's text format."""
+    if b"\\" not in text:
+        return text
+    text = text.replace(b"\\\\", _BACKSLASH)
+    for letter in set(re.findall(rb"\\(.)", text)):
+        text = text.replace(b"\\" + letter, _ESCAPES[letter])
+    return text.replace(_BACKSLASH, b"\\")
+
+
+class Snapshot:
+    """A transaction that sees exactly the commits before `lsn`. It needs a replication session of its own."""
+
+    def __init__(self, session: Session, name: str, on_wait: Callable[[], None]) -> None:
+        self._session, slot = session, f"{name}_{session.pid}"
+        session.execute("BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ")
+        created = session.execute(f"CREATE_REPLICATION_SLOT {slot} TEMPORARY LOGICAL pgoutput USE_SNAPSHOT", on_wait)
+        session.execute(f"DROP_REPLICATION_SLOT {slot}")
+        session.execute("SAVEPOINT unlocked")
+        self.lsn, self._time = lsn_number(created[1]), round(time.time() * SECOND)
+        self._deadline = monotonic() + _SNAPSHOT_SECONDS_MAX
+
+    def copy(self, topic: Topic, inspector: Inspector, writer: Writer, report: Callable[[str], None]) -> bool:
+        """Continues the topic's copy. The stream must be at `lsn`. Returns False if the rest needs a new snapshot."""
+        while (copy := topic.state.copy) is not None:
+            table = topic.table
+            waiting = f"waiting for a lock on {table.name}"
+            self._session.execute(f"LOCK TABLE {table.only} IN ACCESS SHARE MODE", lambda: report(waiting))  # noqa: B023
+            now = inspector.tables([table.given]).get(table.given.topic)
+            if now is None or now.facts != topic.state.facts:  # a rewritten table looks empty in an older snapshot
+                return False
+            topic.table = now
+            if copy.parts[0] == WHOLE and copy.after is None:
+                ends = topic.output.ends()
+                topic.state.sweep = Sweep(ends, self.lsn, self._time) if any(ends.values()) else None
+            for lines, is_last in self._steps(self._select(now, copy)):
+                writer.commit([self._advance(topic, copy, lines, is_last)])
+                of = f" of about {now.estimate:,}" * (now.estimate > copy.count and copy.parts[:1] == [WHOLE])
+                report(f"copying {table.name}: {copy.count:,}{of} rows")
+                if monotonic() > self._deadline:
+                    return False
+        return True
+
+    def _select(self, table: Table, copy: Copy) -> str:
+        """The limit makes it use the index. Without the key's own operators, > could differ from ORDER BY."""
+        conditions, key = ["true"], table.key_attributes
+        if copy.parts[0] != WHOLE:  # the user may have no right on the partition itself
+            conditions += filter(None, self._session.execute(f"SELECT pg_get_partition_constraintdef({copy.parts[0]})"))
+        if copy.after is not None:
+            columns = ", ".join(f"{quote(it['name'])}::{it['found'].sql}" for it in key)
+            conditions.append(f"({columns}) > ({', '.join(map(literal, copy.after))})")
+        path = f"concat_ws(', ', nullif(current_setting('search_path'), ''), {literal(', '.join(table.schemas))})"
+        self._session.execute(f"SELECT set_config('search_path', {path}, true)")
+        columns, order = (", ".join(quote(it["name"]) for it in chosen) for chosen in (table.copied, key))
+        where = " AND ".join(f"({condition})" for condition in conditions)
+        return f"SELECT {columns} FROM {table.only} WHERE {where} ORDER BY {order} LIMIT {STEP_ROWS_MAX}"
+
+    def _steps(self, select: str) -> Iterator[tuple[list[bytes], bool]]:
+        """The lines of each step, and whether the part ends with them. The table is unlocked before the last ones."""
+        self._session.execute(f"COPY ({select}) TO STDOUT")
+        lines: list[bytes] = []
+        count = size = 0
+        while True:
+            received, has_ended = self._session.receive()
+            lines += received
+            count, size = count + len(received), size + sum(map(len, received))
+            if has_ended:
+                self._session.execute("ROLLBACK TO unlocked")
+                yield lines, count < STEP_ROWS_MAX
+                return
+            if size >= STEP_SIZE_MAX:
+                yield lines, False
+                lines.clear()
+                size = 0
+            elif not received:
+                self._session.wait(TICK_SECONDS)
+
+    def _advance(self, topic: Topic, copy: Copy, lines: list[bytes], is_last: bool) -> Batch:
+        """Moves the copy past these lines, and returns them as rows."""
+        copy.count, copy.forgives = copy.count + len(lines), False
+        if is_last:
+            copy.parts, copy.after = copy.parts[1:], None
+            topic.state.copy = copy if copy.parts else None
+        elif lines:
+            values = dict(zip((it["name"] for it in topic.table.copied), lines[-1][:-1].split(b"\t")))
+            copy.after = [_unescaped(values[it["name"]]).decode() for it in topic.table.key_attributes]
+        end, batch = row_end("copy", self.lsn, self._time), Batch(topic, topic.fields())
+        for first in range(0, len(lines), 100):  # many at once are faster, and few of the largest fit in memory
+            text = b"".join(lines[first : first + 100])
+            batch.rows.append(_unescaped(text.replace(b"\t", NEXT_VALUE).replace(b"\n", end)))
+        return batch

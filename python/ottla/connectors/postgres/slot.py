@@ -1,0 +1,165 @@
+"""What a source needs of its database, and the publication and the replication slot that it keeps there."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any
+
+from ottla._common.clock import monotonic
+from ottla.connectors.endpoint import Unavailable
+from ottla.connectors.postgres.position import Position
+from ottla.connectors.postgres.session import Session, lsn_number
+from ottla.connectors.postgres.tables import Table
+from ottla.sql.database import literal
+
+_VERSION_MIN = 14
+_EXIT_SECONDS = 5  # for the sessions of the former owner
+_SERVER = """
+SELECT quote_ident(current_user) AS user, quote_ident(current_database()) AS database,
+  rolsuper OR rolreplication OR EXISTS (
+    SELECT FROM pg_roles WHERE rolname = 'rds_replication' AND pg_has_role(oid, 'USAGE')) AS may_replicate,
+  has_database_privilege(current_database(), 'CREATE') AS may_create, pg_is_in_recovery() AS is_standby,
+  (SELECT json_object_agg(name, setting) FROM pg_settings WHERE name IN ('wal_level', 'max_replication_slots',
+    'max_wal_senders', 'max_slot_wal_keep_size', 'synchronous_standby_names')) AS settings,
+  (SELECT count(*) FROM pg_replication_slots WHERE NOT starts_with(slot_name, {0})) AS max_replication_slots,
+  (SELECT count(*) FROM pg_stat_replication WHERE application_name <> {0}) AS max_wal_senders,
+  EXISTS (SELECT FROM pg_publication WHERE pubname = {0}) AS has_publication
+FROM pg_roles WHERE rolname = current_user"""
+
+
+class Server:
+    """The settings of the server, and the rights of the user."""
+
+    def __init__(self, session: Session, name: str) -> None:
+        self.version = session.version
+        [self._found] = session.rows(_SERVER.format(literal(name)))
+        self.user, self.is_standby = self._found["user"], self._found["is_standby"]
+
+    def problems(self) -> Iterator[str]:
+        found, settings, restart = self._found, self._found["settings"], "and restart the server"
+        if self.version < _VERSION_MIN:
+            yield f"the server is PostgreSQL {self.version}, but a source needs {_VERSION_MIN} or later"
+        if self.is_standby:
+            yield "the server is a standby; connect to the primary"
+        if settings["wal_level"] != "logical":
+            yield f"wal_level is {settings['wal_level']}: ALTER SYSTEM SET wal_level = logical; {restart}"
+        for name in ("max_replication_slots", "max_wal_senders") * (not found["has_publication"]):
+            if int(settings[name]) < found[name] + 2:  # one for the changes, and one for a copy
+                yield f"a source needs two of the {name}: ALTER SYSTEM SET {name} = {found[name] + 10}; {restart}"
+        if not found["may_replicate"]:
+            yield f"{self.user} may not read the WAL: ALTER ROLE {self.user} REPLICATION;"
+        if not found["may_create"] and not found["has_publication"]:
+            yield f"{self.user} may not publish tables: GRANT CREATE ON DATABASE {found['database']} TO {self.user};"
+
+    def warnings(self) -> Iterator[str]:
+        settings = self._found["settings"]
+        if settings.get("max_slot_wal_keep_size") == "-1":
+            yield (
+                "while it is stopped or paused, the database keeps all new WAL until its disk is full. To limit that: "
+                "ALTER SYSTEM SET max_slot_wal_keep_size = '20GB'; SELECT pg_reload_conf();"
+            )
+        if "*" in settings["synchronous_standby_names"]:
+            yield "synchronous_standby_names has a *, so commits may wait for this source; name the standbys there"
+
+
+class Slot:
+    """The slot and the publication of one source. Both have this name, and so have all its sessions."""
+
+    def __init__(self, session: Session, name: str) -> None:
+        self._session, self.name = session, name
+        self._row = f"FROM pg_replication_slots WHERE slot_name = {literal(name)}"
+
+    def end_others(self, sleep: Callable[[float], None]) -> None:
+        """Ends the sessions of former owners. A stopped zombie would keep the slot, and the snapshot of its copy."""
+        others = f"""SELECT active_pid AS pid {self._row} AND active UNION SELECT pid FROM pg_stat_activity
+            WHERE application_name = {literal(self.name)} AND pid <> pg_backend_pid() AND usename = session_user"""
+        pids, deadline = [row["pid"] for row in self._session.rows(others)], monotonic() + _EXIT_SECONDS
+        # Only the first list is ended, so that a zombie cannot keep ending the sessions of its successor.
+        ending = f"SELECT pg_terminate_backend(pid) FROM ({others}) AS others WHERE pid = ANY (ARRAY{pids}::int[])"
+        while pids and self._session.rows(ending):
+            if monotonic() > deadline:
+                raise Unavailable(f"the replication slot {self.name} is still in use")
+            sleep(0.02)
+
+    def state(self) -> dict[str, Any] | None:
+        """`now` is the end of the WAL, and `size` the part of it that the slot keeps."""
+        found = self._session.rows(
+            f"""SELECT confirmed_flush_lsn - '0/0' AS confirmed, wal_status = 'lost' AS is_lost, now - '0/0' AS now,
+              now - restart_lsn AS size
+            FROM pg_current_wal_flush_lsn() AS now, (SELECT * {self._row}) AS slot"""
+        )
+        return found[0] if found else None
+
+    def publication(self) -> dict[str, Any] | None:
+        found = self._session.rows(
+            f"""SELECT oid::int8, pubinsert AND pubupdate AND pubdelete AND pubtruncate AND pubviaroot AS has_all,
+              (SELECT count(*) FROM pg_publication_rel WHERE prpubid = p.oid) AS count
+            FROM pg_publication AS p WHERE pubname = {literal(self.name)}"""
+        )
+        return found[0] if found else None
+
+    def gap(self, position: Position, system: str) -> str | None:
+        """Why the changes after the position cannot be read. PostgreSQL would skip some such gaps silently."""
+        slot, publication = self.state(), self.publication()
+        if system != position.system:
+            return "the database is not the one that it has read so far"
+        if slot is None or slot["confirmed"] is None:
+            return f"its replication slot {self.name} is missing, as after a failover"
+        if slot["is_lost"]:
+            return f"the database has removed WAL that the slot {self.name} needs; see max_slot_wal_keep_size"
+        if slot["confirmed"] > position.lsn:
+            return f"its replication slot {self.name} is ahead of the topics, as after a restore of the cluster"
+        if slot["now"] < position.lsn:
+            return "the database is behind the topics, as after a restore or a failover"
+        if publication is None or publication["oid"] != position.publication:
+            return f"its publication {self.name} was dropped"
+        return None
+
+    def publish(self, tables: Sequence[Table]) -> bool:
+        """Makes the publication have all changes of these tables, and no others. Returns whether it had to."""
+        found, names = self.publication(), ", ".join(table.only for table in tables)
+        options = "publish = 'insert, update, delete, truncate', publish_via_partition_root = true"
+        if self._session.version >= 18:  # without it, the updates of a table with REPLICA IDENTITY FULL would fail
+            options += ", publish_generated_columns = stored"
+        if found is None:
+            self._session.execute(f"CREATE PUBLICATION {self.name} FOR TABLE {names} WITH ({options})")
+        elif not found["has_all"]:
+            self._session.execute(f"ALTER PUBLICATION {self.name} SET ({options}); {self._set(names)}")
+        elif found["count"] != len(tables) or not all(table.entry for table in tables):
+            self._session.execute(self._set(names))
+        else:
+            return False
+        return True
+
+    def _set(self, names: str) -> str:
+        return f"ALTER PUBLICATION {self.name} SET TABLE {names}"
+
+    def create(self, replication: Session, on_wait: Callable[[], None]) -> int:
+        """Creates the slot unless it is there, and returns its LSN. The publication must be older than the slot."""
+        found = self.state()
+        if found is not None and not found["is_lost"] and found["confirmed"] is not None:
+            return int(found["confirmed"])
+        self._session.execute(f"SELECT pg_drop_replication_slot(slot_name) {self._row} AND wal_status = 'lost'")
+        options = "(SNAPSHOT 'nothing', FAILOVER)" if replication.version >= 17 else "NOEXPORT_SNAPSHOT"
+        created = replication.execute(f"CREATE_REPLICATION_SLOT {self.name} LOGICAL pgoutput {options}", on_wait)
+        return lsn_number(created[1])
+
+    def drop(self) -> None:
+        self._session.execute(f"SELECT pg_drop_replication_slot(slot_name) {self._row}")
+
+    def blocker(self, creator: Session) -> tuple[int, str] | None:
+        """If a new slot waits for a transaction: an LSN that is before the slot's, and a description."""
+        [lsn] = self._session.execute("SELECT pg_current_wal_flush_lsn()")
+        for found in self._session.rows(
+            f"""SELECT transactionid, (SELECT min(pid) FROM pg_stat_activity WHERE backend_xid = transactionid) AS pid
+            FROM pg_locks WHERE pid = {creator.pid} AND locktype = 'transactionid' AND NOT granted"""
+        ):
+            owner = f" of process {found['pid']}" if found["pid"] else ", which is prepared"
+            return lsn_number(lsn), f"waiting for the end of transaction {found['transactionid']}{owner}"
+        return None
+
+    def now(self) -> int:
+        """An LSN after all commits so far. The stream reads only flushed WAL, so an empty commit causes a flush."""
+        [lsn] = self._session.execute("SELECT pg_current_wal_insert_lsn()")
+        self._session.execute(f"SELECT pg_current_xact_id() WHERE pg_current_wal_flush_lsn() < {literal(lsn)}")
+        return lsn_number(lsn)

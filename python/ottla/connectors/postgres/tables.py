@@ -1,0 +1,247 @@
+"""What the database's catalog says about a source's tables, and whether they can be copied.
+
+No query here takes a lock on a table. It would queue behind an ALTER TABLE that waits for the source's own copy.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import re
+from collections.abc import Iterator, Sequence
+from typing import Any, NamedTuple
+
+from ottla.connectors.postgres import types
+from ottla.connectors.postgres.session import Session
+from ottla.sql.database import literal, quote
+from ottla.sql.model import INTERNAL_COLUMNS, SourceTable
+
+NEW = "new"  # the fact about a column that only the stream has shown so far
+
+_TYPE = """
+SELECT CASE WHEN typnamespace = 'pg_catalog'::regnamespace THEN typname ELSE '' END AS name, typtype AS kind,
+  format_type(oid, -1) AS sql, typbasetype::int8 AS base, typtypmod AS modifier,
+  (SELECT e.oid::int8 FROM pg_type AS e WHERE e.oid = t.typelem AND e.typarray = t.oid AND e.typdelim = ',') AS element
+FROM pg_type AS t WHERE oid = {}"""
+
+_TABLES = """
+SELECT place, c.oid::int8, c.relkind AS kind, c.reltuples::int8 AS estimate, c.oid::regclass::text AS sql,
+  pg_has_role(c.relowner, 'USAGE') AS is_owned, row_security_active(c.oid) AS has_policy, parts, attributes,
+  NOT k.indimmediate AS is_deferrable, (k.indkey::int2[])[:k.indnkeyatts - 1] AS key,
+  ARRAY(SELECT DISTINCT opcnamespace::regnamespace::text FROM pg_opclass WHERE oid = ANY (k.indclass)) AS schemas,
+  (SELECT p.xmin || ' ' || r.oid FROM pg_publication AS p JOIN pg_publication_rel AS r ON r.prpubid = p.oid
+   WHERE p.pubname = {publication} AND r.prrelid = c.oid
+     AND coalesce(to_json(r) ->> 'prqual', to_json(r) ->> 'prattrs') IS NULL) AS entry
+FROM (VALUES {names}) AS given (place, schema, name)
+JOIN pg_namespace AS n ON n.nspname = given.schema
+JOIN pg_class AS c ON c.relnamespace = n.oid AND c.relname = given.name
+LEFT JOIN pg_index AS k ON k.indrelid = c.oid AND k.indisprimary,
+LATERAL (
+  WITH RECURSIVE tree (oid, kind, link) AS (
+    SELECT c.oid, c.relkind, ''
+    UNION ALL SELECT p.oid, p.relkind, link || ' ' || i.xmin
+    FROM tree JOIN pg_inherits AS i ON i.inhparent = tree.oid AND kind = 'p' JOIN pg_class AS p ON p.oid = i.inhrelid)
+  SELECT json_agg(part ORDER BY part.oid) AS parts, array_agg(part.oid::oid) AS oids FROM (
+    SELECT p.oid::int8, p.oid::regclass::text AS sql, kind <> 'p' AS is_leaf, p.relfilenode || link AS file,
+      p.relpersistence = 'p' AS is_logged, p.reltoastrelid::int8 AS toast, p.relreplident = 'f' AS is_full,
+      p.relreplident IN ('d', 'f') OR EXISTS (
+        SELECT FROM pg_index WHERE indrelid = p.oid AND indisprimary AND indisreplident) AS has_identity,
+      CASE WHEN NOT EXISTS (SELECT FROM pg_attribute AS a WHERE attrelid = p.oid AND a.xmin = p.xmin)
+        THEN p.xmin::text::int8 END AS writer
+    FROM tree JOIN pg_class AS p USING (oid)) AS part) AS tree,
+LATERAL (
+  SELECT coalesce(json_agg(attribute ORDER BY number), '[]') AS attributes FROM (
+    SELECT attname AS name, attnum AS number, atttypid::int8 AS type, atttypmod AS modifier, attgenerated AS generated,
+      attstorage <> 'p' AS is_toastable, has_column_privilege(c.oid, attnum, 'SELECT') AS is_readable,
+      EXISTS (SELECT FROM pg_attribute WHERE attrelid = ANY (oids) AND attname = a.attname AND atthasmissing)
+        AS is_filled
+    FROM pg_attribute AS a WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped) AS attribute) AS own"""
+
+_CHANGES = {  # by the first word of a fact
+    "table": "it was created again",
+    "key": "its primary key has changed",
+    "column": "its column {} has changed",
+    "label": "a label of an enum was renamed",
+    "file": "it was rewritten, or a partition was truncated or detached",
+    "publication": "the publication was changed",
+}
+
+
+class Type(NamedTuple):
+    natural: str  # DuckDB's
+    sql: str  # PostgreSQL's name of it, or of the base of a domain
+    enum: int | None = None  # the oid of the enum that it has or lists
+
+
+@dataclasses.dataclass(frozen=True)
+class Table:
+    """A row of _TABLES. A part is the table itself or a partition.
+
+    `writer` is the transaction that last changed a part's row in pg_class, unless it has also changed a column.
+    """
+
+    given: SourceTable
+    oid: int
+    kind: str
+    sql: str  # its name, quoted as needed
+    estimate: int  # of its rows
+    is_owned: bool
+    has_policy: bool
+    is_deferrable: bool | None
+    key: list[int] | None  # the numbers of the attributes
+    schemas: list[str]  # with the operators that order its key
+    entry: str | None  # identifies its entry in the publication
+    parts: list[dict[str, Any]]
+    attributes: list[dict[str, Any]]
+    labels: dict[str, str]  # of its enums, by oid
+
+    @property
+    def name(self) -> str:
+        return name_of(self.given)
+
+    @property
+    def only(self) -> str:
+        """Its name for a FROM or a publication. Tables that inherit from it are not a part of it."""
+        return f"{'ONLY ' * (self.kind != 'p')}{quote(self.given.schema)}.{quote(self.given.name)}"
+
+    @property
+    def leaves(self) -> list[dict[str, Any]]:
+        return [part for part in self.parts if part["is_leaf"]]
+
+    @property
+    def copied(self) -> list[dict[str, Any]]:
+        return [it for it in self.attributes if not it["generated"] and it["name"] not in self.given.exclude]
+
+    @property
+    def key_attributes(self) -> list[dict[str, Any]]:
+        return [it for number in self.key or () for it in self.attributes if it["number"] == number]
+
+    def column_name(self, attribute: str) -> str:
+        return self.given.rename.get(attribute, attribute)
+
+    @property
+    def facts(self) -> dict[str, str]:
+        """If one of these changes, rows may have changed although the stream has nothing. An empty one may vanish."""
+        return {
+            "table": str(self.oid),
+            "key": str(self.key),
+            **{f"column {it['name']}": "" for it in self.attributes},
+            **{
+                f"column {it['name']}": f"{it['number']} {types.kind_of(it['found'].natural)} "
+                + self.given.rename.get(it["name"], "")
+                for it in self.copied
+            },
+            **{f"label {oid}": label for oid, label in self.labels.items()},
+            **{f"file {part['oid']}": part["file"] for part in self.leaves},
+            "publication": self.entry or "none",
+        }
+
+    def silent_change(self, old: dict[str, str]) -> str | None:
+        """Why the table must be copied again since it had these facts, or None. A new partition is no such reason."""
+        now = self.facts
+        for fact, value in old.items():
+            if fact not in now if value == NEW else now.get(fact, "") != value:
+                kind, _, name = fact.partition(" ")
+                return _CHANGES[kind].format(name)
+        for it in self.copied:
+            if it["is_filled"] and old.get(f"column {it['name']}", NEW) == NEW:
+                return f"its new column {it['name']} has a default"
+        return None
+
+
+def name_of(table: SourceTable) -> str:
+    return table.name if table.schema == "public" else f"{table.schema}.{table.name}"
+
+
+class Inspector:
+    """Describes tables and types through one session."""
+
+    def __init__(self, session: Session, publication: str) -> None:
+        self._session, self._publication = session, publication
+        self._types: dict[int, dict[str, Any] | None] = {}
+
+    def type(self, oid: int, modifier: int) -> Type | None:
+        """None if the type was dropped."""
+        if oid not in self._types:
+            self._types[oid] = next(iter(self._session.rows(_TYPE.format(oid))), None)
+        if (found := self._types[oid]) is None:
+            return None
+        if found["kind"] == "d":
+            return self.type(found["base"], found["modifier"])
+        element = found["element"] and self.type(found["element"], modifier)
+        if element and not element.natural.endswith("[]"):
+            return Type(f"{element.natural}[]", found["sql"], element.enum)
+        return Type(types.duckdb_type(found["name"], modifier), found["sql"], oid if found["kind"] == "e" else None)
+
+    def tables(self, given: Sequence[SourceTable]) -> dict[str, Table]:
+        """Those that exist, by topic."""
+        names = ", ".join(f"({at}, {literal(it.schema)}, {literal(it.name)})" for at, it in enumerate(given))
+        tables = {}
+        for row in self._session.rows(_TABLES.format(names=names, publication=literal(self._publication))):
+            for it in row["attributes"]:
+                it["found"] = self.type(it["type"], it["modifier"]) or Type("VARCHAR", "text")
+            table = Table(given[row.pop("place")], labels={}, **row)
+            if enums := ", ".join(str(it["found"].enum) for it in table.copied if it["found"].enum):
+                found = self._session.rows(f"SELECT oid, enumlabel FROM pg_enum WHERE enumtypid IN ({enums})")
+                table.labels.update((label["oid"], label["enumlabel"]) for label in found)
+            tables[table.given.topic] = table
+        return tables
+
+
+def problems(table: Table, others: Sequence[Table], user: str, version: int) -> Iterator[str]:
+    """Why the table cannot be published or copied, with the SQL that would help."""
+    name, alter = table.name, f"ALTER TABLE {table.sql}"
+    if table.kind not in "rp":
+        yield f"{name} is not a table, so it has no changes to follow"
+        return
+    if table.key is None:  # once it is published, the application's own updates and deletes would fail
+        yield f"{name} has no primary key: {alter} ADD PRIMARY KEY (...);"
+    if table.is_deferrable:
+        yield f"the primary key of {name} is deferrable, so two rows may have the same key; make it NOT DEFERRABLE"
+    for it in table.key_attributes:
+        if it not in table.copied:
+            yield f"the key column {it['name']} of {name} is {'generated' if it['generated'] else 'excluded'}"
+    for part in table.parts:
+        if not part["is_logged"]:
+            yield f"the changes of {part['sql']} are not in the WAL: ALTER TABLE {part['sql']} SET LOGGED;"
+        if not part["has_identity"]:
+            yield f"the changes of {part['sql']} lack its primary key: ALTER TABLE {part['sql']} REPLICA IDENTITY FULL;"
+        if version >= 18 and part["is_full"] and any(it["generated"] == "v" for it in table.attributes):
+            yield f"a virtual column would make updates fail: ALTER TABLE {part['sql']} REPLICA IDENTITY DEFAULT;"
+    for other in others:
+        if other is not table and any(part["oid"] == table.oid for part in other.parts):
+            yield f"{name} is a part of {other.name}; copy only one of them"
+    if not table.is_owned and table.entry is None:
+        yield f"only the owner of {name} can publish it: {alter} OWNER TO {user}; or grant the owner's role to {user}"
+    if not all(it["is_readable"] for it in table.copied):
+        yield f"{user} may not read {name}: GRANT SELECT ON {table.sql} TO {user};"
+    if table.has_policy:
+        yield f"row-level security would hide rows of {name}: ALTER ROLE {user} BYPASSRLS;"
+    yield from unknown_columns(table, "exclude", table.given.exclude)  # a renamed secret must not be copied
+
+
+def unknown_columns(table: Table, option: str, names: Sequence[str]) -> Iterator[str]:
+    known = [it["name"] for it in table.attributes]
+    for name in names:
+        if name not in known:
+            yield f"the option {option} names the column {name}, but {table.name} has {', '.join(known)}"
+
+
+def column_problems(table: Table, names: Sequence[str], value_format: str) -> Iterator[str]:
+    """Why a topic could not have these columns, which are named as in the database."""
+    taken = set(INTERNAL_COLUMNS)
+    for name in names:
+        column = table.column_name(name)
+        is_valid = value_format != "avro" or re.fullmatch("[A-Za-z_][A-Za-z0-9_]*", column)
+        if not is_valid or column.lower() in taken:
+            why = "is reserved, or differs from another only in case" if is_valid else "is not valid in Avro"
+            yield f"the name of column {column} of {table.name} {why}; change it with the option rename"
+        taken.add(column.lower())
+    for name, type in table.given.types:
+        if not types.is_readable(type):
+            yield f"the option types cannot make {table.name}.{name} a {type}; use VARCHAR, and cast it in a query"
+
+
+def full_identity(table: Table) -> str:
+    """The SQL after which an update has all its values, or nothing if it has them already."""
+    lacking = (part for part in table.leaves if not part["is_full"])
+    return " ".join(f"ALTER TABLE {part['sql']} REPLICA IDENTITY FULL;" for part in lacking)
