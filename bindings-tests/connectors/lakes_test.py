@@ -389,7 +389,7 @@ def test_json_lines_are_valid_and_exact(url):
     assert (first["document"], first["never"], first["varchar"]) == ({"a": 1.0}, "infinity", "🦆" * 6)
     assert rows[1]["varchar"] == "goo\0se"
     with pytest.raises(Refused) as raised:
-        Task(url).write("SELECT unnest(['1', '[NaN]', '2'])::JSON AS document")
+        Task(url, number=1).write("SELECT unnest(['1', '[NaN]', '2'])::JSON AS document")
     assert list(raised.value.reasons) == [1]
 
 

@@ -137,17 +137,21 @@ class Fit:
         return refusing(rows, ", ".join([*items, *more]), lambda db, select: db.sql(select).to_arrow_table())
 
 
+def leaves(array: Any) -> list[Any]:
+    """The Arrow arrays inside a nested one."""
+    if not pyarrow.types.is_nested(array.type):
+        return [array]
+    parts = array.flatten() if pyarrow.types.is_struct(array.type) else [array.values]
+    return [leaf for part in parts for leaf in leaves(part)]
+
+
 def with_extreme_times(data: Any) -> list[str]:
     """The columns with a time outside the years 1 to 9999, such as infinity. Both libraries fail on their bounds."""
     import pyarrow.compute
 
     def has_one(array: Any) -> bool:
-        type = array.type
-        if pyarrow.types.is_nested(type):
-            return any(map(has_one, array.flatten() if pyarrow.types.is_struct(type) else [array.values]))
-        if not pyarrow.types.is_temporal(type):
-            return False
-        day = 1 if pyarrow.types.is_date(type) else 86_400_000_000
-        return any(it.is_valid and it.value // day not in _DAYS for it in pyarrow.compute.min_max(array).values())
+        day = 1 if pyarrow.types.is_date(array.type) else 86_400_000_000
+        bounds = pyarrow.compute.min_max(array).values() if pyarrow.types.is_temporal(array.type) else ()
+        return any(it.is_valid and it.value // day not in _DAYS for it in bounds)
 
-    return [name for name in data.column_names if any(map(has_one, data[name].chunks))]
+    return [name for name in data.column_names if any(has_one(it) for part in data[name].chunks for it in leaves(part))]

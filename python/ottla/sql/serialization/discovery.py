@@ -29,7 +29,7 @@ _TOMBSTONES_MAX = 100_000  # that are passed over, likewise
 _PAIRS_MAX = 100  # records whose typed keys and values are compared
 _COLUMNS_MAX = 1000  # with more, the value is one column of JSON
 _FIELDS_MAX = 50  # with more, a nested object is JSON
-_DEPTH_MAX = 4  # and so is anything deeper
+DEPTH_MAX = 4  # and so is anything deeper
 
 FORMATS: dict[str, Format] = {"AVRO": "avro", "PROTOBUF": "protobuf", "JSON": "json_sr"}
 _TIME = re.compile(r"\d{4}-\d\d-\d\d([T ]\d\d:\d\d:\d\d(?:\.(\d{1,9}))?(?:Z|[-+]\d\d(?::?\d\d)?)?)?", re.ASCII)
@@ -72,7 +72,7 @@ def discover(
             return relation
         fields = _fields([payload for _, payload in map(connect.unwrapped, objects) if isinstance(payload, dict)])
         if 0 < len(fields) <= _COLUMNS_MAX:
-            return _relation(topic, kind, [Column(name, _type(found, 1)) for name, found in fields.items()], "json")
+            return _relation(topic, kind, [Column(name, type_of(found, 1)) for name, found in fields.items()], "json")
         type = "JSON"
     else:
         type = "VARCHAR" if all(map(_is_text, values)) else "BLOB"
@@ -124,7 +124,7 @@ def _holding(old: str, values: list[Any]) -> str:
         return _holding(parts[0].type, [item for value in values if isinstance(value, list) for item in value]) + "[]"
     if kind == "STRUCT":
         return _struct(_holding_fields(parts, values))
-    new = _type([value for value in values if type(value) in (int, decimal.Decimal)], 0)
+    new = type_of([value for value in values if type(value) in (int, decimal.Decimal)], 0)
     return new if follows(old, new) and (new != "DOUBLE" or old == "BIGINT") else old
 
 
@@ -256,7 +256,7 @@ def _from_connect(
 
 def _inferred(documents: Sequence[Any]) -> list[Column]:
     fields = _fields([document for document in documents if isinstance(document, dict)])
-    return [Column(name, _type(found, 1)) for name, found in fields.items()]
+    return [Column(name, type_of(found, 1)) for name, found in fields.items()]
 
 
 def _keyed(
@@ -331,7 +331,7 @@ def _twins(names: dict[str, Any]) -> list[str]:
     return [name for name in names if first.setdefault(name.lower(), name) != name]
 
 
-def _type(found: Sequence[Any], depth: int) -> str:
+def type_of(found: Sequence[Any], depth: int) -> str:
     """The type that holds all these values as they are. JSON holds any."""
     values = [value for value in found if value is not None]
     kinds = {type(value) for value in values}
@@ -340,7 +340,7 @@ def _type(found: Sequence[Any], depth: int) -> str:
     if kinds == {int}:
         bits = max((value if value >= 0 else ~value).bit_length() for value in values)
         return "BIGINT" if bits < 64 else "HUGEINT" if bits < 128 else "JSON"
-    if kinds & {float, decimal.Decimal} and all(map(_is_double, values)):
+    if kinds & {float, decimal.Decimal} and all(map(is_double, values)):
         return "DOUBLE"
     if kinds and kinds <= {int, decimal.Decimal}:
         numbers = [decimal.Decimal(value) for value in values]
@@ -353,16 +353,16 @@ def _type(found: Sequence[Any], depth: int) -> str:
         if "VARCHAR" in times or ("DATE" in times and len(times) > 1):
             return "VARCHAR"
         return max(times)  # TIMESTAMP_NS if one needs it
-    if kinds == {list} and depth < _DEPTH_MAX:
-        return _type([item for value in values for item in value], depth + 1) + "[]"
-    if kinds == {dict} and depth < _DEPTH_MAX:
+    if kinds == {list} and depth < DEPTH_MAX:
+        return type_of([item for value in values for item in value], depth + 1) + "[]"
+    if kinds == {dict} and depth < DEPTH_MAX:
         fields = _fields(values)
         if 0 < len(fields) <= _FIELDS_MAX and "" not in fields and not _twins(fields):
-            return _struct((name, _type(found, depth + 1)) for name, found in fields.items())
+            return _struct((name, type_of(found, depth + 1)) for name, found in fields.items())
     return "JSON"
 
 
-def _is_double(value: Any) -> bool:
+def is_double(value: Any) -> bool:
     if type(value) in (int, decimal.Decimal):  # a DOUBLE may have printed it, in its shortest form or with 17 digits
         number = float(str(value))
         return value in (decimal.Decimal(repr(number)), decimal.Decimal(f"{number:.17g}"))

@@ -160,7 +160,8 @@ def _checked(kind: str, value: str, format: Format) -> str:
     if kind.startswith(("DATE", "TIMESTAMP")):
         years = "1678 AND 2261" if format == "protobuf" and kind != "DATE" else "1 AND 9999"  # as they can be read
         wrong = f"error('a schema cannot hold the time ' || {value})"
-        return f"(CASE WHEN NOT isfinite({value}) OR year({value}) NOT BETWEEN {years} THEN {wrong} ELSE {value} END)"
+        time = f"{value}::TIMESTAMPTZ" if kind == "TIMESTAMPTZ_NS" else value  # DuckDB has few functions for that type
+        return f"(CASE WHEN NOT isfinite({time}) OR year({time}) NOT BETWEEN {years} THEN {wrong} ELSE {value} END)"
     if kind in ("HUGEINT", "UHUGEINT", "BIGNUM"):
         return f"{value}::VARCHAR::{'BIGINT' if format in _STRICT else 'DECIMAL(38,0)'}"
     if format == "json_sr" and kind in ("FLOAT", "DOUBLE"):

@@ -1,0 +1,227 @@
+"""The file source: it copies each file of a folder into a stream once, in the order of their names."""
+
+from __future__ import annotations
+
+import base64
+import contextlib
+import dataclasses
+import hashlib
+import os
+import re
+from typing import Any
+
+from ottla._common.clock import monotonic
+from ottla.connectors import output
+from ottla.connectors.endpoint import Endpoint, Unavailable
+from ottla.connectors.files import reading
+from ottla.connectors.files.folder import Folder
+from ottla.connectors.files.folder import is_transient as is_transient
+from ottla.connectors.run import Run
+from ottla.sql import database
+from ottla.sql.database import literal, quote, quote_if_needed
+from ottla.sql.model import INTERNAL_COLUMNS, Column
+from ottla.sql.runtime.catalog import Catalog, Connector, typed
+from ottla.sql.runtime.feed import Link
+from ottla.sql.runtime.pipeline import Paused
+
+FILES_MAX = 20_000  # the position is one record, with 24 bytes for each file
+_NAME_SIZE, _STAMP_SIZE = 16, 8  # characters of a hash
+_LIST_SECONDS = {True: 1, False: 10}  # on a disk and in a bucket
+_STEP_SECONDS = 1  # for which it gathers small files
+_TICK_SECONDS = 0.05
+_PACKED = r"(\.(gz|bz2|zst))?$"
+_ENDINGS = {"parquet": r"(?i)\.parquet$", "csv": r"\.(?i:csv)" + _PACKED, "jsonl": r"\.(?i:jsonl?|ndjson)" + _PACKED}
+
+
+@dataclasses.dataclass(frozen=True)
+class _Position:
+    owned: output.Owned
+    done: str  # for each finished file that still exists: the hash of its name, and that of its size and time
+    file: str  # the same for the present file, or nothing
+    row: int  # the rows of that file that are written
+
+
+def check(link: Link, catalog: Catalog, connector: Connector, endpoint: Endpoint) -> list[str]:
+    if output.is_new(catalog, connector, topic := connector.tables[0].topic):
+        output.check_unused(link, topic, "stream")
+    return _list(Folder(endpoint), endpoint.system)[1]
+
+
+def drop(connector: Connector, endpoint: Endpoint) -> None:
+    """The files stay."""
+
+
+def follow(run: Run) -> None:
+    with database.connect(directory=str(run.directory)) as db:
+        _Source(run, db).follow()
+
+
+def _hash(text: str, size: int) -> str:
+    return base64.b64encode(hashlib.sha256(os.fsencode(text)).digest())[:size].decode()
+
+
+def _list(folder: Folder, format: str) -> tuple[dict[str, Any], list[str]]:
+    """The files of this format, and a warning about others. The URL may also name one file."""
+    if (own := folder.system.get_file_info(folder.path)).is_file:
+        return {own.base_name: own}, []
+    if folder.is_local and not os.path.isdir(folder.path):  # perhaps it is not mounted, so nothing may be forgotten
+        raise Unavailable(f"there is no file or folder {folder.path}")
+    found = folder.files()
+    files = {name: info for name, info in found.items() if re.search(_ENDINGS[format], name)}
+    if len(files) > FILES_MAX:
+        raise Paused(
+            f"{folder.name} has {len(files)} files, but a source can remember at most {FILES_MAX}. Move away those "
+            "that it has copied, or use a source for each subfolder"
+        )
+    others = [name for name in found if name not in files]
+    return files, [f"it leaves out files that do not end in .{format}, such as {name}" for name in others[:1]]
+
+
+class _Source:
+    def __init__(self, run: Run, db: database.Connection) -> None:
+        self._run, self._db, self._folder = run, db, Folder(run.endpoint)
+        [self._table] = run.connector.tables
+        position = run.position and typed(_Position, run.position)
+        name, stream = map(quote_if_needed, (run.connector.name, self._table.topic))
+        again = f"DROP CONNECTOR {name}; DROP STREAM {stream} DELETE TOPIC"
+        self._output = output.Output(run, self._table.topic, "stream", position and position.owned, again)
+        is_free = run.connector.options.value_format is None and self._output.relation is None
+        if position is None and is_free and run.endpoint.system != "parquet":  # in Avro, a long cannot become a decimal
+            self._output.owned = dataclasses.replace(self._output.owned, value_format="json")
+        position = position or _Position(self._output.owned, "", "", 0)
+        self._done = dict(re.findall(f"(.{{{_NAME_SIZE}}})(.{{{_STAMP_SIZE}}})", position.done))
+        self._file, self._row = position.file, position.row
+        self._columns: tuple[Column, ...] = ()  # of the table _rows, which has the rows of the next step
+        self._count = self._size = 0
+        self._seen: set[str] = set()  # the names of columns, in lower case
+        self._committed = monotonic()
+        self._progress: dict[str, Any] = {}
+
+    def follow(self) -> None:
+        run = self._run
+        while True:
+            request = run.request()
+            files, warnings = _list(self._folder, run.endpoint.system)
+            new = self._new(files)
+            for at, name in enumerate(new):
+                self._progress = {"lag": len(new) - at, "progress": f"{name}, file {at + 1} of {len(new)}"}
+                self._copy(name, files[name])
+            self._progress = {"lag": 0, "progress": None}
+            self._commit()
+            named = {*self._table.exclude, *self._table.rename, *dict(self._table.types)}
+            unseen = [it for it in sorted(named) if self._seen and it.lower() not in self._seen]
+            warnings += [f"its options name the column {name}, which no file has had" for name in unseen]
+            run.report(**self._progress, **({"warning": "; ".join(warnings)} if warnings else {}))
+            if request is not None:
+                run.answer(request)
+            due = monotonic() + _LIST_SECONDS[self._folder.is_local]
+            while run.request() is None and monotonic() < due:
+                run.sleep(_TICK_SECONDS)
+
+    def _stamp(self, info: Any) -> str:
+        """A bucket gives fractions of a second only in a listing."""
+        time = info.mtime_ns if self._folder.is_local else (info.mtime_ns or 0) // 10**9
+        return _hash(f"{info.size} {time}", _STAMP_SIZE)
+
+    def _changed(self, name: str) -> Paused:
+        return Paused(
+            f"{name} has changed after its rows were read; a file must appear whole, as by a rename. Remove it and "
+            "RESUME. Under a new name, all of it would be copied again"
+        )
+
+    def _new(self, files: dict[str, Any]) -> list[str]:
+        """The files to copy, beginning with the unfinished one. It forgets those that are gone."""
+        names = {_hash(name, _NAME_SIZE): name for name in files}
+        present = self._file[:_NAME_SIZE]
+        for key, stamp in (self._done | {present: self._file[_NAME_SIZE:]}).items():
+            if key in names and stamp != self._stamp(files[names[key]]):
+                raise self._changed(names[key])
+        self._done = {key: stamp for key, stamp in self._done.items() if key in names}
+        if present and present not in names:
+            self._run.report(warning=f"a file was removed when only {self._row} of its rows were copied")
+            self._file, self._row = "", 0
+        return [names[key] for key in sorted(names, key=lambda key: key != present) if key not in self._done]
+
+    def _copy(self, name: str, info: Any) -> None:
+        key, stamp, system = _hash(name, _NAME_SIZE), self._stamp(info), self._folder.system
+        batches = reading.batches(self._db, system, info.path, self._run.endpoint.system, self._row, self._wanted)
+        with contextlib.closing(batches):
+            while True:
+                try:
+                    batch = next(batches, None)
+                except Exception as error:
+                    self._commit()  # so the files before this one are copied
+                    if isinstance(error, FileNotFoundError) or is_transient(error):
+                        raise Unavailable(f"{name}: {error}") from None
+                    raise Paused(f"{name} cannot be read: {error}. Fix that or remove the file, and RESUME") from None
+                if (now := system.get_file_info(info.path)).is_file and self._stamp(now) != stamp:
+                    raise self._changed(name) if self._row else Unavailable(f"{name} is still being written")
+                if batch is None:
+                    break
+                self._add(name, batch)
+                self._file, self._row = key + stamp, self._row + batch.rows
+                is_full = self._count >= reading.ROWS_MAX or self._size >= reading.SIZE_MAX
+                if is_full or monotonic() - self._committed > _STEP_SECONDS:
+                    self._commit()
+        self._done[key], self._file, self._row = stamp, "", 0
+
+    def _wanted(self, names: list[str]) -> dict[str, reading.Want]:
+        """Names ignore case, unless an option has the exact one."""
+
+        def option(values: Any, name: str) -> Any:
+            return values.get(name, values.get(name.lower()))
+
+        table, relation = self._table, self._output.relation
+        declared = {column.name.lower(): column for column in (relation.columns if relation else ())}
+        wants: dict[str, reading.Want] = {}
+        taken: set[str] = set()
+        valid = "[A-Za-z_][A-Za-z0-9_]*" if self._output.owned.value_format == "avro" else r"[^\0\ud800-\udfff]+"
+        self._seen.update(map(str.lower, names))
+        if len(set(names)) < len(names):
+            raise Paused(f"it has two columns named {next(it for it in names if names.count(it) > 1)!r}")
+        for name in names:
+            if option(dict.fromkeys(table.exclude, True), name):
+                continue
+            new, fixed = option(table.rename, name) or name, option(dict(table.types), name)
+            if not re.fullmatch(valid, new) or new.lower() in taken or new.lower() in (*INTERNAL_COLUMNS, "_row"):
+                raise Paused(f"a column cannot be named {new!r}; set rename = '{quote(name)} AS other'")
+            taken.add(new.lower())
+            new, type = declared.get(new.lower(), (new, None))
+            wants[name] = reading.Want(new, fixed or type, fixed is not None)
+        return wants
+
+    def _add(self, name: str, batch: reading.Batch) -> None:
+        db, relation = self._db, self._output.relation
+        if relation is None and not batch.columns:
+            raise Paused(f"{name} has no values from which to infer columns; declare the stream, or remove the file")
+        if not self._columns or not set(batch.columns) <= set(self._columns):
+            self._commit()
+            self._columns = self._output.declare(batch.columns).columns
+            own = ", ".join(f"{quote(name)} {type}" for name, type in self._columns)
+            more = f"_problem VARCHAR, {output.ORIGINAL} VARCHAR, _row BIGINT, _key VARCHAR"
+            db.execute(f"CREATE OR REPLACE TABLE _rows ({own}, {more})")
+        number = f"_row + {self._row + 1}"
+        original = "NULL" if self._table.exclude else output.ORIGINAL  # it may have the excluded columns
+        db.execute(
+            f"""INSERT INTO _rows BY NAME SELECT * REPLACE ({number} AS _row, {original} AS {output.ORIGINAL},
+              'row ' || {number} || {literal(f" of {name}: ")} || _problem AS _problem), {literal(name)} AS _key
+            FROM ({batch.select}) ORDER BY _row"""
+        )
+        self._count, self._size = self._count + batch.rows, self._size + batch.size
+
+    def _commit(self) -> None:
+        self._run.link.check()
+        done = "".join(map("".join, self._done.items()))
+        position = dataclasses.asdict(_Position(self._output.owned, done, self._file, self._row))
+        if position != self._run.position:
+            headers = output.headers("ottla", file="_key", row="_row::VARCHAR")
+            items = f"* EXCLUDE (_key), false AS _deleted, now() AS _timestamp, {headers} AS {output.HEADERS}"
+            with self._run.commit(position) as out:
+                if self._count:
+                    try:
+                        self._output.send(out, self._db, f"SELECT {items} FROM _rows")
+                    except output.BadRow as error:
+                        raise Paused(f"{error}. Fix or remove the file, or set on_error = 'dead_letter'") from None
+                    self._db.execute("DELETE FROM _rows")
+            self._run.report(**self._progress)
+        self._count, self._size, self._committed = 0, 0, monotonic()
