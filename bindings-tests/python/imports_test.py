@@ -62,7 +62,7 @@ def test_a_cycle_is_found_however_it_is_written(tmp_path, text):
 def test_only_these_modules_are_public():
     public = {file.stem for file in PACKAGE.glob("[a-z]*.py")}
     assert public == {"aio", "cluster", "connection", "errors", "plot", "pytest_plugin", "simulation", "testcontainers"}
-    assert {file.parent.name for file in PACKAGE.glob("[a-z]*/__init__.py")} == {"faults", "sql"}
+    assert {file.parent.name for file in PACKAGE.glob("[a-z]*/__init__.py")} == {"connectors", "faults", "sql"}
 
 
 def test_importing_the_package_loads_no_slow_module(script):

@@ -85,7 +85,7 @@ def test_a_failure_at_each_point_loses_and_doubles_nothing(kafka, monkeypatch):
     faults.at(snapshot.StateLog, "write_step", is_done=True)  # all is sent, and nothing is committed
     faults.at(task._Attempt, "_commit", is_done=True)  # it is committed, and the task does not know
     faults.at(task._Attempt, "_replay", is_done=True)
-    faults.at(snapshot.StateLog, "_cut", is_done=False)  # the snapshot is whole, and the older records are there
+    faults.at(snapshot.StateLog, "cut", is_done=False)  # the snapshot is whole, and the older records are there
     never_snapshot(monkeypatch)
     shop = Shop(kafka, ["big", "seconds", "countries"])
     shop.send()
@@ -93,7 +93,7 @@ def test_a_failure_at_each_point_loses_and_doubles_nothing(kafka, monkeypatch):
     faults.strike(shop, "write_step")
     faults.strike(shop, "_commit", "_replay")
     snapshot_each_step(monkeypatch)
-    faults.armed.update((name, "_cut") for name in shop.queries)
+    faults.armed.update((name, "cut") for name in shop.queries)
     eventually(lambda: not faults.armed, "each query has a snapshot")
     never_snapshot(monkeypatch)
     shop.send()

@@ -316,8 +316,8 @@ def test_the_prompt_warns_of_all_dead_letters_and_a_script_of_those_that_it_miss
 def test_ctrl_c_inside_a_finalizer_is_not_lost():
     program = """
 import signal, sys, time, weakref
-from ottla._commands import sql
-sys.unraisablehook = sql._repeat_interrupt
+from ottla._commands import common
+sys.unraisablehook = common._repeat_interrupt
 try:
     weakref.finalize(set(), signal.raise_signal, signal.SIGINT)
     time.sleep(30)

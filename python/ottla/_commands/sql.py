@@ -72,6 +72,13 @@ def _serve(connection: Connection, file: str | None) -> None:
 def main(arguments: Sequence[str]) -> int:
     options = _parse(arguments)
 
+    if options.file not in (None, "-"):
+        try:
+            options.sql = pathlib.Path(options.file).read_text(encoding="utf-8")
+        except (OSError, ValueError) as error:
+            common.complain(error)
+            return 1
+
     def work(connection: Connection) -> int:
         shell = _sql.module("shell").Shell(
             connection, as_json=options.json, dialect=options.dialect, parameters=dict(options.param)
@@ -80,8 +87,6 @@ def main(arguments: Sequence[str]) -> int:
             _serve(connection, options.connections)
         elif options.flink is not None:
             shell.flink(options.flink, options.flink_gateway)
-        elif options.file not in (None, "-"):
-            shell.execute(pathlib.Path(options.file).read_text(encoding="utf-8"))
         elif options.sql is not None:
             shell.execute(options.sql)
         elif options.file is None and sys.stdin.isatty():
