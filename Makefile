@@ -16,7 +16,7 @@ PRE_COMMIT = build/lint-env/bin/pre-commit run --all-files
 MKDOCS = NO_MKDOCS_2_WARNING=1 build/docs-env/bin/python -m mkdocs
 
 ##@ Get started
-.PHONY: build demo venv notebooks clean help
+.PHONY: build demo demo-connectors venv notebooks clean help
 
 build: ## Build the program, build/release/bin/ottla, and the C library
 	@.ci/setup build
@@ -27,6 +27,10 @@ demo: program ## Build the program, and kill a leader under load
 	@$(OTTLA) demo
 	@printf '\nTo see a cluster in the web console, run this, and open the address that it prints last:\n\n'
 	@printf '    $(OTTLA) node --dev 3\n'
+
+demo-connectors: test-env ## Keep a Delta table equal to a join of two tables in a temporary PostgreSQL
+	@.ci/setup connectors
+	@build/connectors-env/bin/python examples/python/postgres_to_delta.py
 
 venv: build ## Install Ottla, its SQL extra and pytest in the Python environment .venv, or in VENV=path
 	@.ci/setup python

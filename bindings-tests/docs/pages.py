@@ -13,7 +13,7 @@ ROOT = pathlib.Path(__file__).parents[2]
 FENCE = re.compile(r"^(?P<indent> *)(?P<fence>`{3,})(?P<info>[^`\n]*)\n(?P<text>.*?)^ *(?P=fence) *$", re.M | re.S)
 COMMENT = re.compile(r"^ *<!-- test: (?:hidden;?(?P<hidden>[^\n]*)|(?P<options>.*?) *-->)$|^ *(?P<end>-->)$", re.M)
 OUTPUT_WORD = re.compile(r"(\s*\.\.\.\s*|\s+|(?<![\w-])[\w-]{22}(?![\w-])|\d+(?:[.,]\d+)*)")
-FLAGS = ("numbers vary", "retry", "fails", "slow")
+FLAGS = ("numbers vary", "retry", "fails", "slow", "connectors")
 PROSE = ("text", "mermaid")
 SHELLS = ("console", "sh")
 
@@ -87,6 +87,7 @@ class Page:
         self.is_generated = "<!-- Generated" in self.text[:500]
         self.prose = FENCE.sub("", self.text)
         self.is_slow = "<!-- test: slow -->" in self.prose
+        self.needs_connectors = "<!-- test: connectors -->" in self.prose  # ../connectors/guides_test.py runs it
 
     def blocks(self):
         found, start, hidden = [], 0, []

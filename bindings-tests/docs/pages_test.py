@@ -13,7 +13,11 @@ def marks_of(page):
     return [] if page.name.startswith(("README.md", "docs/start/")) else [pytest.mark.thorough]
 
 
-PAGES = [pytest.param(page, id=page.name, marks=marks_of(page)) for page in all_pages() if page.blocks()]
+PAGES = [
+    pytest.param(page, id=page.name, marks=marks_of(page))
+    for page in all_pages()
+    if page.blocks() and not page.needs_connectors
+]
 
 
 @pytest.mark.parametrize("page", PAGES)

@@ -15,6 +15,7 @@ commands at work.
 """
 COLUMN = 30  # where --help begins a description
 CONNECTION = ("-b`", "--command-config", "--profile")
+PYTHON_COMMANDS = {"sql": "[SQL]", "source": "URL TABLE...", "sink": "SOURCE URL", "sim": "[LINE...]"}
 
 
 @dataclasses.dataclass
@@ -124,7 +125,7 @@ def section(described, level):
 
 
 def render(program):
-    commands = [*command(program).subcommands, python_command("sql", "[SQL]"), python_command("sim", "[LINE...]")]
+    commands = [*command(program).subcommands, *(python_command(*item) for item in PYTHON_COMMANDS.items())]
     rows = "".join(
         f"| {link(subcommand.name)} | {subcommand.summary.partition('. ')[0].rstrip('.')}. |\n"
         for subcommand in commands

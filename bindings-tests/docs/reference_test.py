@@ -24,6 +24,7 @@ PUBLIC_MODULES = (
     ".aio",
     ".cluster",
     ".connection",
+    ".connectors",
     ".errors",
     ".plot",
     ".pytest_plugin",
@@ -87,7 +88,7 @@ def test_the_picture_of_the_front_page_is_current():
 
 def test_the_python_pages_have_every_public_name():
     pytest.importorskip("ottla", reason="the Python package is not installed")
-    public = {path.stem for path in (ROOT / "python/ottla").glob("[a-z]*.py")}
+    public = {path.stem for path in (ROOT / "python/ottla").glob("[a-z]*.py")} | {"connectors"}
     assert public == {name[1:] for name in PUBLIC_MODULES if name}
     pages = "".join(path.read_text() for path in (REFERENCE / "python").glob("*.md"))
     modules = [importlib.import_module("ottla" + name) for name in PUBLIC_MODULES]

@@ -95,6 +95,8 @@ def make_environment(page, folder):
         environment["PKG_CONFIG_PATH"] = f"{folder}/lib/pkgconfig"
         environment["LD_LIBRARY_PATH"] = f"{folder}/lib"
         environment["CMAKE_PREFIX_PATH"] = str(folder)
+    if page.needs_connectors:  # their environment sees the package, but does not have its command
+        scripts["ottla"] = shlex.join([sys.executable, "-m", "ottla"])
     (folder / "scripts").mkdir()
     for name, command in scripts.items():
         (folder / "scripts" / name).write_text(f'#!/bin/sh\nexec {command} "$@"\n')

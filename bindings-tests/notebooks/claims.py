@@ -390,3 +390,30 @@ def the_wait_doubles_and_other_jobs_run_meanwhile(attempts):
 def only_the_poison_job_is_dead_and_nothing_is_left(kafka):
     assert [letter.value for letter in kafka.topic("dlq.pictures").read()] == [b"bomb.png"]
     assert kafka.group("resizers").lag() == 0
+
+
+# --- 11: change data capture
+
+
+@after(11, "changes")
+def each_committed_change_is_one_record_and_a_delete_is_a_tombstone(records):
+    operations = [dict(record.headers)["ottla.source.op"] for record in records]
+    assert operations == [b"copy"] * 3 + [b"insert", b"update", b"delete"]
+    assert [record.value and record.value["cups"] for record in records] == [2, 1, 4, 1, 3, None]
+
+
+@after(11, "update")
+def a_change_of_either_table_reaches_the_lake(before, after):
+    assert (before, after) == ({"black": 12, "green": 15}, {"green": 18})
+
+
+@after(11, "pause")
+def the_wal_piles_up_only_while_the_source_is_paused(kilobytes, paused):
+    assert all(kilobytes[earlier] < kilobytes[later] for earlier, later in zip(paused, paused[1:]))
+    assert kilobytes[12] < kilobytes[paused[-1]] / 2
+
+
+@after(11, "check")
+def the_lake_equals_the_database_and_no_order_is_doubled(found, expected, kafka):
+    assert found == expected
+    assert len(list(kafka.topic("orders").read())) == 7 + 12_000

@@ -29,6 +29,7 @@ image = pytest.importorskip("PIL.Image")
 
 FOLDER = pathlib.Path(__file__).parents[2] / "notebooks"
 NOTEBOOKS = sorted(FOLDER.glob("*.ipynb"))
+WITH_CONNECTORS = [FOLDER / "11-change-data-capture.ipynb"]  # ../connectors/guides_test.py runs these
 CELL_SECONDS = 300  # nothing here takes as long, unless it hangs
 UPDATES = suite.options.update
 
@@ -117,8 +118,7 @@ def check(cell, stored):
             assert text == expected, f"another output than the stored one, after:\n{cell.source}"
 
 
-@pytest.mark.parametrize("path", NOTEBOOKS, ids=lambda path: path.stem)
-def test_a_notebook_shows_what_is_stored_in_it(path):
+def check_notebook(path):
     stored = nbformat.read(path, as_version=4)
     fresh = run(stored, number_of(path))
     if UPDATES:
@@ -127,6 +127,11 @@ def test_a_notebook_shows_what_is_stored_in_it(path):
     for cell, before in zip(fresh.cells, stored.cells):
         check(cell, before)
     assert any(kind == "image/png" for cell in fresh.cells for kind, _ in shown(cell)), "there is no picture"
+
+
+@pytest.mark.parametrize("path", sorted({*NOTEBOOKS} - {*WITH_CONNECTORS}), ids=lambda path: path.stem)
+def test_a_notebook_shows_what_is_stored_in_it(path):
+    check_notebook(path)
 
 
 def test_the_notebooks_were_run_from_top_to_bottom():

@@ -17,7 +17,9 @@ CODE = re.compile(
     r"|\b[a-z]\w+(?:\.\w\w+)+|\b\w+_\w+|\b(?:None|True|False|\w*[a-z](?:Error|Warning|Interrupt))\b"
 )
 # `kafka.sql` returns these. No module exports them, because importing one imports DuckDB.
-SQL_CLASSES = "rows.Rows rows.Row rows.Message query.Query query.Status query.Changes aio.Query aio.Changes".split()
+SQL_CLASSES = (
+    "rows.Rows rows.Row rows.Message query.Query query.Status query.Changes aio.Query aio.Changes aio.Connector".split()
+)
 log = logging.getLogger("mkdocs.docstrings")
 
 

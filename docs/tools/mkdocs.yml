@@ -110,6 +110,7 @@ nav:
       - guides/asyncio.md
       - guides/data-frames.md
       - guides/sql.md
+      - guides/connectors.md
       - guides/schemas.md
       - guides/schemas-in-the-shell.md
       - guides/schema-validation.md
@@ -163,6 +164,7 @@ nav:
           - reference/python/queues.md
           - reference/python/transactions.md
           - reference/python/sql.md
+          - reference/python/connectors.md
           - reference/python/errors.md
           - reference/python/aio.md
           - reference/python/simulation.md
@@ -173,6 +175,7 @@ nav:
       - reference/cli.md
       - reference/sql.md
       - reference/ksqldb.md
+      - reference/connectors.md
       - reference/settings.md
       - reference/admin.md
       - reference/faults.md

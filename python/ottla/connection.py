@@ -308,8 +308,7 @@ class ClientApi(AttributeHints):
         Provisional: this API may change in a minor release.
 
         Returns an `ottla.connectors.Connector`, which runs on a thread until the connection is closed. The same call
-        later continues from there, exactly once.
-        Requires `pip install 'ottla[postgres]'` or `'ottla[files]'`.
+        later continues from there, exactly once. Requires `pip install 'ottla[postgres]'` or `'ottla[files]'`.
 
         url       postgresql://host/database, or parquet+, csv+ or jsonl+ before a folder or a bucket
         tables    the tables to copy; for files, the one topic to write
@@ -336,8 +335,8 @@ class ClientApi(AttributeHints):
         Provisional: this API may change in a minor release.
 
         Returns an `ottla.connectors.Connector`, which runs on a thread until the connection is closed. The same call
-        later continues from there, exactly once. A
-        function gets each batch at least once. A missing library raises an ImportError that names its extra.
+        later continues from there, exactly once. A function gets each batch at least once. A missing library raises an
+        ImportError that names its extra.
 
         target    postgresql://host/database, or delta+, iceberg+, parquet+ or jsonl+ before a folder or a bucket. Or a
                   function that takes `Rows`, and a `Step` if it has a parameter named step. Or a `Target`

@@ -33,7 +33,7 @@ _BUILT_IN_PROVIDERS = re.compile(
 def parse(parser: argparse.ArgumentParser, arguments: Sequence[str]) -> argparse.Namespace:
     """Adds the options of the connection, and parses the arguments."""
     add = parser.add_argument
-    add("--metrics", metavar="HOST:PORT", type=_address, help="serve the statuses there, for Prometheus")
+    add("--metrics", metavar="HOST:PORT", type=_address, help="serve metrics of all queries and connectors there")
     add("--schema-registry", metavar="URL", help="the URL of the schema registry (default: the cluster's own)")
     add(
         "-X",

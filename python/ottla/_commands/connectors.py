@@ -14,15 +14,15 @@ _DESCRIPTIONS = {
     "source": "Copies tables of PostgreSQL into topics and then follows their changes, or copies files into a topic.",
     "sink": "Copies a stream, a table or a topic into PostgreSQL, Delta Lake, Iceberg or files.",
 }
-_ON_ERROR = "on_error", "POLICY", "dead_letter or stop, for a bad row (default: stop for a table, else dead_letter)"
+_ON_ERROR = "on_error", "POLICY", "for a bad row: dead_letter or stop (default: stop for a table, else dead_letter)"
 _OPTIONS = {  # those of CREATE CONNECTOR
     "source": [
         ("prefix", "TEXT", "begin the name of each table's topic with this"),
         ("exclude", "COLUMNS", "leave these out, as in 'customers.password, orders.note'"),
         ("types", "COLUMNS", "give these another type, as in 'orders.valid_to VARCHAR'"),
         ("rename", "COLUMNS", "give these another name, as in 'orders.from AS origin'"),
-        ("recopy", "WHEN", "auto or manual: whether to copy a table again after DDL that sends no changes"),
-        ("value_format", "FORMAT", "avro or json (default: avro if there is a schema registry)"),
+        ("recopy", "WHEN", "when to copy a table again after DDL that logs no changes: auto or manual"),
+        ("value_format", "FORMAT", "the format of the values: avro or json (default: avro, but json for text files)"),
         ("partitions", "N", "the number of partitions of a new topic"),
         ("replicas", "N", "the replication factor of a new topic"),
         _ON_ERROR,
@@ -46,14 +46,14 @@ def _parse(kind: str, arguments: Sequence[str]) -> argparse.Namespace:
     )
     add = parser.add_argument
     if kind == "source":
-        add("url", metavar="URL", help="postgresql://HOST/DATABASE, or parquet+, csv+ or jsonl+ before a folder")
+        add("url", metavar="URL", help="either postgresql://HOST/DATABASE, or parquet+, csv+ or jsonl+ before a folder")
         add("tables", metavar="TABLE", nargs="+", help="the tables to copy; for files, the topic to write")
     else:
         add("source", metavar="SOURCE", help="the stream, table or topic to copy")
         add(
             "url",
             metavar="URL",
-            help="postgresql://HOST/DATABASE, or delta+, iceberg+, parquet+ or jsonl+ before a folder",
+            help="either postgresql://HOST/DATABASE, or delta+, iceberg+, parquet+ or jsonl+ before a folder",
         )
     add(
         "--name", help="the name under which it keeps its position (default: the database, or the topic and the format)"
@@ -61,7 +61,7 @@ def _parse(kind: str, arguments: Sequence[str]) -> argparse.Namespace:
     what = parser.add_mutually_exclusive_group().add_argument
     what("--once", action="store_true", help="copy what exists now, and exit")
     what("--drop", action="store_true", help="remove the connector" + " and its replication slot" * (kind == "source"))
-    add("--replace", action="store_true", help="let an existing connector get another URL, and keep its position")
+    add("--replace", action="store_true", help="allow another URL or fewer tables, and keep the position")
     for name, metavar, text in _OPTIONS[kind]:
         add(f"--{name.replace('_', '-')}", metavar=metavar, help=text)
     return common.parse(parser, arguments)
