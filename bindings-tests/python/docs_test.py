@@ -31,9 +31,10 @@ MAIN_METHODS = {
 
 def docstrings_with_examples():
     modules = pkgutil.walk_packages(ottla.__path__, "ottla.")
-    # Importing __main__ would run the program.
-    names = [module.name for module in modules if not module.name.startswith(("ottla.__main__", "ottla.sql."))]
-    for name in ["ottla", *names, "ottla.sql.rows", "ottla.sql.query", "ottla.sql.aio"]:
+    # Importing __main__ would run the program, and a connector's driver needs its library.
+    left_out = ("ottla.__main__", "ottla.sql.", "ottla.connectors.")
+    names = [module.name for module in modules if not module.name.startswith(left_out)]
+    for name in ["ottla", *names, "ottla.sql.rows", "ottla.sql.query", "ottla.sql.aio", "ottla.connectors.handle"]:
         for test in doctest.DocTestFinder().find(importlib.import_module(name), globs={}):
             if test.examples:
                 yield pytest.param(test, id=test.name)
