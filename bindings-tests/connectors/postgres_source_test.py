@@ -11,7 +11,7 @@ from harness.postgres import PASSWORD, Postgres
 from harness.waiting import eventually
 from ottla.connectors.endpoint import Unavailable
 from ottla.connectors.postgres import changes as changes_module
-from ottla.connectors.postgres import copying
+from ottla.connectors.postgres import copying, pgoutput
 from sourcing import (
     ORDERS,
     QUIET,
@@ -136,6 +136,15 @@ def test_an_idle_source_lets_the_database_delete_its_wal(kafka, db, monkeypatch)
     started(kafka, db)
     [(lsn,)] = db("CREATE TABLE others AS SELECT generate_series(1, 1000); SELECT pg_current_wal_lsn()")
     eventually(lambda: db("SELECT 1 FROM pg_replication_slots WHERE confirmed_flush_lsn >= %s", [lsn]), seconds=8)
+
+
+def test_an_idle_source_waits_although_it_has_nothing_to_commit(kafka, db, monkeypatch):
+    monkeypatch.setattr(changes_module, "_IDLE_SECONDS", 0)
+    db(ORDERS)
+    started(kafka, db)
+    waits, wait = [], pgoutput.Stream.wait
+    monkeypatch.setattr(pgoutput.Stream, "wait", lambda *arguments: waits.append(wait(*arguments)))
+    eventually(lambda: len(waits) > 1, "it spins", seconds=8)
 
 
 def test_it_keeps_answering_while_a_step_waits(kafka, db, monkeypatch):

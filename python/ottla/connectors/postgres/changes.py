@@ -97,7 +97,7 @@ class Changes:
         self._messages.extend(self._stream.receive())
         if self._transaction is None and self._is_due():
             self.commit()
-        elif not self._messages and self._row_count and self._transaction is None:
+        if not self._messages and self._row_count and self._transaction is None:
             self._run.sleep(_GATHER_SECONDS)
         elif not self._messages:
             self._stream.wait(TICK_SECONDS)
