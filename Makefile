@@ -181,7 +181,8 @@ stress-sql-faults: test-env ## Run continuous queries through (100) kills of wor
 
 stress-connectors: test-env ## Send pgbench through a source, a join and every sink, with (50) kills and a move
 	@.ci/setup connectors
-	@$(subst python-env,connectors-env,$(STRESS)) bindings-tests/connectors/pgbench_test.py
+	@$(subst python-env,connectors-env,$(STRESS)) bindings-tests/connectors/pgbench_test.py \
+	    bindings-tests/connectors/postgres_faults_test.py
 
 stress-flink: test-env ## Compare the results of queries on Ottla and on Apache Flink
 	@.ci/setup java flink

@@ -213,10 +213,23 @@ def test_a_new_partition_is_copied_alone_and_a_lost_one_is_swept(kafka, db):
     for ddl in (
         f"ALTER TABLE orders DETACH PARTITION high; UPDATE high SET n = 5; {attach}",
         "TRUNCATE low",
+        "ALTER TABLE orders DETACH PARTITION high",
+        "INSERT INTO high VALUES (0, 13)",
+        attach,
         "DROP TABLE high",
     ):
         db(ddl)
         assert_equal(source, kafka, db)
+
+
+@pytest.mark.parametrize("end", ["DROP TABLE", "TRUNCATE"])
+def test_a_partition_that_loses_its_rows_before_any_check_is_swept(kafka, db, end):
+    db("CREATE TABLE orders (id int PRIMARY KEY) PARTITION BY LIST (id)")
+    source = started(kafka, db)
+    db("CREATE TABLE rest PARTITION OF orders DEFAULT; INSERT INTO orders VALUES (1)")
+    db(f"{end} rest")
+    assert_equal(source, kafka, db)
+    assert changes(kafka) == [("insert", 1), ("sweep", 1)]
 
 
 def test_another_type_pauses_it_until_the_old_one_is_kept(kafka, db):

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import logging
 import math
 from collections.abc import Sequence
-from typing import Literal
+from typing import Any, Literal
 
 from ottla._client.transactions import Transaction
 from ottla._common.clock import monotonic
@@ -37,6 +38,7 @@ _SETTINGS: dict[Kind, dict[str, str | int]] = {
 _OVERHEAD_SIZE = 4096  # for the headers of a record and of its batch
 _CHECK_SECONDS = 2  # how old the proof may be that the topic exists. A record would create it with other settings
 _REASON_SIZE_MAX = 500  # characters
+_PARSED_MAX = 256  # statements
 
 _log = logging.getLogger("ottla.sql")
 
@@ -174,18 +176,7 @@ class Output:
         assert self.relation is not None and self._codec is not None
         if monotonic() - self._checked > _CHECK_SECONDS:
             self.check()
-        parts = ", ".join(map(database.quote, self.relation.key))
-        keyed = f"(SELECT *, {f'struct_pack({parts})' if parts else 'NULL'} AS _key, NULL AS _partition FROM ({rows}))"
-        records = formats.encode(self.relation, keyed, keyed=bool(parts)).removeprefix("SELECT ")
-        size = 'coalesce(octet_length("key"), 0) + coalesce({}, 0)'.format(
-            'strlen("value")' if formats.is_typed(self.relation, "value") else 'octet_length("value")'
-        )
-        too_large = f"'it has ' || {size} || ' bytes, but a record can have at most {self._size_max}'"
-        db.execute(
-            f"""CREATE OR REPLACE TABLE _records AS
-            SELECT * REPLACE (coalesce(_problem, CASE WHEN {size} > {self._size_max} THEN {too_large} END) AS _problem)
-            FROM (SELECT _problem, {HEADERS}, if(_problem ISNULL, NULL, {ORIGINAL}) AS {ORIGINAL}, {records})"""
-        )
+        db.execute(_encoding(self.relation, rows, self._size_max))
         [(count, bad)] = db.execute("SELECT count(*), count(_problem) FROM _records").fetchall()
         self._run.totals.update(records_in=count, records_out=count - bad)
         if bad:
@@ -207,6 +198,23 @@ class Output:
         if not skips:
             raise BadRow(text)
         _log.warning("%s. It is skipped, because a copy will replace it (changes skipped: %d)", text, count)
+
+
+@functools.lru_cache(_PARSED_MAX)
+def _encoding(relation: Relation, rows: str, size_max: int) -> Any:
+    """The parsed statement that makes the table _records. Preparing it costs more than a small step."""
+    parts = ", ".join(map(database.quote, relation.key))
+    keyed = f"(SELECT *, {f'struct_pack({parts})' if parts else 'NULL'} AS _key, NULL AS _partition FROM ({rows}))"
+    records = formats.encode(relation, keyed, keyed=bool(parts)).removeprefix("SELECT ")
+    length = "strlen" if formats.is_typed(relation, "value") else "octet_length"
+    size = f'coalesce(octet_length("key"), 0) + coalesce({length}("value"), 0)'
+    too_large = f"'it has ' || {size} || ' bytes, but a record can have at most {size_max}'"
+    with database.for_types().cursor() as db:
+        return db.extract_statements(
+            f"""CREATE OR REPLACE TABLE _records AS
+            SELECT * REPLACE (coalesce(_problem, CASE WHEN {size} > {size_max} THEN {too_large} END) AS _problem)
+            FROM (SELECT _problem, {HEADERS}, if(_problem ISNULL, NULL, {ORIGINAL}) AS {ORIGINAL}, {records})"""
+        )[0]
 
 
 class BadRow(Paused):

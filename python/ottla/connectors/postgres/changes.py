@@ -48,6 +48,7 @@ class Changes:
         self._position = position = writer.position
         self._messages: deque[bytes] = deque()
         self._relations: dict[int, pgoutput.Relation] = {}
+        self._described: Topic | None = None  # by the last of those
         self._routes: dict[int, _Route | None] = {}
         self._batches: list[Batch] = []  # in the order in which their first rows came
         self._row_count = self._size = 0
@@ -86,10 +87,7 @@ class Changes:
                 if self._row_count >= STEP_ROWS_MAX or self._size >= STEP_SIZE_MAX or self._is_due():
                     self.commit()
             elif kind == pgoutput.RELATION:
-                relation = pgoutput.relation(message)
-                if self._relations.get(relation.oid) != relation:
-                    self._relations[relation.oid] = relation
-                    self._routes.pop(relation.oid, None)
+                self._note(pgoutput.relation(message))
 
     def _receive(self) -> None:
         self._run.link.check()
@@ -159,6 +157,15 @@ class Changes:
         self._row_count += 1
         self._size += len(row)
 
+    def _note(self, relation: pgoutput.Relation) -> None:
+        """A partition is described right after its root. It may be gone before a check has seen it."""
+        if self._relations.get(relation.oid) != relation:
+            self._relations[relation.oid] = relation
+            self._routes.pop(relation.oid, None)
+        root, self._described = self._described, self._topic_of(relation)
+        if self._described is None and root is not None and root.table.kind == "p" and not root.forgives:
+            root.state.facts.setdefault(f"file {relation.oid}", tables.NEW)
+
     def _topic_of(self, relation: pgoutput.Relation) -> Topic | None:
         """The name finds a table that was created again, and the oid one that has another name for a while."""
         name = relation.schema, relation.name
@@ -200,9 +207,9 @@ class Changes:
         topics = [topic for oid in oids if (topic := self._topic_of(self._relations[oid])) is not None]
         for topic in topics:
             topic.state.sweep = Sweep(topic.output.ends(), lsn, time)
-            for now in self._inspector.tables([topic.table.given]).values():  # these new files are no rewrite
-                emptied = {f"file {part['oid']}": part["file"] for part in now.leaves if part["writer"] == xid}
-                topic.state.facts.update({fact: emptied[fact] for fact in emptied.keys() & topic.state.facts.keys()})
+            now = self._inspector.tables([topic.table.given]).get(topic.output.topic)
+            if now is not None and now.kind == "r" and (now.oid, now.writer) == (topic.table.oid, xid):
+                topic.state.facts[f"file {now.oid}"] = now.facts[f"file {now.oid}"]  # so it is not taken for a rewrite
         self.commit(has_news=True)
         for topic in topics:
             self._writer.sweep(topic)

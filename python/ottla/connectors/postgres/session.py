@@ -17,11 +17,10 @@ from ottla.connectors.postgres.connection import connect
 
 TICK_SECONDS = 0.1  # the longest wait without a look at the task
 
-_SETTINGS = {
-    "standard_conforming_strings": "on",
-    "row_security": "off",  # a policy then raises instead of hiding rows
-    **dict.fromkeys(("statement_timeout", "lock_timeout", "idle_in_transaction_session_timeout"), "0"),
-}
+_SETTINGS = {"standard_conforming_strings": "on", "row_security": "off"}  # a policy then raises, and hides no rows
+_NO_TIMEOUTS = """
+SELECT set_config(name, '0', false) FROM pg_settings WHERE name IN ('statement_timeout', 'lock_timeout',
+  'idle_session_timeout', 'idle_in_transaction_session_timeout', 'transaction_timeout')"""
 
 
 def lsn_text(lsn: int) -> str:
@@ -43,6 +42,10 @@ class Session:
         self.version, self.pid = self._pg.server_version // 10_000, self._pg.backend_pid
 
     def __enter__(self) -> Session:
+        with contextlib.ExitStack() as stack:
+            stack.push(self)
+            self.execute(_NO_TIMEOUTS)
+            stack.pop_all()
         return self
 
     def __exit__(self, *_: object) -> None:

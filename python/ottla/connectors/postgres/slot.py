@@ -131,6 +131,11 @@ class Slot:
             return False
         return True
 
+    def refresh_partitions(self) -> None:
+        """The stream of version 14 may not notice an attached or detached partition until any publication changes."""
+        if self._session.version == 14:
+            self._session.execute(f"CREATE PUBLICATION {self.name}_refresh; DROP PUBLICATION {self.name}_refresh")
+
     def _set(self, names: str) -> str:
         return f"ALTER PUBLICATION {self.name} SET TABLE {names}"
 

@@ -49,7 +49,7 @@ def check(link: Link, catalog: Catalog, connector: Connector, endpoint: Endpoint
         _refuse([*problems, *_first_problems(link, catalog, connector, session, new)])
         for table in new:
             output.check_unused(link, table.given.topic, "table")
-    return [*server.warnings(), *(warning for table in new for warning in _warnings(table))]
+    return list(_warnings(server, new))
 
 
 def follow(run: Run) -> None:
@@ -100,15 +100,17 @@ def _first_problems(
             yield f"{table.name} has large values, which an update leaves out: {tables.full_identity(table)}"
 
 
-def _warnings(table: Table) -> Iterator[str]:
-    generated = [it["name"] for it in table.attributes if it["generated"] and it["name"] not in table.given.exclude]
-    if generated:
-        yield f"the generated columns of {table.name} are left out: {', '.join(generated)}"
-    if any(part["toast"] and not part["is_full"] for part in table.leaves):
-        yield (
-            f"it will pause if an update of {table.name} leaves a value of over 2 kB unchanged. To prevent that, at "
-            f"the cost of more WAL: {tables.full_identity(table)}"
-        )
+def _warnings(server: Server, new: list[Table]) -> Iterator[str]:
+    yield from server.warnings()
+    for table in new:
+        generated = {it["name"] for it in table.attributes if it["generated"]}.difference(table.given.exclude)
+        if generated:
+            yield f"the generated columns of {table.name} are left out: {', '.join(sorted(generated))}"
+        if any(part["toast"] and not part["is_full"] for part in table.leaves):
+            yield (
+                f"it will pause if an update of {table.name} leaves a value of over 2 kB unchanged. To prevent that, "
+                f"at the cost of more WAL: {tables.full_identity(table)}"
+            )
 
 
 class _Source:
@@ -125,6 +127,9 @@ class _Source:
         found = self._describe()
         new = [table for topic, table in found.items() if topic not in states]
         _refuse([*_first_problems(run.link, run.catalog, run.connector, self._session, new)])
+        if new and run.connector.connection is not None:  # nobody has called `check`
+            for warning in _warnings(self._server, new):
+                _log.warning("connector %s: %s", run.connector.name, warning)
         self._topics = [Topic(run, found[it.topic], states.get(it.topic)) for it in run.connector.tables]
         self._slot.end_others(run.sleep)
         replication = stack.enter_context(self._connect(replicates=True))
@@ -144,6 +149,8 @@ class _Source:
             if len(recopied) < len(self._topics):
                 name = quote_if_needed(self._run.connector.name)
                 raise Paused(f"changes may be missing, because {gap}. To copy all tables again, run RECOPY {name}")
+            with self._run.commit(self._run.position):  # a zombie sees a gap too, and must not drop the owner's slot
+                pass
             slot.drop()
             position = None
         found = self._published({topic.output.topic: topic.table for topic in self._topics})
@@ -167,13 +174,12 @@ class _Source:
         for topic in self._topics:
             self._writer.sweep(topic)
         while True:
-            request = run.request()
+            if (request := run.request()) is not None:
+                self._changes.catch_up(self._slot.now())
             self._check_tables()
             while any(topic.state.copy for topic in self._topics):
                 self._copy()
                 self._check_tables()
-            if request is not None:
-                self._changes.catch_up(self._slot.now())
             self._report(is_due=True, progress=None)
             if request is not None:
                 run.answer(request)
@@ -214,9 +220,8 @@ class _Source:
     def _plan_copy(self, topic: Topic) -> None:
         table, state = topic.table, topic.state
         reason = table.silent_change(state.facts)
-        is_unread = state.copy is not None and state.copy.parts[0] == WHOLE and state.copy.after is None
-        if is_unread:
-            pass
+        if state.copy is not None and state.copy.parts[0] == WHOLE and state.copy.after is None:
+            pass  # all its rows are still to be copied
         elif reason is not None and self._run.connector.options.recopy == "auto":
             _log.warning("connector %s copies %s again, because %s", self._run.connector.name, table.name, reason)
             state.copy = Copy([WHOLE])
@@ -226,12 +231,15 @@ class _Source:
             if reason is not None:  # the last key may be of another type or table
                 copy.after = None
             copy.parts = [oid for oid in copy.parts if oid in (WHOLE, *leaves)]
-            copy.parts += [oid for oid in leaves if f"file {oid}" not in state.facts and oid != table.oid]
+            known = [table.oid, *(oid for oid in leaves if state.facts.get(f"file {oid}", tables.NEW) != tables.NEW)]
+            copy.parts += [oid for oid in leaves if oid not in known]
             state.copy = copy if copy.parts else None
         state.facts = table.facts
 
     def _copy(self) -> None:
         """Copies what one snapshot allows. No key goes back in time, because the stream stops at that snapshot."""
+        if any(topic.table.kind == "p" for topic in self._topics):
+            self._slot.refresh_partitions()
         with self._connect(replicates=True) as session:
 
             def follow_meanwhile() -> None:

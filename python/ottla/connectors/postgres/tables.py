@@ -15,7 +15,7 @@ from ottla.connectors.postgres.session import Session
 from ottla.sql.database import literal, quote
 from ottla.sql.model import INTERNAL_COLUMNS, SourceTable
 
-NEW = "new"  # the fact about a column that only the stream has shown so far
+NEW = "new"  # the fact about a column or a partition that only the stream has shown so far
 
 _TYPE = """
 SELECT CASE WHEN typnamespace = 'pg_catalog'::regnamespace THEN typname ELSE '' END AS name, typtype AS kind,
@@ -26,6 +26,8 @@ FROM pg_type AS t WHERE oid = {}"""
 _TABLES = """
 SELECT place, c.oid::int8, c.relkind AS kind, c.reltuples::int8 AS estimate, c.oid::regclass::text AS sql,
   pg_has_role(c.relowner, 'USAGE') AS is_owned, row_security_active(c.oid) AS has_policy, parts, attributes,
+  CASE WHEN NOT EXISTS (SELECT FROM pg_attribute AS a WHERE attrelid = c.oid AND a.xmin = c.xmin)
+    THEN c.xmin::text::int8 END AS writer,
   NOT k.indimmediate AS is_deferrable, (k.indkey::int2[])[:k.indnkeyatts - 1] AS key,
   ARRAY(SELECT DISTINCT opcnamespace::regnamespace::text FROM pg_opclass WHERE oid = ANY (k.indclass)) AS schemas,
   (SELECT p.xmin || ' ' || r.oid FROM pg_publication AS p JOIN pg_publication_rel AS r ON r.prpubid = p.oid
@@ -44,9 +46,7 @@ LATERAL (
     SELECT p.oid::int8, p.oid::regclass::text AS sql, kind <> 'p' AS is_leaf, p.relfilenode || link AS file,
       p.relpersistence = 'p' AS is_logged, p.reltoastrelid::int8 AS toast, p.relreplident = 'f' AS is_full,
       p.relreplident IN ('d', 'f') OR EXISTS (
-        SELECT FROM pg_index WHERE indrelid = p.oid AND indisprimary AND indisreplident) AS has_identity,
-      CASE WHEN NOT EXISTS (SELECT FROM pg_attribute AS a WHERE attrelid = p.oid AND a.xmin = p.xmin)
-        THEN p.xmin::text::int8 END AS writer
+        SELECT FROM pg_index WHERE indrelid = p.oid AND indisprimary AND indisreplident) AS has_identity
     FROM tree JOIN pg_class AS p USING (oid)) AS part) AS tree,
 LATERAL (
   SELECT coalesce(json_agg(attribute ORDER BY number), '[]') AS attributes FROM (
@@ -74,10 +74,7 @@ class Type(NamedTuple):
 
 @dataclasses.dataclass(frozen=True)
 class Table:
-    """A row of _TABLES. A part is the table itself or a partition.
-
-    `writer` is the transaction that last changed a part's row in pg_class, unless it has also changed a column.
-    """
+    """A row of _TABLES. A part is the table itself or a partition."""
 
     given: SourceTable
     oid: int
@@ -86,6 +83,7 @@ class Table:
     estimate: int  # of its rows
     is_owned: bool
     has_policy: bool
+    writer: int | None  # the transaction that last changed its row in pg_class, unless that also changed a column
     is_deferrable: bool | None
     key: list[int] | None  # the numbers of the attributes
     schemas: list[str]  # with the operators that order its key
@@ -139,8 +137,12 @@ class Table:
         """Why the table must be copied again since it had these facts, or None. A new partition is no such reason."""
         now = self.facts
         for fact, value in old.items():
-            if fact not in now if value == NEW else now.get(fact, "") != value:
-                kind, _, name = fact.partition(" ")
+            kind, _, name = fact.partition(" ")
+            if value != NEW:
+                is_kept = now.get(fact, "") == value
+            else:  # a table's first file has the number of its oid
+                is_kept = fact in now and (kind != "file" or now[fact].split()[0] == name)
+            if not is_kept:
                 return _CHANGES[kind].format(name)
         for it in self.copied:
             if it["is_filled"] and old.get(f"column {it['name']}", NEW) == NEW:

@@ -26,8 +26,8 @@ STEP_ROWS_MAX, STEP_SIZE_MAX = 20_000, 16 << 20
 NEXT_VALUE, NEXT_ROW = b"\0,", b"\0;"
 """A row is its values, each followed by NEXT_VALUE, and then `row_end`. No value has a zero byte."""
 
-_PIECE_SIZE = 4 << 20  # of the rows in one statement. DuckDB holds several copies of them
-_SWEEP_MEMORY_MAX = 128 << 20
+_PIECE_SIZE = 2 << 20  # of the rows in one statement. DuckDB holds several copies of them
+_SWEEP_MEMORY_MAX = 80 << 20  # it spills the rest
 
 
 def row_end(operation: str, lsn: int, time: int) -> bytes:
@@ -163,9 +163,9 @@ class Writer:
             self._read_keys(db, topic)
             limit = "".join(f"WHEN {at} THEN {offset} " for at, offset in sweep.offsets.items())
             [(count,)] = db.execute(
-                f"""CREATE TABLE gone AS SELECT key, unnest(list(partition) FILTER (last = live)) AS partition FROM (
-                  SELECT key, partition, max("offset") AS last, max("offset") FILTER (is_live) AS live
-                  FROM keys GROUP BY ALL) GROUP BY key HAVING bool_and(last < CASE partition {limit} ELSE 0 END)"""
+                f"""CREATE TABLE gone AS SELECT key, partition
+                FROM keys ANTI JOIN (FROM keys WHERE "offset" >= CASE partition {limit} ELSE 0 END) USING (key)
+                GROUP BY ALL HAVING max("offset") = max("offset") FILTER (is_live)"""
             ).fetchall()
             headers = output.headers("ottla.source", op="'sweep'", lsn=literal(lsn_text(sweep.lsn)))
             items = f"*, NULL::BLOB AS value, make_timestamp({sweep.time}) AS timestamp, {headers} AS headers"
