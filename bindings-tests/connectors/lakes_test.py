@@ -138,6 +138,13 @@ def test_a_value_that_the_target_cannot_hold_is_a_dead_letter(kafka, url):
     assert [it.value_bytes for it in kafka.topic("lake_dead_letters").read()] == [b'{"id":%d}' % 10**38]
 
 
+@on_disk("parquet")
+def test_a_bad_row_is_found_although_a_column_is_named_rowid(url):
+    with pytest.raises(Refused) as raised:
+        Task(url).write(f"SELECT unnest([1, 0]) AS rowid, unnest([{10**38}, 1]) AS n")
+    assert list(raised.value.reasons) == [0]
+
+
 @on_disk(*LAKES)
 def test_a_lake_sink_has_one_task(kafka, url):
     kafka.sql("CREATE STREAM orders (id BIGINT) WITH (partitions = 2)")
@@ -262,6 +269,17 @@ def test_going_back_to_an_older_version_takes_the_offsets_back(tmp_path, way):
     assert (task := Task(url, number=3)).stored == {"orders/T/0": 10}
     task.write("SELECT 2 AS id")
     assert (ids(url), Task(url).stored) == ([1, 2], {"orders/T/0": 20})
+
+
+@on_disk("iceberg")
+def test_a_rollback_past_all_offsets_pauses_the_sink(url):
+    data, task = pyarrow.table({"id": pyarrow.array([0], "int32")}), Task(url)
+    task.target._catalog.create_table("orders", data.schema, properties={}).append(data)
+    task.write("SELECT 1 AS id")
+    table = task.target._load()
+    table.manage_snapshots().rollback_to_snapshot(table.snapshots()[0].snapshot_id).commit()
+    with pytest.raises(Paused, match="rolled back"):
+        Task(url, number=1)
 
 
 @on_disk("iceberg")

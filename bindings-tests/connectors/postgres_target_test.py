@@ -142,6 +142,60 @@ def test_rows_that_postgres_refuses_become_dead_letters(kafka, db):
     assert b"orders_id_check" in letters[0]["ottla.sql.reason"]
 
 
+def test_a_column_may_be_named_rowid(kafka, db):
+    db("CREATE TABLE s (rowid bigint CHECK (rowid <> 8))")
+    kafka.sql("CREATE STREAM s (rowid BIGINT); INSERT INTO s VALUES (7), (8), (NULL)")
+    with pytest.warns(RuntimeWarning, match="1 bad record"):
+        kafka.sink("s", db.url).wait()
+    assert db("SELECT * FROM s") == [(7,), (None,)]
+    kafka.sql(
+        "CREATE TABLE t (id INT PRIMARY KEY, rowid BIGINT); INSERT INTO t VALUES (1, 7), (2, NULL), (1, 8), (3, 7)"
+    )
+    kafka.sink("t", db.url).wait()
+    assert db("SELECT * FROM t ORDER BY id") == [(1, 8), (2, None), (3, 7)]
+
+
+def test_a_null_key_is_refused_because_an_upsert_would_not_find_it(kafka, db):
+    db("CREATE TABLE t (item text UNIQUE, n bigint)")
+    kafka.sql("CREATE STREAM s (item VARCHAR); CREATE TABLE t AS SELECT item, count(*) AS n FROM s GROUP BY item")
+    kafka.sql("INSERT INTO s VALUES (NULL)")
+    assert "key_is_not_null" in reason_of(kafka.sink("t", db.url))
+
+
+def test_row_security_cannot_hide_a_row_from_a_delete(kafka, db):
+    db("""CREATE USER limited PASSWORD 'limited'; GRANT CREATE ON SCHEMA public TO limited;
+          CREATE TABLE t (id int PRIMARY KEY, n int); GRANT ALL ON t TO limited; INSERT INTO t VALUES (1, 1);
+          ALTER TABLE t ENABLE ROW LEVEL SECURITY""")
+    kafka.sql("CREATE TABLE t (id INT PRIMARY KEY, n INT) WITH (key_format = 'json')")
+    kafka.topic("t", key="json").send(None, key=1)
+    assert "row-level security" in reason_of(kafka.sink("t", db.url.replace("postgres@", "limited:limited@")))
+
+
+def test_an_unlogged_table_is_refused_because_a_crash_empties_it(kafka, db):
+    db("CREATE UNLOGGED TABLE orders (id bigint)")
+    kafka.sql("CREATE STREAM orders (id BIGINT)")
+    with pytest.raises(ottla.SqlError, match="SET LOGGED"):
+        kafka.sink("orders", db.url)
+
+
+@pytest.mark.parametrize(
+    "change", ["ALTER TABLE s ALTER price TYPE numeric(9, 1)", "DELETE FROM s; DELETE FROM _ottla_offsets"]
+)
+def test_a_change_of_the_table_in_the_middle_of_a_step_alters_and_loses_no_row(kafka, db, monkeypatch, change):
+    def write(*arguments):
+        monkeypatch.undo()
+        db(change)
+        return target._Table._write(*arguments)
+
+    kafka.sql("CREATE STREAM s (price DECIMAL(10, 2)); INSERT INTO s VALUES (1.5)")
+    sink = kafka.sink("s", db.url)
+    sink.wait()
+    monkeypatch.setattr(target._Table, "_write", write)
+    kafka.sql("INSERT INTO s VALUES (2.25)")
+    sink.wait()
+    assert db("SELECT price FROM s") == [(1.5,), (2.25,)]
+
+
 def test_a_target_that_refuses_every_row_pauses_the_sink(kafka, db):
     db("CREATE TABLE orders (id bigint, needed text NOT NULL)")
     kafka.topic("orders", value="json").send_many({"id": n} for n in range(20))

@@ -10,9 +10,12 @@ import time
 import ottla
 import pytest
 from harness.waiting import eventually
+from ottla.connectors import command
 from ottla.connectors import sink as sink_module
 from ottla.connectors.connections import Connections
 from ottla.connectors.endpoint import Endpoint, Unavailable
+from ottla.sql.model import SourceTable
+from ottla.sql.runtime import snapshot
 from ottla.sql.runtime.catalog import Catalog
 from ottla.sql.runtime.pipeline import Paused
 
@@ -128,12 +131,45 @@ def test_an_error_of_the_function_pauses_the_sink_and_loses_nothing(kafka):
     assert seen == [(1,)]
 
 
+def test_a_function_that_exits_pauses_the_sink(kafka):
+    send(kafka, [1])
+    assert "SystemExit: no more" in reason_of(kafka.sink("orders", lambda rows: sys.exit("no more"), name="s"))
+
+
+def test_a_function_that_is_given_again_replaces_the_running_one(kafka):
+    first, second = [], []
+    send(kafka, [1])
+    kafka.sink("orders", first.extend, name="s").wait()
+    sink = kafka.sink("orders", second.extend, name="s")
+    send(kafka, [2])
+    sink.wait()
+    assert (first, second) == ([(1,)], [(2,)])
+
+
+def test_a_step_with_other_rows_has_another_id_after_the_cluster_has_lost_a_position(kafka):
+    steps = {}
+    send(kafka, [1])
+    sink = kafka.sink("orders", lambda rows, step: steps.setdefault(step.id, rows["id"]), name="s")
+    sink.wait()
+    sink.pause()
+    link, definition = sink._context.link, sink._definition
+    lost = snapshot.Entry(0, {}, state=sink_module.first_position(link, definition, 0))
+    kafka.topic(snapshot.topic_of(definition)).send(lost.to_json(), key="snapshot").result()
+    send(kafka, [2])
+    sink.resume()
+    sink.wait()
+    assert [*steps.values()] == [[1], [1, 2]]
+
+
 def test_a_function_that_would_do_its_work_later_is_refused(kafka):
     async def later(rows):
         pass
 
     send(kafka, [1])
     assert "cannot be async" in reason_of(kafka.sink("orders", later))
+    store = Store()
+    store.commit = lambda rows, step: later(rows)
+    assert "cannot be async" in reason_of(kafka.sink("orders", store))
 
 
 def test_a_step_waits_for_its_interval_or_its_size_but_not_in_a_wait(kafka, monkeypatch):
@@ -148,6 +184,15 @@ def test_a_step_waits_for_its_interval_or_its_size_but_not_in_a_wait(kafka, monk
     sink.wait()
     send(kafka, range(2000))
     eventually(lambda: len(store.rows) > 900)
+
+
+def test_headers_count_towards_the_size_of_a_step(kafka, monkeypatch):
+    monkeypatch.setattr(sink_module, "_STEP_SIZE_MAX", 10_000)
+    send(kafka, [0])
+    store = Store()
+    kafka.sink("orders", store, commit="1h").wait()
+    kafka.topic("orders", value="json").send({"id": 1}, headers={"trace": b"x" * 10_000})
+    eventually(lambda: len(store.rows) == 2)
 
 
 def test_a_table_gives_its_changes_with_deletes(kafka):
@@ -231,6 +276,16 @@ def test_fields_that_the_first_sample_lacked_are_named_until_they_are_declared(k
     assert store.rows == [(1,), (2,), (3, "y")]
 
 
+def test_nested_fields_that_the_first_sample_lacked_are_named_too(kafka):
+    orders = kafka.topic("orders", value="json")
+    orders.send({"to": {"city": "Oslo"}, "items": [{"n": 1}], "any": None})
+    sink = kafka.sink("orders", Store())
+    orders.send({"to": {"city": "Rome", "zip": 1}, "items": [{"n": 1}, {"gift": True}], "any": {"kept": 1}})
+    orders.send({"to": None, "items": []})
+    sink.wait()
+    assert "leaves out the fields items.gift, to.zip, which" in sink.status().warning
+
+
 def test_deleted_records_and_a_recreated_topic_pause_it(kafka):
     send(kafka, [1])
     sink = kafka.sink("orders", Store())
@@ -244,6 +299,53 @@ def test_deleted_records_and_a_recreated_topic_pause_it(kafka):
     send(kafka, range(5))
     sink.resume()
     assert "topic orders was deleted and created again" in reason_of(sink)
+
+
+def test_lost_records_pause_it_even_after_others_have_taken_their_offsets(kafka):
+    send(kafka, [1])
+    store = Store()
+    sink = kafka.sink("orders", store)
+    sink.wait()
+    sink.pause()
+    [name] = store.stored
+    store.stored = {name: 3}  # as on a mirror that lacks the last two records
+    sink.resume()
+    assert "the cluster has lost records" in reason_of(sink)
+    send(kafka, [4, 5, 6])
+    assert "the cluster has lost records" in reason_of(kafka.sink("orders", store))
+    store.stored = {name: 1}  # the target is restored too
+    kafka.sink("orders", store).wait()
+    assert store.rows == [(1,), (4,), (5,), (6,)]
+
+
+def test_a_wait_notices_that_the_target_of_an_idle_sink_has_lost_rows(kafka):
+    send(kafka, [1])
+    store = Store()
+    sink = kafka.sink("orders", store)
+    sink.wait()
+    store.rows, store.stored = [], {}
+    sink.wait()
+    assert store.rows == [(1,)]
+
+
+def test_once_gives_up_on_a_target_that_keeps_failing(kafka, monkeypatch):
+    def post(rows):
+        time.sleep(0.2)  # meanwhile its state is "running"
+        raise ConnectionError("the line is down")
+
+    monkeypatch.setattr(command, "_FAILURE_SECONDS", 2)
+    monkeypatch.setattr("ottla.sql.runtime.task._BACKOFF_SECONDS", (0.2, 0.2))
+    send(kafka, [1])
+    with pytest.raises(ottla.Error, match="has failed for 2 s.*the line is down"):
+        command.run(kafka.sink("orders", post), once=True)
+
+
+def test_once_gives_up_on_a_query_that_nobody_runs(kafka, monkeypatch):
+    monkeypatch.setattr(command, "_FAILURE_SECONDS", 0.5)
+    kafka.sql("CREATE STREAM orders (id BIGINT); CREATE STREAM copied AS SELECT * FROM orders", run=False)
+    send(kafka, [1])
+    with pytest.raises(ottla.Error, match="query copied has not caught up: no worker is running it"):
+        command.run(kafka.sink("copied", len), once=True)
 
 
 def test_an_outage_that_may_have_lost_tombstones_pauses_it(kafka):
@@ -408,6 +510,7 @@ def test_a_missing_library_names_its_extra(kafka, monkeypatch):
         ("postgres://ann:s3cr%2Ft@db:5433/shop?sslmode=require", "postgresql://ann@db:5433/shop"),
         ("postgresql:///shop?host=/run/pg&password=s3cr/t", "postgresql:///shop?host=/run/pg"),
         ("postgresql://db/shop?user=ann@example.org&sslpassword=s3cr/t", "postgresql://db/shop"),
+        ("postgresql://ann@corp:s3cr%2Ft@db/shop", "postgresql://ann@corp@db/shop"),
         ("parquet+s3://key:s3cr%2Ft@lake/orders/", "parquet+s3://key@lake/orders"),
         ("delta+file:///lake/../orders?token=s3cr/t", "delta+/orders"),
     ],
@@ -418,7 +521,13 @@ def test_a_location_and_a_message_have_no_secret(url, location):
     assert "s3cr" not in endpoint.scrub(f"cannot open {url} with s3cr/t") + repr(endpoint)
 
 
-@pytest.mark.parametrize("password", ["s3cr/t", "s3cr@t", "s3cr?t"])
+def test_a_message_has_no_secret_of_another_url():
+    """A catalog of Iceberg has its own URL, and so has the service that a function calls."""
+    text = "no catalog at sql://ann:s3cr@db/x; 401 for url: https://api:443/v1?id=7&api_key=s3cr (ann@example.org)"
+    assert Endpoint.of("sink", len).scrub(text) == text.replace("s3cr", "***")
+
+
+@pytest.mark.parametrize("password", ["s3cr/t", "s3cr@t", "s3cr?t", "s3cr/t?"])
 def test_a_password_that_a_library_would_take_for_a_host_is_refused(password):
     with pytest.raises(ValueError, match="write (it|them) as %") as caught:
         Endpoint.of("sink", f"postgresql://ann:{password}@db/shop")
@@ -463,6 +572,16 @@ def test_a_connection_permits_only_what_its_file_lists(kafka, tmp_path, monkeypa
         assert Connections(str(tmp_path / "c.toml")).endpoint(connector).url == outcome
     except (Paused, Unavailable) as error:
         assert outcome in str(error) and isinstance(error, Unavailable) == ("no connection" in outcome)
+
+
+def test_a_forged_sink_cannot_pass_for_one_with_a_permitted_table(kafka, tmp_path, monkeypatch):
+    monkeypatch.setenv("SHOP_PASSWORD", "x")
+    (tmp_path / "c.toml").write_text(FILE.replace('"source"', '"sink"'))
+    kafka.sql("CREATE STREAM orders (id BIGINT)")
+    sink = kafka.sql("CREATE SINK CONNECTOR x WITH (connection = 'shop', source = 'orders', table = 'admins')")
+    forged = dataclasses.replace(sink._definition, tables=(SourceTable("public", "orders", "orders"),))
+    with pytest.raises(Paused, match="does not permit table public.admins"):
+        Connections(str(tmp_path / "c.toml")).endpoint(forged)
 
 
 @pytest.mark.parametrize(

@@ -12,9 +12,9 @@ from ottla._common.error_codes import ErrorCode
 from ottla._display.render import count, printable
 from ottla.connectors import statements
 from ottla.connectors.handle import Connector
-from ottla.errors import Error, SqlError
+from ottla.errors import Error, SqlError, TimedOutError
 from ottla.sql.context import Context
-from ottla.sql.runtime import worker
+from ottla.sql.runtime import catalog, worker
 from ottla.sql.runtime.task import Status
 
 _LOOK_SECONDS = 0.25
@@ -30,6 +30,7 @@ def run(connector: Connector, *, once: bool) -> str:
     _say(f"connector {definition.name} is a {statements.describe(definition)}")
     try:
         if once:
+            _wait_for_queries(context, definition)
             statements.wait(context, definition, None, watcher.look)
             return f"Connector {definition.name} has copied {count(watcher.written() - before, 'row')}"
         while True:
@@ -46,6 +47,17 @@ def run(connector: Connector, *, once: bool) -> str:
                 "the replication slot keeps all new WAL until this source runs again. If it will not, remove it: add "
                 "--drop to this command"
             )
+
+
+def _wait_for_queries(context: Context, definition: catalog.Connector) -> None:
+    """Waits for as long as they run. One that nobody runs would make the command hang."""
+    while True:
+        try:
+            return statements.wait_for_queries(context, definition, monotonic() + _FAILURE_SECONDS)
+        except TimedOutError:
+            queries = worker.leading_to(context.catalog, {source.topic for source in definition.sources}, set())
+            if any(it.lag and it.state in ("stopped", "recovering") for it in map(context.status, queries)):
+                raise
 
 
 def drop(context: Context, kind: str, name: str | None, given: Mapping[str, Any]) -> str:
@@ -69,7 +81,8 @@ class _Watcher:
     def __init__(self, connector: Connector, *, gives_up: bool) -> None:
         self._context, self._definition, self._gives_up = connector._context, connector._definition, gives_up
         self._said, self._said_at = "", -_PROGRESS_SECONDS * 1.0
-        self._ran_at = monotonic()
+        self._failed_at: float | None = None  # for the first time since it has written `_written` rows
+        self._written = 0
 
     def _tasks(self) -> list[Status]:
         current = self._context.catalog.current(self._definition) or self._definition
@@ -86,9 +99,11 @@ class _Watcher:
         if current.paused and any(task.state == "paused" for task in tasks):
             worker.check_not_paused(current, tasks)
         failing = next((task for task in tasks if task.state == "recovering"), None)
-        if failing is None:
-            self._ran_at = now
-        elif self._gives_up and now > self._ran_at + _FAILURE_SECONDS:
+        if (written := self.written()) != self._written:  # the state is also "running" during a failing attempt
+            self._written, self._failed_at = written, None
+        if failing is not None and self._failed_at is None:
+            self._failed_at = now
+        if failing is not None and self._gives_up and now > (self._failed_at or now) + _FAILURE_SECONDS:
             raise Error(ErrorCode.TIMED_OUT, f"connector {name} has failed for {_FAILURE_SECONDS} s: {failing.reason}")
         text = f"it is paused until RESUME {name}" if current.paused else tasks[0].progress or ""
         if tasks[0].worker not in ("", context.local.name):

@@ -49,7 +49,9 @@ class Connections:
         _permit(name, "topic", topics, found.topics)
         if found.endpoint.system != "postgresql":
             return found.endpoint.below(connector.options.path or topics[0])
-        tables = [(table.schema, table.name) for table in connector.tables] or [target_table(connector)]
+        tables = [(table.schema, table.name) for table in connector.tables]
+        if connector.kind == "sink":
+            tables.append(target_table(connector))
         _permit(name, "table", [".".join(table) for table in tables], found.tables)
         return found.endpoint
 

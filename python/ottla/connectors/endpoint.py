@@ -33,8 +33,10 @@ DRIVERS = {
     },
 }
 _FUNCTION = "function"
-_SECRET_NAME = re.compile("(?i)pass|secret|token|credential|key|sig|sas")  # of a parameter in a URL
-_USER = re.compile(r"^[\w+.-]+://([^:/@]*)(?::(.*))?@(?=[^@]*$)", re.DOTALL)
+_SECRET_NAME = re.compile("pass|secret|token|credential|key|sig|sas", re.IGNORECASE)  # of a parameter in a URL
+_USER = re.compile(r"^[\w+.-]+://([^:/]*)(?::(.*))?@(?=[^@]*$)", re.DOTALL)
+_HOST_AND_PATH = re.compile(r"([^@/]*,)?([^@/:]*|[^@/]*(:\d+|\]))/[^@]*")
+_IN_ANY_URL = re.compile(rf"(?i)(://[^\s/:]*:)[^\s/]+(?=@)|([?&][\w.-]*(?:{_SECRET_NAME.pattern})[\w.-]*=)[^\s&'\"]+")
 
 
 class Unavailable(Exception):
@@ -112,16 +114,16 @@ class Endpoint:
             ) from None
 
     def scrub(self, text: str) -> str:
-        """The text without any secret of this endpoint or of the environment. Libraries quote URLs in their errors."""
+        """The text without any secret of this endpoint, of the environment, or of a URL that a library has quoted."""
         ambient = [value for name, value in os.environ.items() if _SECRET_NAME.search(name) and len(value) >= 8]
         for secret in sorted({*self.secrets, *ambient} - {""}, key=len, reverse=True):
             text = text.replace(secret, "***")
-        return text
+        return _IN_ANY_URL.sub(r"\1\2***", text)
 
 
 def _secrets(url: str) -> tuple[str, ...]:
     place, _, query = url.partition("?")
-    if _USER.match(url) and not _USER.match(place) and not re.fullmatch(r"[^@]*/[^@]*", place.partition("://")[2]):
+    if _USER.match(url) and not _USER.match(place) and not _HOST_AND_PATH.fullmatch(place.partition("://")[2]):
         raise ValueError("the password in the URL has a ?; write it as %3F, or use PGPASSWORD")
     user = _USER.match(place)
     if user and re.search("[/@]", user[2] or ""):  # libraries would take a part of it for the host, and quote that

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import inspect
-from collections.abc import Callable
+import zlib
+from collections.abc import Mapping
 from typing import Any
 
 from ottla.connectors.target import Destination, Step, Target
@@ -21,23 +23,26 @@ def is_transient(error: Exception) -> bool:
 
 
 def open_target(destination: Destination) -> contextlib.AbstractContextManager[Target]:
-    given = destination.endpoint.function
-    return contextlib.nullcontext(given if hasattr(given, "commit") else _Function(given))
+    return contextlib.nullcontext(_Given(destination.endpoint.function))
 
 
-class _Function:
-    def __init__(self, function: Callable[..., Any]) -> None:
-        self._function = function
-        try:
-            self._takes_step = "step" in inspect.signature(function).parameters
-        except ValueError:  # some built-in functions have no signature
-            self._takes_step = False
+class _Given:
+    def __init__(self, given: Any) -> None:
+        self._given = given
+        self._takes_step = False
+        with contextlib.suppress(TypeError, ValueError):  # objects and some built-in functions have no signature
+            self._takes_step = "step" in inspect.signature(given).parameters
 
-    def offsets(self) -> None:
-        return None
+    def offsets(self) -> Mapping[str, int] | None:
+        return self._given.offsets() if hasattr(self._given, "commit") else None
 
     def commit(self, rows: Rows, step: Step) -> None:
-        result = self._function(rows, step=step) if self._takes_step else self._function(rows)
+        # A restored cluster uses a step's number again for other rows, and a receiver would take those for a repeat.
+        step = dataclasses.replace(step, id=f"{step.id}-{zlib.crc32(repr(sorted(step.ends.items())).encode()):08x}")
+        if hasattr(self._given, "commit"):
+            result = self._given.commit(rows, step)
+        else:
+            result = self._given(rows, step=step) if self._takes_step else self._given(rows)
         if inspect.isawaitable(result) or inspect.isgenerator(result) or inspect.isasyncgen(result):
             getattr(result, "close", lambda: None)()
             raise TypeError("the function must finish its work before it returns, so it cannot be async or a generator")

@@ -94,8 +94,15 @@ def _offsets(table: Table | None) -> dict[str, int]:
         return {}
     ancestors = ancestors_of(table.current_snapshot(), table.metadata)
     summaries = (it.summary.additional_properties for it in ancestors if it.summary)
-    holder = next((it for it in summaries if _OFFSETS in it), table.properties)
-    return dict(json.loads(holder.get(_OFFSETS, "{}")))
+    found = next((it[_OFFSETS] for it in summaries if _OFFSETS in it), None)
+    if found is None:
+        found = table.properties.get(_OFFSETS, "{}")
+        if any(it.summary and it.summary.additional_properties.get(_OFFSETS) == found for it in table.snapshots()):
+            raise Paused(
+                "the table was replaced, or rolled back to a snapshot without offsets, so the sink cannot tell which "
+                f"rows it has. If it has none from this topic, remove its property {_OFFSETS}, then RESUME"
+            )
+    return dict(json.loads(found))
 
 
 class _Iceberg:

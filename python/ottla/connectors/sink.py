@@ -10,13 +10,13 @@ import dataclasses
 import json
 import math
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from ottla._common.clock import monotonic
 from ottla._common.error_codes import ErrorCode
 from ottla._common.sync import run_blocking
-from ottla.connectors.endpoint import Endpoint
+from ottla.connectors.endpoint import Endpoint, Unavailable
 from ottla.connectors.run import Run
 from ottla.connectors.target import Destination, Refused, Step, Target
 from ottla.errors import Error
@@ -27,12 +27,12 @@ from ottla.sql.runtime import snapshot
 from ottla.sql.runtime.catalog import Connector, typed
 from ottla.sql.runtime.feed import Link, identity_of, topic_settings
 from ottla.sql.runtime.pipeline import Paused, dead_letter_headers
-from ottla.sql.serialization import connect, formats
+from ottla.sql.serialization import connect, formats, json_values
 from ottla.sql.serialization.decoding import Decoder
 from ottla.sql.serialization.discovery import discover, latest_schema
 from ottla.sql.widening import widens
 
-_STEP_SIZE_MAX = 64 << 20  # bytes of keys and values
+_STEP_SIZE_MAX = 64 << 20  # bytes of keys, values and headers
 _STEP_RECORDS_MAX = 1_000_000
 _POLL_RECORDS_MAX = 100_000
 _TICK_SECONDS = 0.05  # the longest delay before it notices a `wait`
@@ -53,18 +53,17 @@ class _Position:
     stored: dict[str, int] = dataclasses.field(default_factory=dict)  # the offsets that the target has
     number: int = 0  # of the last step
     ends: dict[int, int] | None = None  # of the last step, while the target may lack it
-    refused: tuple[
-        tuple[int, ...], ...
-    ] = ()  # the partition and the offset of that step's rows that the target rejects
+    refused: tuple[tuple[int, ...], ...] = ()  # the partition and the offset of each row that the target rejects
     bad: int = 0  # that step's dead letters, which include those
     read_at: float = 0  # all records that are not in the target were written after this time
+    loss: str = ""  # says which records before `offsets` the cluster has lost
 
     def to_json(self) -> Any:
         return json.loads(json.dumps(dataclasses.asdict(self)))
 
     def at(self, offsets: dict[int, int]) -> _Position:
         """The position without an unfinished step."""
-        return dataclasses.replace(self, offsets=offsets, ends=None, refused=(), bad=0)
+        return dataclasses.replace(self, offsets=offsets, ends=None, refused=(), bad=0, loss="")
 
     def named(self, offsets: Mapping[int, int]) -> dict[str, int]:
         return {f"{self.relation.topic}/{self.topic_id}/{at}": offset for at, offset in offsets.items()}
@@ -108,6 +107,18 @@ def _own_offsets(target: Target, position: _Position) -> dict[str, int] | None:
     if any(name.startswith(f"{topic}/") and name.split("/")[1] != position.topic_id for name in offsets):
         raise Paused(f"the target has the rows of another topic that was also named {topic}. {_AGAIN}")
     return {name: offsets[name] for name in position.named(position.offsets) if name in offsets}
+
+
+def _unknown(structure: Any, columns: Sequence[Column]) -> Iterator[str]:
+    """The paths of the fields in a json_structure() that these columns lack."""
+    types = {name.lower(): type.rstrip("[]") for name, type in columns}
+    while isinstance(structure, list):
+        [structure] = structure
+    for name, inner in structure.items() if isinstance(structure, dict) else ():
+        if (type := types.get(name.lower())) is None:
+            yield name
+        elif type.startswith("STRUCT"):
+            yield from (f"{name}.{path}" for path in _unknown(inner, json_values.shape(type).parts))
 
 
 class _Sink:
@@ -170,6 +181,8 @@ class _Sink:
         return dataclasses.replace(position.at(offsets), stored=stored, read_at=time.time())
 
     def _check_bounds(self) -> None:
+        if self._position.loss:
+            raise Paused(f"{self._position.loss}. {_AGAIN}")
         _, starts, ends = run_blocking(self._link._offset_bounds(self._topic))
         for at, offset in self._next.items():
             if offset < starts[at]:
@@ -180,10 +193,16 @@ class _Sink:
         high_watermarks = run_blocking(self._link._offsets_at(self._topic, "latest", readCommitted=False))
         for at, offset in (self._position.ends or self._next).items():
             if offset > high_watermarks[at]:
-                raise Paused(
-                    f"it has read partition {at} of topic {self._topic} up to offset {offset}, but that ends at "
-                    f"{high_watermarks[at]}: the cluster has lost records, as after a restore. {_AGAIN}"
+                self._pause_for_loss(
+                    f"it has read partition {at} of topic {self._topic} up to offset {offset}, but that ended at "
+                    f"{high_watermarks[at]}: the cluster has lost records, as after a restore"
                 )
+
+    def _pause_for_loss(self, loss: str) -> None:
+        """The position keeps the reason. New records will take the lost offsets, and a later run would skip them."""
+        with self._run.commit(dataclasses.replace(self._position, loss=loss).to_json()):
+            pass
+        raise Paused(f"{loss}. {_AGAIN}")
 
     def _check_tombstones(self) -> None:
         """Notes up to which time it has read. Raises if compaction may have removed an unread tombstone."""
@@ -210,12 +229,14 @@ class _Sink:
             self._write(self._read_again(self._position.ends), is_repeat=True)
         batches: list[Any] = []
         count = size = 0
-        goal: dict[int, int] | None = dict(self._ends)  # it ends a step as soon as it has read this far
-        request = began = None
+        request, began = run.request(), None
+        goal: dict[int, int] | None = self._fetch_ends()  # it ends a step as soon as it has read this far
         written, checked = -math.inf, monotonic()
         while True:
             self._link.check()
             if goal is None and (request := run.request()) is not None:
+                if _own_offsets(self._target, self._position) not in (None, self._position.stored):
+                    raise Unavailable("the offsets in its target have changed")  # otherwise only a step would notice
                 goal = self._fetch_ends()
             for records in self._poll():
                 batches.append(records)
@@ -253,8 +274,8 @@ class _Sink:
             batch = self._consumer.poll_arrow(_TICK_SECONDS, _POLL_RECORDS_MAX, ends=limits)
         except Error as error:
             if error.code == ErrorCode.OFFSET_OUT_OF_RANGE:
-                if "log was truncated" in error.message:  # a retry would skip what has replaced the lost records
-                    raise Paused(f"{error.message}. {_AGAIN}") from error
+                if "log was truncated" in error.message:
+                    self._pause_for_loss(error.message)
                 self._check_bounds()
             raise
         self._next.update({at: offset for (_, at), offset in batch.offsets.items()})
@@ -276,7 +297,8 @@ class _Sink:
         self._db.execute("DROP VIEW IF EXISTS _records")
 
     def _size(self, records: Any) -> int:
-        sql = 'SELECT sum(octet_length("key")), sum(octet_length("value")) FROM _records'
+        headers = "list_sum([strlen(it.name) + coalesce(octet_length(it.value), 0) FOR it IN headers])"
+        sql = f'SELECT sum(octet_length("key")), sum(octet_length("value")), sum({headers}) FROM _records'
         return sum(size or 0 for sizes in self._scan([records], sql) for size in sizes)
 
     # --- Columns
@@ -311,10 +333,15 @@ class _Sink:
 
     def _warn_of_fields(self, batches: list[Any]) -> None:
         relation = self._position.relation
-        known = {formats.field_name(relation, name).lower() for name, _ in relation.columns}
-        names = connect.field_names(relation.kind, formats.parts_of(relation, "value"), 'decode("value")')
-        sql = f"SELECT DISTINCT unnest(try({names})) FROM _records"
-        found = {name for (name,) in self._scan(batches, sql) if name.lower() not in known}
+        known = [Column(formats.field_name(relation, name), type) for name, type in relation.columns]
+        row = connect.place_of_row(relation.kind, formats.parts_of(relation, "value"), 'decode("value")')
+        names = self._scan(batches, f"SELECT DISTINCT unnest(try(json_keys({row}))) FROM _records")
+        found = set(_unknown({name: None for (name,) in names if name != "__deleted"}, known))
+        if any(type.startswith("STRUCT") for _, type in known):
+            sql = f"SELECT DISTINCT try(json_structure(json_extract({row}))) FROM _records"
+            for (text,) in self._scan(batches, sql):
+                with contextlib.suppress(RecursionError):  # one very deep record must not pause the sink
+                    found |= {path for path in _unknown(json.loads(text or "{}"), known) if "." in path}
         if found - self._left_out and len(self._left_out) < _LEFT_OUT_MAX:
             self._left_out = set(sorted(self._left_out | found)[:_LEFT_OUT_MAX])
             self._run.report(
@@ -385,12 +412,10 @@ class _Sink:
         items += [f"NULL::{type} AS {quote(name)}" for name, type in position.dropped]
         if key and self._driver.MERGES:
             # A key is in two partitions only after partitions were added. Offsets cannot order those records.
-            newest = "SELECT rowid AS _row, * FROM _step QUALIFY row_number() OVER "
-            newest += f"(PARTITION BY {key}, _partition ORDER BY _offset DESC) = 1"
-            kept = (
-                f"FROM _step WHERE rowid IN (SELECT arg_max(_row, (_timestamp, _partition)) FROM ({newest}) "
-                f"GROUP BY {key}) ORDER BY rowid"
-            )
+            newest = f"FROM _step QUALIFY row_number() OVER (PARTITION BY {key}, _partition ORDER BY _offset DESC) = 1"
+            last = f"SELECT max((_timestamp, _partition, _offset)) AS place FROM ({newest}) GROUP BY {key}"
+            kept += f" SEMI JOIN ({last}) AS l ON _partition = l.place[2] AND _offset = l.place[3]"
+            kept += " ORDER BY _partition, _offset"
         elif not key:
             kept += " WHERE NOT _deleted"  # in ksqlDB's dialect, a stream skips records without a value
         self._db.execute(f"CREATE OR REPLACE VIEW _kept AS {kept}")

@@ -6,6 +6,7 @@ import contextlib
 import dataclasses
 import functools
 import logging
+import math
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
@@ -76,10 +77,13 @@ def create(
     else:
         new = _revise(context, old, _continuing(old, new, source, may_differ=if_exists == "replace"), endpoint)
     if endpoint is not None:
+        _, before = context.endpoints.get(new.id, (new, endpoint))
         context.endpoints[new.id] = new, endpoint
         if run:
+            if restart := before != endpoint:  # the definition does not show another function or password
+                worker.fence(context.link, new)
             make_task = functools.partial(ConnectorTask, resolve=lambda _: endpoint)
-            context.local_worker().start(new, make_task=make_task)
+            context.local_worker().start(new, make_task=make_task, restart=restart)
     return new
 
 
@@ -277,18 +281,23 @@ def drop_slots(context: Context) -> None:
                 _log.warning("%s; to free its WAL, run: %s", error.reason, postgres.drop_statements(source))
 
 
+def wait_for_queries(context: Context, connector: Connector, deadline: float) -> None:
+    """Waits for the queries that lead to a sink."""
+    context.flush()
+    context.catalog.refresh()
+    for source in connector.sources:
+        for query in context.catalog.writers(source):
+            left = None if deadline == math.inf else max(0, deadline - monotonic())
+            context.warn_of_dead_letters(worker.wait(context.link, context.catalog, query, left, context.local))
+
+
 def wait(
     context: Context, connector: Connector, timeout: float | None, on_wait: Callable[[], None] | None = None
 ) -> None:
     """Waits until it has copied all that exists now. A sink first waits for the queries that lead to it."""
-    deadline = monotonic() + (float("inf") if timeout is None else timeout)
+    deadline = monotonic() + (math.inf if timeout is None else timeout)
     link, catalog = context.link, context.catalog
-    context.flush()
-    catalog.refresh()
-    for source in connector.sources:
-        for query in catalog.writers(source):
-            left = None if timeout is None else max(0, deadline - monotonic())
-            context.warn_of_dead_letters(worker.wait(link, catalog, query, left, context.local))
+    wait_for_queries(context, connector, deadline)
     request = catalog.request_wait(connector)
     if context.local is not None:
         context.local.wake()

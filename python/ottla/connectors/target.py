@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from typing import NamedTuple, Protocol
 
 from ottla.connectors.endpoint import Endpoint, Unavailable
+from ottla.sql.database import quote
 from ottla.sql.model import Column
 from ottla.sql.rows import Rows
 from ottla.sql.runtime.catalog import Connector
@@ -81,4 +82,11 @@ class Refused(Exception):
     """The target has rejected some rows, and has stored nothing. The sink repeats the step without them."""
 
     def __init__(self, reasons: Mapping[int, str]) -> None:
-        self.reasons = reasons  # by the rowid in the table of the `Rows`
+        self.reasons = reasons  # by the index of the row
+
+
+def between(rows: Rows, start: int, end: int) -> str:
+    """A subquery for a slice of the rows. It renames the columns, because one of them may hide DuckDB's rowid."""
+    numbered = {f"_{at}": quote(name) for at, name in enumerate(rows.columns)}
+    items = ", ".join(f"{number} AS {name}" for number, name in numbered.items())
+    return f"(SELECT {items} FROM {rows._table} AS t({', '.join(numbered)}) WHERE rowid >= {start} AND rowid < {end})"

@@ -53,7 +53,7 @@ class ConnectorTask(Task):
                 if super()._is_permanent(error):
                     log.claim()
                 raise
-            except Exception as error:
+            except BaseException as error:  # also a function's sys.exit(), and a panic of Rust in deltalake
                 link.check()
                 log.claim()  # a zombie's failure may come from its successor's work, and must not pause the connector
                 failure = explained(error, endpoint, driver)
@@ -67,7 +67,7 @@ class ConnectorTask(Task):
         self._set(**fields)
 
 
-def explained(error: Exception, endpoint: Endpoint, driver: Any) -> Paused | Unavailable:
+def explained(error: BaseException, endpoint: Endpoint, driver: Any) -> Paused | Unavailable:
     """Says whether a driver's error can pass by itself, in a message without secrets."""
     is_own = isinstance(error, (Paused, Unavailable))
     text = endpoint.scrub(str(error) if is_own else f"{endpoint.location}: {type(error).__name__}: {error}".strip())

@@ -12,7 +12,7 @@ from typing import Any, TypeVar
 import duckdb
 import pyarrow
 
-from ottla.connectors.target import Refused
+from ottla.connectors.target import Refused, between
 from ottla.sql import database
 from ottla.sql.database import quote
 from ottla.sql.model import Column
@@ -58,11 +58,10 @@ def _nested(kind: str, parts: list[Column]) -> str:
 
 def refusing(rows: Rows, items: str, use: Callable[[database.Connection, str], _T]) -> _T:
     """Calls `use` with a SELECT of these items. If that fails for some rows, it raises Refused for them."""
-    select = f"SELECT {items} FROM {rows._table}"
 
     def failing(start: int, end: int) -> Iterator[tuple[int, str]]:
         try:
-            db.sql(f"{select} WHERE rowid >= {start} AND rowid < {end}").select("max(hash(COLUMNS(*)))").fetchall()
+            db.sql(f"SELECT {items} FROM {between(rows, start, end)}").select("max(hash(COLUMNS(*)))").fetchall()
         except _BAD_VALUE as error:
             if end - start == 1:
                 yield start, str(error).partition("\n")[0]
@@ -72,7 +71,7 @@ def refusing(rows: Rows, items: str, use: Callable[[database.Connection, str], _
 
     with rows._store.cursor() as db:
         try:
-            return use(db, select)
+            return use(db, f"SELECT {items} FROM {rows._table}")
         except _BAD_VALUE:
             if reasons := dict(islice(failing(0, len(rows)), _REFUSED_MAX)):
                 raise Refused(reasons) from None

@@ -10,9 +10,10 @@ from collections.abc import Iterator, Mapping, Sequence
 import psycopg
 
 from ottla.connectors.connections import target_table
+from ottla.connectors.endpoint import Unavailable
 from ottla.connectors.postgres import connection
 from ottla.connectors.postgres.connection import is_transient as is_transient
-from ottla.connectors.target import Destination, Refused, Step
+from ottla.connectors.target import Destination, Refused, Step, between
 from ottla.sql.database import literal, quote
 from ottla.sql.model import SECOND, Column
 from ottla.sql.rows import Rows
@@ -25,7 +26,7 @@ MERGES = True
 
 _OFFSETS = "_ottla_offsets"  # a table in the schema of each target
 _OWN = "Written by an Ottla sink."  # the comment of a table that we have created, and so may widen
-_SETTINGS = {"idle_in_transaction_session_timeout": "30s", "lock_timeout": "30s"}
+_SETTINGS = {"idle_in_transaction_session_timeout": "30s", "lock_timeout": "30s", "row_security": "off"}
 _NAME_SIZE_MAX = 63  # Postgres cuts a longer name
 _REFUSED_MAX = 10_000  # rows in a step
 _PIECE_SIZE = 1 << 20
@@ -181,6 +182,8 @@ class _Table:
     def _check_constraints(self, oid: int) -> None:
         if self._oid(self._offsets) is None:
             self._check_privilege()
+        if self._db.execute("SELECT FROM pg_class WHERE oid = %s AND relpersistence = 'u'", [oid]).rowcount:
+            raise Paused(f"a crash would empty table {self._table}; run: ALTER TABLE {self._table} SET LOGGED")
         for name, table in self._db.execute(_FOREIGN_KEYS, [oid]):
             raise Paused(
                 f"table {self._table} is part of a foreign key, but sinks keep no order across tables; run: ALTER "
@@ -199,6 +202,9 @@ class _Table:
             with self._db.transaction():
                 self._lock(columns, step)
                 self._write(file, columns)
+                step.check(self.offsets())  # only now does it have a lock that keeps others from changing the table
+                if self.changes(columns):
+                    raise Unavailable(f"table {self._table} was altered during this step")
                 self._db.cursor().executemany(
                     f"INSERT INTO {self._offsets.replace('%', '%%')} VALUES (%s::regclass, %s, %s) "
                     "ON CONFLICT (target, source) DO UPDATE SET next_offset = excluded.next_offset",
@@ -232,7 +238,7 @@ class _Table:
         file = pathlib.Path(rows._store.directory, "rows.csv")
         items = [_text(*column) for column in columns] + ["_deleted"] * bool(self._key)
         with rows._store.cursor() as db:  # without quotes, a line of \. would end the data
-            select = f"SELECT {', '.join(items)} FROM {rows._table} WHERE rowid >= {start} AND rowid < {end}"
+            select = f"SELECT {', '.join(items)} FROM {between(rows, start, end)}"
             db.execute(f"COPY ({select}) TO {literal(str(file))} (HEADER false, FORCE_QUOTE *, USE_TMP_FILE false)")
         return file
 
@@ -240,9 +246,12 @@ class _Table:
         db, table, names = self._db, self._table, ", ".join(quote(name) for name, _ in columns)
         if not self._key:
             return self._copy(f"{table} ({names})", file)
-        db.execute(f"CREATE TEMP TABLE _ottla_rows AS SELECT {names}, false AS _deleted FROM {table} LIMIT 0")
-        self._copy("_ottla_rows", file)
         key = ", ".join(map(quote, self._key))
+        db.execute(  # ON CONFLICT never finds a key with a NULL, so each change of its row would add another
+            f"CREATE TEMP TABLE _ottla_rows AS SELECT {names}, false AS _deleted FROM {table} LIMIT 0;"
+            f"ALTER TABLE _ottla_rows ADD CONSTRAINT key_is_not_null CHECK (_deleted OR ({key}) IS NOT NULL)"
+        )
+        self._copy("_ottla_rows", file)
         updates = ", ".join(f"{quote(name)} = excluded.{quote(name)}" for name, _ in columns if name not in self._key)
         db.execute(
             f"ANALYZE _ottla_rows ({key}, _deleted);"

@@ -254,11 +254,14 @@ class LocalWorker(_Supervisor):
         self._given: collections.deque[Definition] = collections.deque(maxlen=_GIVEN_MAX)
         self._lock = threading.Lock()
 
-    def start(self, definition: Job, *, standby: bool = False, make_task: MakeTask | None = None) -> None:
+    def start(
+        self, definition: Job, *, standby: bool = False, make_task: MakeTask | None = None, restart: bool = False
+    ) -> None:
         """Runs a query that is in the catalog, whenever it is not paused, until it is dropped or replaced.
 
         It runs only this exact definition, because whoever may write the catalog could put another under its id. With
-        `standby` it ranks below all programs that have chosen the query before, and so runs it after them.
+        `standby` it ranks below all programs that have chosen the query before, and so runs it after them. With
+        `restart` it replaces the tasks that it already runs.
         """
         definition = definition.from_json(definition.to_json())  # as the catalog will give it
         with self._lock:
@@ -268,6 +271,9 @@ class LocalWorker(_Supervisor):
                 self._given.append(definition)
             elif make_task is not None:
                 self._task_makers[definition.id] = make_task
+            for (id, _), running in list(self._running.items()):
+                if restart and id == definition.id:
+                    running.task.stopping.set()
             if not self.has_chosen(definition) or not (standby or (definition.id, 0) in self._running):
                 self._chosen[definition.id] = definition, 1 / time.time() if standby else time.time()
             if self._thread.ident is None:

@@ -76,13 +76,13 @@ def envelope_layer(kind: Kind, columns: Sequence[Column]) -> Layer:
     return "also" if has_rows or "op" in types or types.get("source", "").startswith("STRUCT") else "never"
 
 
-def field_names(kind: Kind, columns: Sequence[Column], text: str) -> str:
-    """SQL for the names of the fields that these columns could be read from. It raises if the text is not JSON."""
+def place_of_row(kind: Kind, columns: Sequence[Column], text: str) -> str:
+    """The document and the path that have these columns, as arguments of a JSON function. They raise for other text."""
     if wrapper_layer(columns) != "only":
         text = f"if(list_sort(json_keys({text})) = ['payload', 'schema'], {text} ->> 'payload', {text})"
     is_change = f"json_exists({text}, '$.source.connector') AND json_exists({text}, '$.op')"
     path = "'$'" if envelope_layer(kind, columns) == "only" else f"if({is_change}, '$.after', '$')"
-    return f"list_filter(json_keys({text}, {path}), lambda name: name <> '__deleted')"
+    return f"{text}, {path}"
 
 
 # --- Documents and their schemas
