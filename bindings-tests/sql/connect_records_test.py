@@ -380,6 +380,48 @@ def test_json_that_only_resembles_these_forms_is_read_as_it_is(db):
     assert decoded(db, stream({"payload": "VARCHAR"}), [outbox]) == [("x",)]
 
 
+def test_columns_named_schema_and_payload_keep_their_values_beside_others(db):
+    relation = stream({"added": "INTEGER", "schema": "JSON", "payload": "JSON"})
+    row = as_json(fields(schema=TEXT, Payload=INT), {"schema": "a", "Payload": 1})
+    values = ['{"schema":null,"payload":{"added":1}}', '{"schema":{"type":"string"},"payload":"x"}', row]
+    expected = [(None, None, '{"added":1}'), (None, '{"type":"string"}', '"x"'), (None, '"a"', "1")]
+    assert decoded(db, relation, values) == expected
+    assert decoded(db, stream({"schema": "JSON"}), values[1:2]) == [('{"type":"string"}',)]
+
+
+def test_a_delete_needs_no_field_after(db):
+    relation = stream({"id": "INTEGER", "op": "VARCHAR"})
+    value = '{"before":{"id":1},"source":{"connector":"x"},"op":"d","ts_ms":1}'
+    assert decoded(db, relation, [value]) == [(None, "d")]
+    assert "truncated" in decoded(db, stream({"id": "INTEGER"}), ['{"source":{"connector":"x"},"op":"t"}'])[0]
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("format", ["json", "avro"])
+def test_a_result_that_has_parts_of_the_envelope_is_read_as_it_was_written(kafka, format):
+    table = Table(kafka, format, price=numeric(5, 1), seen=MICROS)
+    for op, id in (("c", 1), ("c", 2), ("d", 2)):
+        table.send(op, id, price=unscaled(15), seen=1)
+    kafka.sql(f"CREATE STREAM changes WITH (kafka_topic = 't', format = '{format}')")
+    results = {
+        "STREAM flat": "SELECT op, source, before, id FROM changes",
+        "STREAM whole": "SELECT before, after, source, op FROM changes",
+        "TABLE newest": "SELECT last(op) AS op, last(source) AS source, id FROM changes GROUP BY id",
+        "TABLE kinds": "SELECT op, last(source) AS source, last(after) AS after FROM changes GROUP BY op",
+    }
+    for what, select in results.items():
+        kafka.sql(f"CREATE {what} AS {select}").wait()
+        assert texts(kafka, f"FROM {what.split()[1]}") == texts(kafka, select), what
+
+
+def test_an_avro_key_beside_a_json_value_is_decoded(kafka):
+    kafka.create_topic("t", 1, settings={"cleanup.policy": "compact"})
+    for n, type in enumerate(("int", "long")):
+        key = ottla.Schema({"type": "record", "name": "K", "fields": [{"name": "id", "type": type}]})
+        kafka.topic("t", key=key, value="json").send({"id": 1, "n": n}, key={"id": 1}).result()
+    assert list(kafka.sql("FROM t")) == [(1, 1)]
+
+
 def test_no_damage_to_a_record_makes_the_decoder_raise(db):
     row = {
         "a": (numeric(5, 1), b"\1"),

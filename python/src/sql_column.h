@@ -47,7 +47,6 @@ struct Meaning {
   }
 
   Kind kind = Kind::plain;
-  bool is_in_schema = false;
   int64_t unit_ns = 0;
   std::optional<int64_t> scale;
   std::vector<Meaning> parts;

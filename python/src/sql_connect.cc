@@ -40,6 +40,15 @@ bool is_schema(std::string_view value) {
                                       "bytes", "boolean", "int8", "int16", "int32", "int64", "float", "double");
 }
 
+// Whether a struct has a field named schema or payload, in any case.
+bool has_wrapper_name(std::string_view schema) {
+  return std::ranges::any_of(fields_of(schema), [](std::string_view field) {
+    std::string name(member_of(field, "field"));
+    for (char& letter : name) letter = letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter - 'A' + 'a') : letter;
+    return is_one_of(name, R"("schema")", R"("payload")");
+  });
+}
+
 Meaning::Kind meaning_kind(const std::string& name) {
   using enum Meaning::Kind;
   static const std::map<std::string, Meaning::Kind> kKinds = {
@@ -76,8 +85,11 @@ std::optional<std::string_view> ConnectSchemas::payload_of(std::string_view text
 Meanings ConnectSchemas::meanings_of(std::string_view schema) {
   Meanings found;
   found.of_object = meaning_of(row_, schema);
+  found.has_wrapper_name = has_wrapper_name(schema);
   for (const std::string_view field : fields_of(schema)) {
-    if (member_of(field, "field") == R"("after")") found.of_after = meaning_of(row_, field);
+    if (member_of(field, "field") != R"("after")") continue;
+    found.of_after = meaning_of(row_, field);
+    found.has_wrapper_name |= has_wrapper_name(field);
   }
   if (!row_.parts().empty()) found.of_bare = meaning_of(row_.parts()[0], schema);
   return found;
@@ -87,7 +99,6 @@ Meanings ConnectSchemas::meanings_of(std::string_view schema) {
 Meaning ConnectSchemas::meaning_of(Column& column, std::string_view schema) {
   Meaning meaning;
   if (schema.empty()) return meaning;
-  meaning.is_in_schema = true;
   if (const auto type = types_.find(without_quotes(member_of(schema, "name"))); type != types_.end()) {
     meaning.kind = meaning_kind(type->second.first);
     meaning.unit_ns = type->second.second;
@@ -111,14 +122,20 @@ std::optional<Envelope> envelope_of(std::string_view text) {
   if (!is_one_of(first_name(text), R"("before")", R"("after")", R"("source")", R"("op")")) return std::nullopt;
   Envelope found;
   std::string_view source;
+  bool has_others = false;
   JsonItems members(text);
   while (members.next()) {
+    has_others |= !is_one_of(members.name(), R"("before")", R"("source")", R"("op")", R"("transaction")") &&
+                  !members.name().starts_with(R"("ts_)");
     if (members.name() == R"("op")") found.op = members.value();
     if (members.name() == R"("before")") found.before = members.value();
     if (members.name() == R"("after")") found.after = members.value();
     if (members.name() == R"("source")") source = members.value();
   }
-  const bool is_change = is_one_of(found.op, R"("r")", R"("c")", R"("u")", R"("d")", R"("t")");
+  // A row may have copied op and source from an envelope. Only a change without a new row may lack its null `after`.
+  const bool is_removal = is_one_of(found.op, R"("d")", R"("t")");
+  const bool is_change =
+      found.after.empty() ? is_removal && !has_others : is_removal || is_one_of(found.op, R"("r")", R"("c")", R"("u")");
   if (!members.is_complete() || !is_change || member_of(source, "connector").empty()) return std::nullopt;
   return found;
 }

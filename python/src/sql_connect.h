@@ -17,9 +17,10 @@ using LogicalTypes = std::map<std::string, std::pair<std::string, int64_t>, std:
 
 // What a schema says about the columns of a row, depending on where they are read from.
 struct Meanings {
-  Meaning of_object;  // the members of the payload
-  Meaning of_after;   // the row in an envelope
-  Meaning of_bare;    // the whole payload, for the first column
+  Meaning of_object;              // the members of the payload
+  Meaning of_after;               // the row in an envelope
+  Meaning of_bare;                // the whole payload, for the first column
+  bool has_wrapper_name = false;  // the row itself has a field named schema or payload
 };
 
 // Reads {"schema": ..., "payload": ...}. It keeps the last schema, which the next record usually repeats.

@@ -182,11 +182,9 @@ class Payload {
   // Nothing if there is no schema around it, or if the columns are meant for both.
   std::optional<std::string_view> payload_of(std::string_view text) {
     const std::optional<std::string_view> payload = wrapper_ == Layer::only ? std::nullopt : schemas_.payload_of(text);
-    if (!payload || wrapper_ == Layer::never || columns().empty()) return payload;
+    if (!payload || wrapper_ == Layer::never) return payload;
     const sql::Meanings* meanings = schemas_.meanings();
-    const bool is_in_row =
-        meanings != nullptr && (meanings->of_object.part(0).is_in_schema || meanings->of_after.part(0).is_in_schema);
-    return is_in_row ? payload : std::nullopt;
+    return meanings != nullptr && meanings->has_wrapper_name ? payload : std::nullopt;
   }
 
   // Connect puts even a single key column into an object.

@@ -62,16 +62,17 @@ LOGICAL = {
 
 
 def wrapper_layer(columns: Sequence[Column]) -> Layer:
-    """For {"schema": ..., "payload": ...}."""
-    names = {name.lower() for name, _ in columns}
-    return "only" if names == {"schema", "payload"} else "also" if names == {"payload"} else "never"
+    """For {"schema": ..., "payload": ...}. With "also", the columns are the row's if it has one of these names too."""
+    names, own = {name.lower() for name, _ in columns}, {"schema", "payload"}
+    return "only" if names == own else "also" if names > own or (names and names < own) else "never"
 
 
-def envelope_layer(kind: Kind, columns: Sequence[Column]) -> Layer:
+def envelope_layer(kind: Kind, columns: Sequence[Column], key: Sequence[str] = ()) -> Layer:
     """A database's table may have a column such as `source` or `before` too, so one such name decides nothing."""
     types = {name.lower(): type for name, type in columns}
     has_rows = bool(types.keys() & {"before", "after"})
-    if types.keys() >= {"after", "source", "op"} or (kind == "stream" and has_rows and types.keys() <= _ENVELOPE):
+    has_all = {*types, *key} >= {"after", "source", "op"}  # a query also writes its key into the value
+    if has_all or (kind == "stream" and has_rows and types.keys() <= _ENVELOPE):
         return "only"
     return "also" if has_rows or "op" in types or types.get("source", "").startswith("STRUCT") else "never"
 
@@ -80,7 +81,7 @@ def place_of_row(kind: Kind, columns: Sequence[Column], text: str) -> str:
     """The document and the path that have these columns, as arguments of a JSON function. They raise for other text."""
     if wrapper_layer(columns) != "only":
         text = f"if(list_sort(json_keys({text})) = ['payload', 'schema'], {text} ->> 'payload', {text})"
-    is_change = f"json_exists({text}, '$.source.connector') AND json_exists({text}, '$.op')"
+    is_change = f"list_bool_and(json_exists({text}, ['$.source.connector', '$.op', '$.after']))"
     path = "'$'" if envelope_layer(kind, columns) == "only" else f"if({is_change}, '$.after', '$')"
     return f"{text}, {path}"
 
@@ -102,8 +103,10 @@ def unwrapped(document: Any) -> tuple[Any, Any]:
 
 
 def is_envelope(payload: Any) -> bool:
-    has_rows = all(isinstance(_member(payload, name), (dict, type(None))) for name in ("before", "after"))
-    return has_rows and _member(payload, "op") in (*"rcudt",) and bool(_member(payload.get("source"), "connector"))
+    if _member(payload, "op") not in (*"rcudt",) or not _member(payload.get("source"), "connector"):
+        return False
+    has_rows = all(isinstance(payload.get(name), (dict, type(None))) for name in ("before", "after"))
+    return has_rows and ("after" in payload or (payload["op"] in "dt" and payload.keys() <= _ENVELOPE))
 
 
 def fields_of(schema: Any) -> dict[str, Any]:

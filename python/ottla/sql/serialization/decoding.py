@@ -162,7 +162,7 @@ class Decoder:
                 is_table=relation.kind == "table",
                 obeys_deleted=(relation.kind, what) == ("table", "value") and not has_mark,
                 wrapper="only" if is_any or is_printed else connect.wrapper_layer(fields_read),
-                envelope=connect.envelope_layer(relation.kind, every),
+                envelope=connect.envelope_layer(relation.kind, every, relation.key),
             )
         )
         for at, ((name, type), field) in enumerate(zip(columns, fields)):
@@ -183,6 +183,14 @@ class Decoder:
             *(f"{self._values[name]} AS {quote(name)}" for name in self._columns),
         ]
         return f"SELECT {', '.join(selected)} FROM {table}"
+
+
+def misfits(db: Connection, rows: str, records: str) -> Iterator[bytes]:
+    """The values of the records whose rows are bad because of a column's type. It runs only when it is iterated."""
+    bad = f"FROM {rows} WHERE contains(_problem, ': expects ')"
+    on = 'r.partition = _partition AND r."offset" = _offset'
+    for (value,) in db.execute(f"SELECT r.value FROM ({bad}) JOIN {records} AS r ON {on}").fetchall():
+        yield value or b""
 
 
 class _Decoded:

@@ -21,7 +21,7 @@ from ottla.sql.database import concrete, quote
 from ottla.sql.model import INTERNAL_COLUMNS, Column, Format, Kind, Relation
 from ottla.sql.serialization import connect
 from ottla.sql.serialization.json_values import shape
-from ottla.sql.widening import follows, widens
+from ottla.sql.widening import follows, scale, widens
 
 _SAMPLE_MAX = 500  # records from the beginning, and as many from the end
 _SAMPLE_SIZE_MAX = 4 << 20  # bytes, likewise
@@ -30,6 +30,7 @@ _PAIRS_MAX = 100  # records whose typed keys and values are compared
 _COLUMNS_MAX = 1000  # with more, the value is one column of JSON
 _FIELDS_MAX = 50  # with more, a nested object is JSON
 DEPTH_MAX = 4  # and so is anything deeper
+_WIDENED_SCALE_MAX = 18  # with more places, the sums that a query already has might not fit 38 digits
 
 FORMATS: dict[str, Format] = {"AVRO": "avro", "PROTOBUF": "protobuf", "JSON": "json_sr"}
 _TIME = re.compile(r"\d{4}-\d\d-\d\d([T ]\d\d:\d\d:\d\d(?:\.(\d{1,9}))?(?:Z|[-+]\d\d(?::?\d\d)?)?)?", re.ASCII)
@@ -72,7 +73,11 @@ def discover(
             return relation
         fields = _fields([payload for _, payload in map(connect.unwrapped, objects) if isinstance(payload, dict)])
         if 0 < len(fields) <= _COLUMNS_MAX:
-            return _relation(topic, kind, [Column(name, type_of(found, 1)) for name, found in fields.items()], "json")
+            columns = [Column(name, type_of(found, 1)) for name, found in fields.items()]
+            if kind == "table" and (key := _key_schema(connection, topic, sample)) is not None:
+                keys, pairs = _key_columns(connection, topic, key), _pairs(connection, topic, "json", sample)
+                return _keyed(topic, kind, keys, columns, pairs, FORMATS[key.type], "json")
+            return _relation(topic, kind, columns, "json")
         type = "JSON"
     else:
         type = "VARCHAR" if all(map(_is_text, values)) else "BLOB"
@@ -125,7 +130,8 @@ def _holding(old: str, values: list[Any]) -> str:
     if kind == "STRUCT":
         return _struct(_holding_fields(parts, values))
     new = type_of([value for value in values if type(value) in (int, decimal.Decimal)], 0)
-    return new if follows(old, new) and (new != "DOUBLE" or old == "BIGINT") else old
+    is_safe = old == "BIGINT" if new == "DOUBLE" else (scale(new) or 0) <= _WIDENED_SCALE_MAX
+    return new if is_safe and follows(old, new) else old
 
 
 def _struct(fields: Iterable[tuple[str, str]]) -> str:
@@ -185,32 +191,47 @@ def schema_columns(connection: Any, topic: str, what: str, *, is_bare: bool = Fa
         return [Column(name, concrete(str(type))) for name, type in children]
 
 
+def _key_schema(connection: Any, topic: str, sample: _Sample) -> Schema | None:
+    """Asks the registry only if all keys begin with a schema's id. A BIGINT may begin with five zeros instead."""
+    keys = [record.key for _, record in sample if record.key is not None]
+    have_ids = keys and all(len(key) > 5 and key[0] == 0 and any(key[1:5]) for key in keys)
+    return latest_schema(connection, f"{topic}-key") if have_ids else None
+
+
+def _key_columns(connection: Any, topic: str, schema: Schema) -> list[Column]:
+    described = connect.from_avro(schema) if connect.is_debezium(schema) else None
+    return connect.columns_of(described) or schema_columns(connection, topic, "key")
+
+
+def _pairs(connection: Any, topic: str, value_format: Format, sample: _Sample) -> Iterator[tuple[Any, Any]]:
+    """The decoded keys and values of some records whose keys have a schema."""
+    typed = connection.topic(topic, key="registry", value="registry")
+
+    def decode(serde: Any, data: bytes, record: Any) -> Any:
+        return serde.decode(data, serde.header_in(record.headers))
+
+    for value, record in sample[:_PAIRS_MAX]:
+        with contextlib.suppress(ValueError):  # a query reports it as bad
+            key = decode(typed._typed_key, record.key or b"", record)
+            yield key, _parsed(value) if value_format == "json" else decode(typed._typed_value, value, record)
+
+
 def _from_registry(connection: Any, topic: str, kind: Kind, wanted: Kind | None, sample: _Sample) -> Relation | None:
     value, key = latest_schema(connection, f"{topic}-value"), latest_schema(connection, f"{topic}-key")
     if value is None:
         return None
-    keys, values, row = [], [], None
-    if key is not None:
-        key_schema = connect.from_avro(key) if connect.is_debezium(key) else None
-        keys = connect.columns_of(key_schema) or schema_columns(connection, topic, "key")
+    keys, values, row = _key_columns(connection, topic, key) if key is not None else [], [], None
     if connect.is_debezium(value):
         schema = connect.from_avro(value)
         row = connect.row_of(schema)
         has_keys = key is not None or any(record.key is not None for _, record in sample)
-        if has_keys and (row or (key is not None and connect.is_unwrapped_row(key_schema, schema))):
+        key_schema = connect.from_avro(key) if key is not None and connect.is_debezium(key) else None
+        if has_keys and (row or connect.is_unwrapped_row(key_schema, schema)):
             kind = wanted or "table"
         values = connect.columns_of(row if row and kind == "table" else schema)
-
-    def pairs() -> Iterator[tuple[Any, Any]]:
-        typed = connection.topic(topic, key="registry", value="registry")
-        for _, record in sample[:_PAIRS_MAX] if not row else ():
-            with contextlib.suppress(ValueError):  # a query reports it as bad
-                both = (typed._typed_key, record.key or b""), (typed._typed_value, record.value)
-                first, second = (serde.decode(data, serde.header_in(record.headers)) for serde, data in both)
-                yield first, second
-
     values = values or schema_columns(connection, topic, "value")
-    return _keyed(topic, kind, keys, values, pairs(), FORMATS[(key or value).type], FORMATS[value.type])
+    pairs = _pairs(connection, topic, FORMATS[value.type], [] if row else sample)
+    return _keyed(topic, kind, keys, values, pairs, FORMATS[(key or value).type], FORMATS[value.type])
 
 
 def _from_connect(
@@ -344,10 +365,9 @@ def type_of(found: Sequence[Any], depth: int) -> str:
         return "DOUBLE"
     if kinds and kinds <= {int, decimal.Decimal}:
         numbers = [decimal.Decimal(value) for value in values]
-        scale = max(0, *(-int(number.as_tuple().exponent) for number in numbers))
-        return (
-            f"DECIMAL(38,{scale})" if max(0, *(number.adjusted() + 1 for number in numbers)) + scale <= 38 else "JSON"
-        )
+        places = max(0, *(-int(number.as_tuple().exponent) for number in numbers))
+        whole = max(0, *(number.adjusted() + 1 for number in numbers))
+        return f"DECIMAL(38,{places})" if whole + places <= 38 else "JSON"
     if kinds == {str}:
         times = {_time_type(value) for value in values}
         if "VARCHAR" in times or ("DATE" in times and len(times) > 1):
