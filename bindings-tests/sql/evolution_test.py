@@ -333,3 +333,54 @@ def test_a_fraction_in_a_key_of_an_undeclared_topic_stays_a_bad_record(kafka):
     with pytest.warns(RuntimeWarning, match="1 bad record"):
         counts.wait()
     assert list(counts) == [(7, 2)]
+
+
+@pytest.mark.thorough
+def test_one_record_with_very_many_decimal_places_does_not_end_a_sum(kafka):
+    source = kafka.topic("t")
+    source.send_many([b'{"n": 7}'] * 3)
+    total = kafka.sql("CREATE TABLE total AS SELECT sum(n) FROM t")
+    assert rows(total) == [(21,)]
+    source.send_many([b'{"n": 0.%b}' % (b"3" * 37), b'{"n": 1}'])
+    with pytest.warns(RuntimeWarning, match="1 bad record"):
+        total.wait()
+    assert list(total) == [(22,)]
+
+
+@pytest.mark.filterwarnings("error::RuntimeWarning")
+@pytest.mark.parametrize("policy", ["delete", "compact"])
+def test_a_pull_query_takes_a_fraction_that_is_not_in_the_sample(kafka, policy):
+    kafka.create_topic("t", 1, settings={"cleanup.policy": policy})
+    source = kafka.topic("t", value="json")
+    for at, n in enumerate([*[1] * 600, 7.5, *[1] * 600]):
+        source.send({"n": n}, key=str(at))
+    assert list(kafka.sql("SELECT sum(n) FROM t")) == [(1207.5,)]
+
+
+@pytest.mark.thorough
+@pytest.mark.filterwarnings("error::RuntimeWarning")
+def test_a_restarted_program_continues_its_queries_after_its_sources_have_gained_columns(servers, kafka):
+    statements = """CREATE STREAM IF NOT EXISTS copied AS FROM s; INSERT INTO target SELECT * FROM copied;
+        CREATE TABLE IF NOT EXISTS total AS SELECT sum(target.n) AS note FROM target"""
+    sampled = "CREATE TABLE IF NOT EXISTS sampled AS SELECT sum(o.x) FROM t"
+    kafka.sql("CREATE STREAM s (n INT); CREATE STREAM target (n BIGINT); INSERT INTO s VALUES (1)")
+    kafka.topic("t", value="json").send({"o": {"x": 1}}).result()
+    with ottla.connect(servers) as first:
+        assert rows(first.sql(statements)) == rows(first.sql(sampled)) == [(1,)]
+    kafka.sql("CREATE OR REPLACE STREAM s (a DATE, n BIGINT); ALTER STREAM target ADD COLUMN note VARCHAR")
+    kafka.sql("INSERT INTO s VALUES (NULL, 5000000000)")
+    kafka.topic("t", value="json").send({"new": 1, "o": {"x": 2**70, "y": 1}})
+    assert rows(kafka.sql(statements)) == [(5_000_000_001,)]
+    assert rows(kafka.sql(sampled)) == [(2**70 + 1,)]
+
+
+@pytest.mark.thorough
+def test_the_queries_behind_a_table_with_json_keys_follow_a_wider_key(kafka):
+    declare = "CREATE OR REPLACE TABLE t (id {} PRIMARY KEY, n INT) WITH (key_format = 'json')".format
+    kafka.sql(f"{declare('INT')}; CREATE STREAM s (id INT); INSERT INTO t VALUES (1, 1); CREATE TABLE copied AS FROM t")
+    kafka.sql("CREATE STREAM unnamed AS SELECT t.n FROM s JOIN t ON s.id = t.id PARTITION BY t.id", run=False)
+    sums = kafka.sql("CREATE TABLE sums AS SELECT id, sum(n) FROM copied GROUP BY id")
+    assert rows(sums) == [(1, 1)]
+    kafka.sql(f"{declare('BIGINT')}; INSERT INTO t VALUES (1, 2), (5000000000, 3)")
+    assert rows(sums) == [(1, 2), (5_000_000_000, 3)]
+    assert {record.key for record in kafka.topic("sums").read()} == {"1", "5000000000"}

@@ -229,11 +229,15 @@ def test_a_program_runs_no_other_definition_than_its_own(kafka, other):
     with pytest.warns(RuntimeWarning, match="exists with a different definition, so this program does not run it"):
         assert kafka.sql(text).status().state == "stopped"
     refused(kafka, "CREATE OR REPLACE STREAM ids AS SELECT id FROM orders", "it reads different sources")
-    narrow = dataclasses.replace(own.sources[0], columns=own.sources[0].columns[:1])  # a name may then mean an alias
-    for change in ({"sources": (narrow,)}, {"options": dataclasses.replace(own.options, on_error="stop")}):
-        catalog.put(dataclasses.replace(own, **change))
-        with pytest.warns(RuntimeWarning, match="this program does not run it"):
-            kafka.sql(text)
+    catalog.put(dataclasses.replace(own, options=dataclasses.replace(own.options, on_error="stop")))
+    with pytest.warns(RuntimeWarning, match="this program does not run it"):
+        kafka.sql(text)
+    text = "CREATE STREAM IF NOT EXISTS shown AS SELECT n AS level FROM notes WHERE level > 0"
+    own = kafka.sql(f"CREATE STREAM notes (n INT, level INT); {text}", run=False)._definition
+    narrow = dataclasses.replace(own.sources[0], columns=own.sources[0].columns[:1])  # a name then means an alias
+    catalog.put(dataclasses.replace(own, sources=(narrow,)))
+    with pytest.warns(RuntimeWarning, match="this program does not run it"):
+        kafka.sql(text)
 
 
 def test_or_replace_refuses_a_filter_that_has_moved_and_a_key_in_another_case(kafka):

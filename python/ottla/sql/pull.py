@@ -9,7 +9,7 @@ import sys
 import threading
 import time
 import warnings
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
 import duckdb
@@ -25,7 +25,7 @@ from ottla.sql.rows import Rows, Store
 from ottla.sql.rules.source import ARRIVAL
 from ottla.sql.runtime.feed import Link, topic_settings
 from ottla.sql.serialization import formats
-from ottla.sql.serialization.decoding import Decoder
+from ottla.sql.serialization.decoding import Decoder, misfits
 
 COPIES_MAX = 16
 COPIED_ROWS_MAX = 5_000_000  # in all copies, between two queries
@@ -66,6 +66,9 @@ class _Copy:
 
 _Copied = tuple[Relation, tuple[str, ...]]  # a table, and the columns of a copy
 
+OnMisfits = Callable[[Relation, Iterable[bytes]], None]
+"""Sees the values that do not fit their columns before they are skipped, and may raise."""
+
 
 class Puller:
     """It is thread-safe, and runs one query at a time."""
@@ -75,6 +78,7 @@ class Puller:
         self._store = store
         self._copies: dict[_Copied, _Copy] = {}  # the one that was used last is last
         self._lock = threading.RLock()
+        self._on_misfits: OnMisfits | None = None  # of the running query
         self._running: tuple[threading.Event | None, database.Connection] | None = None
 
     def cancel(self, event: threading.Event) -> None:
@@ -97,17 +101,18 @@ class Puller:
         parameters: Any = None,
         last: int | None = None,
         by_offset: bool = False,
+        on_misfits: OnMisfits | None = None,
     ) -> Rows:
         """Runs a SELECT on these columns of these relations. `last` limits a stream to its newest offsets."""
         with self._lock:
             try:
-                self._running = cancellation.get(), db
+                self._running, self._on_misfits = (cancellation.get(), db), on_misfits
                 _check_cancellation()
                 for relation, columns in reads:
                     self._load(db, relation, columns, last, by_offset)
                 return self._store.rows(db, select, parameters)
             finally:
-                self._running = None
+                self._running = self._on_misfits = None
                 while (
                     len(self._copies) > COPIES_MAX
                     or sum(copy.row_count for copy in self._copies.values()) > COPIED_ROWS_MAX
@@ -191,7 +196,9 @@ class Puller:
                     rows = decoder.rows(db, codec.prepare(batch.topics[relation.topic]), "_ottla_records")
                     db.execute(f"CREATE OR REPLACE TEMP TABLE _ottla_batch AS {rows}")
                     bad = "SELECT _partition, _offset, _problem FROM _ottla_batch WHERE _problem IS NOT NULL"
-                    db.execute(f"INSERT INTO {table}_bad {bad}")
+                    [(bad_count,)] = db.execute(f"INSERT INTO {table}_bad {bad}").fetchall()
+                    if bad_count and self._on_misfits is not None:
+                        self._on_misfits(relation, misfits(db, "_ottla_batch", "_ottla_records"))
                     yield "_ottla_batch"
 
     def _copy(self, db: database.Connection, relation: Relation, columns: tuple[str, ...]) -> _Copy:

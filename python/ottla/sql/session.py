@@ -8,7 +8,7 @@ import difflib
 import functools
 import re
 import zlib
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Union
 
 import duckdb
@@ -23,12 +23,12 @@ from ottla.sql.context import Context
 from ottla.sql.database import quote_if_needed
 from ottla.sql.dialects import options, parser, tokens
 from ottla.sql.dialects.parameters import bind
-from ottla.sql.model import REGISTRY_FORMATS, Column, Dialect, Options, Relation, Select
+from ottla.sql.model import PSEUDOCOLUMNS, REGISTRY_FORMATS, Column, Dialect, Options, Relation, Select
 from ottla.sql.planning import replacing
 from ottla.sql.planning.batch import batch_query
 from ottla.sql.planning.builder import backlog_note
 from ottla.sql.planning.plan import Plan, plan_query
-from ottla.sql.pull import warn
+from ottla.sql.pull import OnMisfits, warn
 from ottla.sql.query import Changes, Message, Pump, Query, Rows, status_of
 from ottla.sql.rows import Arrow
 from ottla.sql.runtime import evolution, worker
@@ -36,12 +36,12 @@ from ottla.sql.runtime.catalog import TASKS_MAX, TOPIC, Connector, Definition
 from ottla.sql.runtime.feed import ANY_TIMESTAMP, first_offsets, start_offsets, topic_settings
 from ottla.sql.runtime.task import dead_letter_topic
 from ottla.sql.serialization import formats, json_values
-from ottla.sql.serialization.discovery import discover, ksqldb_key, latest_schema
+from ottla.sql.serialization.discovery import discover, ksqldb_key, latest_schema, widened
 
 Result = Union[Rows, Query, Changes, Message, handle.Connector]
 
 _CACHE = "cache.max.bytes.buffering"  # without that cache, ksqlDB writes each change of a table
-_ATTEMPTS_MAX = 10  # of a CREATE while others change the same name
+_ATTEMPTS_MAX = 10  # of a CREATE while others change the same name, and of a pull query that finds wider types
 
 
 class Session:
@@ -118,7 +118,7 @@ class Session:
         if self.is_read_only and isinstance(query, parser.Query):
             read_only.check_query(query, names)
         if isinstance(statement, parser.Query):
-            return self._push(statement, names) if statement.emit else self._pull(statement.select(names), names)
+            return self._push(statement, names) if statement.emit else self._pull(statement, names)
         if isinstance(statement, parser.Create):
             return self._create(statement, run)
         if isinstance(statement, parser.Alter):
@@ -162,7 +162,13 @@ class Session:
 
     # --- Pull and push queries
 
-    def _pull(self, select: Select, names: _Names) -> Rows:
+    def _pull(self, query: parser.Query, names: _Names) -> Rows:
+        for _ in range(_ATTEMPTS_MAX):
+            with contextlib.suppress(_WidenedError):
+                return self._pull_once(query.select(names), names, names.widen)
+        return self._pull_once(query.select(names), names, None)
+
+    def _pull_once(self, select: Select, names: _Names, on_misfits: OnMisfits | None) -> Rows:
         try:
             with syntax.sql_errors(select), self.store.cursor() as db:
                 sql, reads = names.batch_query(db, select)
@@ -171,7 +177,7 @@ class Session:
                 sources = [relation for relation, _ in reads]
                 self.context.warn_of_gaps(sources)
                 with syntax.sql_errors(select, sources):
-                    return self.context.puller.run(db, sql, reads, by_offset=select.by_offset)
+                    return self.context.puller.run(db, sql, reads, by_offset=select.by_offset, on_misfits=on_misfits)
         except SqlError as error:
             if not (unknown := re.match("Table with name (.+) does not exist", error.reason)):
                 raise
@@ -244,7 +250,9 @@ class Session:
             return new
 
         given = functools.partial(self._definition, statement)
-        return self._define(statement.name, define, given, run, statement.partitions, statement.replicas)
+        return self._define(
+            statement.name, statement.text, define, given, run, statement.partitions, statement.replicas
+        )
 
     def _alter(self, statement: parser.Alter) -> Message:
         name, old = statement.name, self.catalog.get(statement.name)
@@ -271,7 +279,8 @@ class Session:
         )
         if self._same_query(old, new) and start == old.options.start:
             return old
-        reason = replacing.obstacle(old.plan(), new.plan()) or replacing.unreadable(old.relation, new.relation)
+        reason = replacing.obstacle(old.plan(), new.plan(), old.relation.key_format)
+        reason = reason or replacing.unreadable(old.relation, new.relation)
         if reason := reason or ("it has a different start" if start != old.options.start else None):
             bounds = {source.name: run_blocking(self.link._offset_bounds(source.topic)) for source in old.sources}
             lost = " and ".join(name for name, found in bounds.items() if any(found.starts.values()))
@@ -318,8 +327,13 @@ class Session:
                 kept = {name: getattr(first, name) for name in ("value_format", "value_delimiter", "key_delimiter")}
                 key_format = "kafka" if first.key_format == "none" else first.key_format
                 found = dataclasses.replace(found, key_format=key_format, window=select.window, **kept)
-            elif first.value_format == "avro":
-                found = dataclasses.replace(found, value_format="avro")
+            else:  # a JSON key can become wider when that of its source does
+                keyed = next((source.relation for source in plan.sources if source.relation.key), first)
+                found = dataclasses.replace(
+                    found,
+                    key_format="json" if keyed.key_format == "json" else "kafka",
+                    value_format="avro" if first.value_format == "avro" else "json",
+                )
             definition = self._query(statement.name, statement.text, statement.relation(found), select, plan)
         formats.check(definition.relation, writes=not (statement.discovers or statement.infers_key))
         return definition
@@ -359,6 +373,7 @@ class Session:
     def _define(
         self,
         name: str,
+        text: str,
         define: Callable[[Definition | None, _Names], Definition],
         given: Callable[[_Names], Definition],
         run: bool,
@@ -386,7 +401,7 @@ class Session:
             return Message(f"Created {kind} {name}" if new is not old else f"{kind.capitalize()} {name} already exists")
         is_own = new is not old
         with contextlib.suppress(SqlError, duckdb.Error):
-            is_own = is_own or (run and self._same_query(new, given(_Names(self, {}, new))))
+            is_own = is_own or (run and self._same_query(new, given(_StoredNames(self, new, text))))
         if run and is_own:
             self.context.run(new, is_new=new is not old)
         elif run:
@@ -533,7 +548,7 @@ class Session:
                 if reads or select.emit:
                     name = f"insert_{relation.name}_{zlib.crc32(' '.join(_words(statement.text)).encode()):08x}"
                     given = functools.partial(self._inserting, name, statement)
-                    return self._define(name, lambda old, names: old or given(names), given, run)
+                    return self._define(name, statement.text, lambda old, names: old or given(names), given, run)
                 selects = [f"SELECT row_number() OVER (), * FROM ({sql}\n)"]
             columns = insert.targets(relation, statement.columns, statement.text)
             codec = formats.Codec(self.link, relation)
@@ -830,11 +845,17 @@ class _Names:
             raise SqlError(f"SQL cannot distinguish topic {topic} from {relation.topic}; declare one with another name")
         return relation
 
+    def widen(self, relation: Relation, values: Iterable[bytes]) -> None:
+        """Raises _WidenedError if an undeclared topic needs wider types for these values, and has them from now on."""
+        is_sampled = relation.value_format == "json" and self._discovered.get(relation.topic.lower()) == relation
+        if is_sampled and (wider := widened(self._session.link, relation, values)) != relation:
+            self._discovered[relation.topic.lower()] = wider
+            raise _WidenedError
+
     def _with_known_types(self, found: Relation) -> Relation:
         def choose(name: str, type: str) -> Column:
             had = self._known.get(found.name, {}).get(name, type)
-            is_same_kind = widening.follows(had, type) or widening.follows(type, had)
-            return Column(name, had if is_same_kind and not widening.widens(had, type) else type)
+            return Column(name, had if _is_same_kind(had, type) and not widening.widens(had, type) else type)
 
         return dataclasses.replace(found, columns=tuple(choose(*column) for column in found.columns))
 
@@ -862,6 +883,39 @@ class _Names:
         names = {name.name for before, name in zip(found, found[1:]) if before.word in ("PIVOT", "FROM", "JOIN")}
         relations = dict.fromkeys(filter(None, map(lookup, sorted(names - {""}))))
         return select.sql, [(relation, [name for name, _ in relation.columns]) for relation in relations]
+
+
+class _StoredNames(_Names):
+    """Finds streams and tables as a stored query has them, if they have only gained columns or wider types since.
+
+    Anybody may have stored the query. So it must have each column that `text` names without a table, or else that name
+    could mean an alias. Likewise, it must have each column that hides a pseudocolumn.
+    """
+
+    def __init__(self, session: Session, query: Definition, text: str) -> None:
+        super().__init__(session, {})
+        found = tokens.scan(text)
+        named = {token.name.lower() for before, token in zip(found, found[1:]) if before.word not in (".", "AS")}
+        self._stored: dict[str, tuple[Relation, set[str]]] = {query.relation.name: (query.relation, set())}
+        self._stored |= {source.name: (source, {*named, *PSEUDOCOLUMNS}) for source in query.sources}
+
+    def __call__(self, name: str) -> Relation | None:
+        found = super().__call__(name)
+        if found is None or found.name not in self._stored:
+            return found
+        stored, needed = self._stored[found.name]
+        had, has = dict(stored.columns), dict(found.columns)
+        is_same = dataclasses.replace(found, columns=stored.columns) == stored
+        has_all = all(column in has and _is_same_kind(type, has[column]) for column, type in had.items())
+        return stored if is_same and has_all and needed.isdisjoint(map(str.lower, has.keys() - had)) else found
+
+
+class _WidenedError(Exception):
+    """A pull query must start again, because an undeclared topic needs wider types."""
+
+
+def _is_same_kind(first: str, second: str) -> bool:
+    return widening.follows(first, second) or widening.follows(second, first)
 
 
 def _error(reason: str, statement: parser.Statement, name: str) -> SqlError:

@@ -13,7 +13,7 @@ from typing import Any
 import duckdb
 
 from ottla.sql import syntax
-from ottla.sql.model import Relation, Select
+from ottla.sql.model import Format, Relation, Select
 from ottla.sql.planning.binder import Binder, binding
 from ottla.sql.planning.plan import Plan
 from ottla.sql.rules.fold import Fold
@@ -103,7 +103,7 @@ def _table_filters(plan: Plan) -> list[Any]:
     return [filters, constants, meanings] if _computes_table(plan) else []
 
 
-def obstacle(old: Plan, new: Plan) -> str | None:
+def obstacle(old: Plan, new: Plan, key_format: Format = "kafka") -> str | None:
     """Why the new plan cannot continue from the old one's offsets and state, or None."""
     sources = [{(it.relation.name, it.relation.topic, it.lookup) for it in plan.sources} for plan in (old, new)]
     states = [[stage for stage in plan.stages if stage.bound()] for plan in (old, new)]
@@ -120,17 +120,18 @@ def obstacle(old: Plan, new: Plan) -> str | None:
         return "it has a different condition on the rows of a table"
     if (old.key_ids, _meanings(old, old.key_ids or ())) != (new.key_ids, _meanings(new, new.key_ids or ())):
         return "it has a different key"
-    return next(_type_obstacles(old, new, states[1]), None)
+    return next(_type_obstacles(old, new, states[1], key_format), None)
 
 
-def _type_obstacles(old: Plan, new: Plan, stages: list[Stage]) -> Iterator[str]:
+def _type_obstacles(old: Plan, new: Plan, stages: list[Stage], key_format: Format) -> Iterator[str]:
     """Why the state and the keys of two plans that differ at most in types would not mean the same."""
 
     def change(id: str) -> str:
         return f"{new.labels.get(id, 'a column of its state')} would change from {old.types[id]} to {new.types[id]}"
 
+    is_binary = new.unnamed_key is not None and key_format == "kafka"
     for id in new.key_ids or ():
-        if not _keeps_bytes(old.types[id], new.types[id], is_binary=new.unnamed_key is not None):
+        if not _keeps_bytes(old.types[id], new.types[id], is_binary=is_binary):
             yield f"its key {change(id)}, so the same key would get different bytes"
     compared = {*(new.key_ids or ()), *(id for stage in _filters(new) for id in stage.rest.uses)}
     held = set(compared)

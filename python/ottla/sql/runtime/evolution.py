@@ -100,7 +100,8 @@ def _revision(link: Link, old: Definition, sources: Sequence[Relation], target: 
     try:
         new = dataclasses.replace(_restated(old, sources, target), revision=old.revision + 1)
         reason = replacing.unreadable(old.relation, new.relation, widening.follows)
-        if reason := reason or replacing.obstacle(old.plan(), new.plan()) or _narrowed_insert(old, new):
+        reason = reason or replacing.obstacle(old.plan(), new.plan(), old.relation.key_format)
+        if reason := reason or _narrowed_insert(old, new):
             raise SqlError(reason)
         if new.relation != old.relation:
             formats.Codec(link, new.relation).check_subjects()

@@ -23,7 +23,7 @@ from ottla.sql.rules.source import ARRIVAL, RECORD_COLUMNS, Source
 from ottla.sql.rules.stage import duration_text, listed, same_key, time_text
 from ottla.sql.rules.store import Store
 from ottla.sql.runtime.watermarks import NEVER, Partition, Watermarks
-from ottla.sql.serialization.decoding import Decoder
+from ottla.sql.serialization.decoding import Decoder, misfits
 from ottla.sql.syntax import reason_of
 
 Skipped = Sequence[tuple[str, int, int]]  # source, partition and offset
@@ -395,19 +395,13 @@ class Pipeline:
         step.bad += bad
         step.late += count
         if bad and not is_muted:
-            self.on_misfits(source.relation, self._misfits(source, rows))
+            self.on_misfits(source.relation, misfits(store.db, f"(FROM {batch} WHERE {rows})", f"{source.name}_raw"))
         if bad and self.plan.options.on_error == "stop" and not is_muted:
             query = f"SELECT _partition, _offset, _problem FROM {batch} WHERE {rows} AND _problem NOTNULL LIMIT 1"
             ((number, offset, reason),) = store.fetch(query)
             raise Paused(f"the record at offset {offset} of {source.relation.topic}-{number} is bad: {reason}")
         if (bad or count) and not is_muted:
             step.dead_letters[name] = self._dead_letters(source, f"{rows} AND (_problem NOTNULL OR {is_late})")
-
-    def _misfits(self, source: Source, rows: str) -> Iterator[bytes]:
-        bad = f"FROM {source.name}_batch WHERE {rows} AND contains(_problem, ': expects ')"
-        on = 'r.partition = _partition AND r."offset" = _offset'
-        for (value,) in self._store.fetch(f"SELECT r.value FROM ({bad}) JOIN {source.name}_raw AS r ON {on}"):
-            yield value or b""
 
     def _dead_letters(self, source: Source, rows: str) -> Any:
         mark = literal(

@@ -371,7 +371,7 @@ class _Attempt:
                 )
             self._successor = definition, plan
             self._definition, self._plan = definition, plan = former, former.plan()
-            if reason := replacing.obstacle(plan, self._successor[1]):
+            if reason := replacing.obstacle(plan, self._successor[1], former.relation.key_format):
                 raise Paused(f"the query is incompatible with its state: {reason}; drop the query and create it again")
         self._lookups = {source.relation.name for source in plan.sources if source.lookup}
         self._codec = formats.Codec(link, definition.relation)
