@@ -190,7 +190,7 @@ stress-flink: test-env ## Compare the results of queries on Ottla and on Apache 
 
 ##@ Measure. AGAINST=path/to/ottla compares two builds, ONLY=pattern picks scenarios, and OUT=folder gets the report
 .PHONY: bench bench-scale bench-queues bench-registry bench-mirror bench-sql bench-micro bench-failover bench-quotas \
-        bench-console
+        bench-console bench-connectors
 
 BENCH = $(PYTHON) cluster/bench/bench.py $(if $(AGAINST),--against '$(AGAINST)') $(if $(ONLY),--only '$(ONLY)') \
         $(if $(SIZES),--sizes '$(SIZES)') $(if $(OUT),--out '$(OUT)')
@@ -213,6 +213,10 @@ bench-mirror: bench-build ## Mirrors
 
 bench-sql: bench-build ## Continuous SQL
 	@$(BENCH) --suite sql
+
+bench-connectors: bench-build ## Sources and sinks, against Debezium
+	@.ci/setup connectors debezium
+	@$(subst python-env,connectors-env,$(BENCH)) --suite connectors
 
 bench-micro: ## The micro-benchmarks of single modules
 	@.ci/setup build test
