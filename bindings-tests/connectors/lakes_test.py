@@ -415,6 +415,14 @@ def test_json_lines_are_valid_and_exact(url):
 
 
 @on_disk("delta")
+def test_a_delta_table_that_would_forget_the_offsets_is_refused(url):
+    setting = {"delta.setTransactionRetentionDuration": "interval 1 days"}
+    deltalake.write_deltalake(folder_of(url), pyarrow.table({"id": [1]}), configuration=setting)
+    with pytest.raises(Paused, match="would delete the sink's offsets"):
+        Task(url)
+
+
+@on_disk("delta")
 def test_delta_is_compacted_every_100_steps(url):
     task = Task(url, number=95)
     for id in range(6):

@@ -54,7 +54,7 @@ def save(rows, step):
     draft = pathlib.Path(sys.argv[2], f".{os.getpid()}")
     draft.write_text("".join(json.dumps(dict(row)) + "\\n" for row in rows))
     draft.rename(draft.with_name(f"{step.id}.jsonl"))
-ottla.connect(sys.argv[1]).sink("joined", save)
+ottla.connect(sys.argv[1], timeout=200).sink("joined", save)
 threading.Event().wait()
 """
 
@@ -134,6 +134,10 @@ class Pipeline:
         """Waits until a worker runs this connector or query, and returns it."""
 
         def find():
+            for at, worker in enumerate(self.workers):
+                if worker.poll() is not None:  # it has started while the only broker was down
+                    assert "cannot reach the cluster" in worker.log.read_text()
+                    self.workers[at] = self.start_worker()
             row = self.statuses()[name]
             return row.state == "running" and next((it for it in self.workers if f":{it.pid}" in row.worker), None)
 

@@ -363,6 +363,30 @@ def test_an_outage_that_may_have_lost_tombstones_pauses_it(kafka):
     assert "compaction may have removed deletes" in reason_of(sink)
 
 
+def test_a_target_that_is_ahead_of_a_restored_cluster_pauses_it_although_the_topic_has_grown(kafka, tmp_path):
+    store, archive = Store(), ottla.Archive(str(tmp_path / "backup"))
+    send(kafka, [1])
+    sink = kafka.sink("orders", store)
+    sink.wait()
+    archive.backup(kafka)
+    send(kafka, [2])
+    sink.wait()
+    sink.pause()
+    with ottla.Cluster(restore=archive) as restored:
+        send(restored, [3, 4])
+        assert "its target has steps that this cluster does not know" in reason_of(restored.sink("orders", store))
+    assert store.rows == [(1,), (2,)]
+
+
+def test_keys_that_move_to_new_partitions_are_reported(kafka):
+    kafka.sql("CREATE TABLE t (id BIGINT PRIMARY KEY, n INT); INSERT INTO t VALUES (1, 1)")
+    sink = kafka.sink("t", Store())
+    sink.wait()
+    kafka.alter_topic("t", partitions=2)
+    sink.wait()
+    assert "keys have moved" in sink.status().warning
+
+
 def test_start_chooses_the_first_record(kafka):
     send(kafka, [1])
     store = Store()

@@ -21,6 +21,7 @@ from ottla.connectors.files.folder import is_transient as is_transient
 from ottla.connectors.target import Destination, Step, Target
 from ottla.sql.model import SECOND
 from ottla.sql.rows import Rows
+from ottla.sql.runtime.pipeline import Paused
 
 COMMIT = 60 * SECOND
 MERGES = True
@@ -28,6 +29,7 @@ MERGES = True
 _COMPACT_STEPS = 100
 _HISTORY_MAX = 1000  # commits of others since the last step, among which a RESTORE is found
 _STEP = "ottla.step"  # in the information of a commit
+_EXPIRY = "delta.setTransactionRetentionDuration"
 _STATISTICS, _STATISTICS_MAX = "delta.dataSkippingStatsColumns", 32
 
 
@@ -76,6 +78,8 @@ class _Delta:
         self._known: tuple[Any, dict[str, int]] = (None, {})  # the offsets in one version of one table
         if (table := self._load()) is None:
             self._folder.require_empty("They are not a Delta table, so choose an empty folder")
+        elif _EXPIRY in table.metadata().configuration:
+            raise Paused(f"{self._folder.name} has {_EXPIRY}, which would delete the sink's offsets; unset it")
         else:
             fit = columns.Fit(columns.DELTA, destination.columns, _schema(table))
             if destination.is_new and not self._offsets(table):

@@ -140,12 +140,24 @@ class _Sink:
         if position.topic_id not in (self._found.id, identity_of(self._link, self._topic, self._found.id)):
             raise Paused(f"topic {self._topic} was deleted and created again. {_AGAIN}")
         owned = range(run.index, self._found.partition_count, options.tasks)
+        if position.relation.kind == "table" and position.number and len(owned) > len(position.offsets):
+            run.report(
+                warning=f"partitions were added to {self._topic}, so keys have moved. If the sink was behind at that "
+                "time, an older change of a key may overwrite a newer one"
+            )
         position = dataclasses.replace(position, offsets={at: position.offsets.get(at, 0) for at in owned})
         self._destination = _destination(run.connector, run.index, run.endpoint, position)
         self._target: Target = stack.enter_context(driver.open_target(self._destination))
+        known = position.offsets | (position.ends or {})
         self._position = position = self._reconciled(position)
         self._next = dict(position.offsets)  # of the consumer
         self._check_bounds()
+        if position.number and any(offset > known[at] for at, offset in self._next.items()):
+            raise Paused(
+                "its target has steps that this cluster does not know, as after a restore or a failover, and new "
+                f"records may have taken their offsets. {_AGAIN}. If you know that topic {self._topic} has lost no "
+                "record, keep the target: the new connector continues from its offsets"
+            )
         self._consumer = stack.enter_context(self._link.consumer(auto_ack=False))
         self._consumer.assign([(self._topic, at) for at in owned])
         for at, offset in self._next.items():
@@ -155,6 +167,8 @@ class _Sink:
         settings = topic_settings(self._link, self._topic)
         is_compacted = position.relation.kind == "table" and "compact" in settings.get("cleanup.policy", "")
         self._tombstone_seconds = int(settings["delete.retention.ms"]) / 1000 if is_compacted else math.inf
+        if position.relation.kind == "table" and not settings:
+            run.report(warning=f"it cannot notice missed deletes without DescribeConfigs on topic {self._topic}")
 
     # --- Recovery
 
