@@ -51,10 +51,10 @@ bool has_wrapper_name(std::string_view schema) {
 
 Meaning::Kind meaning_kind(const std::string& name) {
   using enum Meaning::Kind;
-  static const std::map<std::string, Meaning::Kind> kKinds = {
+  static const std::map<std::string, Meaning::Kind> kinds = {
       {"plain", plain},     {"unknown", unknown},         {"decimal", decimal},   {"scaled", scaled}, {"json", json},
       {"instant", instant}, {"time_of_day", time_of_day}, {"duration", duration}, {"iso", iso}};
-  return kKinds.at(name);
+  return kinds.at(name);
 }
 
 }  // namespace

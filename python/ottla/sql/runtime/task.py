@@ -468,6 +468,10 @@ class _Attempt:
             self._refused.add(wider)
             _log.warning("%s", error.reason)
         else:
+            for old, (name, type) in zip(source.columns, wider.columns):
+                if type.count("DOUBLE") > old.type.count("DOUBLE"):
+                    text = "query %s now reads %s.%s as %s. If it has had integers beyond 2^53, they are rounded"
+                    _log.warning(text, self._definition.name, source.name, name, type)
             self._link.stop()
             self._link.check()
 
