@@ -96,9 +96,11 @@ def test_a_bad_value_pauses_it_and_recopy_gets_past_that_change(kafka, db):
     db("CREATE TABLE orders (id int PRIMARY KEY, day date); INSERT INTO orders VALUES (1, '2024-01-01')")
     source = started(kafka, db)
     db("UPDATE orders SET day = '0044-03-15 BC'")
-    assert "the row 1 of orders is bad: column day is DATE, and cannot hold 0044-03-15 BC" in pause_reason(source)
+    assert "the row with key 1 of orders is bad: column day is DATE, and cannot hold 0044-03-15 BC" in pause_reason(
+        source
+    )
     source.recopy()
-    assert "the row 1 of orders is bad" in pause_reason(source)
+    assert "the row with key 1 of orders is bad" in pause_reason(source)
     db("UPDATE orders SET day = '2025-01-01'")
     source.recopy()
     assert_equal(source, kafka, db)
@@ -110,7 +112,7 @@ def test_a_row_that_is_too_large_pauses_it(kafka, db):
     db("INSERT INTO orders VALUES (2, repeat('x', 3000000))")
     assert_equal(source, kafka, db)
     db("INSERT INTO orders VALUES (3, repeat('x', 17000000))")
-    assert "the row 3 of orders is bad: it has 170000" in pause_reason(source)
+    assert "the row with key 3 of orders is bad: it has 170000" in pause_reason(source)
 
 
 def test_odd_names_are_quoted_and_can_be_renamed(kafka, db):

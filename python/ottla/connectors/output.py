@@ -194,7 +194,7 @@ class Output:
             self._run.send_dead_letters(out, db.sql(f"SELECT {items} {bad}"))
             return self._run.totals.update(bad=count)
         [(key, problem)] = db.execute(f'SELECT decode("key"), {reason} {bad} LIMIT 1').fetchall()
-        text = f"{'a row' if key is None else f'the row {key:.200}'} of {self.topic} is bad: {problem}"
+        text = f"{'a row' if key is None else f'the row with key {key:.200}'} of {self.topic} is bad: {problem}"
         if not skips:
             raise BadRow(text)
         _log.warning("%s. It is skipped, because a copy will replace it (changes skipped: %d)", text, count)
