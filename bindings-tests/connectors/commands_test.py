@@ -2,6 +2,7 @@
 
 import signal
 
+import ottla
 import pytest
 from console.consoles import Api
 from harness.node import get, reserved_port, samples
@@ -96,3 +97,40 @@ def test_workers_take_over_from_a_program_and_from_each_other(cluster, kafka, db
     records = [record.value or b"" for topic in kafka.topics() for record in kafka.topic(topic).read()]
     logs = [process.log.read_bytes() for process in processes.started]
     assert not any(PASSWORD.encode() in text for text in records + logs)
+
+
+def test_a_forgotten_option_neither_publishes_a_secret_nor_overwrites_the_source(kafka, db, processes):
+    db("CREATE TABLE users (id int PRIMARY KEY, password int); CREATE TABLE admins () INHERITS (users)")
+    db("INSERT INTO users VALUES (1, 1234)")
+    assert "inherit from users are left out" in processes.run("source", db.url, "users", "--once", "--exclude=password")
+    assert "has the option exclude for users.password" in processes.run("source", db.url, "users", "--once", status=1)
+    assert list(kafka.sql("FROM users")) == [(1,)]
+    with pytest.raises(ottla.SqlError, match="a source reads table"):
+        kafka.sink("users", db.url)
+
+
+@pytest.mark.parametrize("system", ["postgresql", "delta", "iceberg"])
+def test_a_sink_refuses_the_target_of_another_topic(kafka, db, tmp_path, system):
+    url, options = (db.url, {"table": "t"}) if system == "postgresql" else (f"{system}+{tmp_path}/t", {})
+    for name in ("orders", "customers"):
+        kafka.sql(f"CREATE TABLE {name} (id INT PRIMARY KEY, n INT); INSERT INTO {name} VALUES (1, 1)")
+    kafka.sink("orders", url, **options).wait()
+    with pytest.raises(ottla.SqlError, match="has the rows of topic orders"):
+        kafka.sink("customers", url, **options)
+
+
+@pytest.mark.parametrize(("name", "text"), [("a.csv", "id,ID\n1,100\n"), ("a.jsonl", '{"id": 1, "ID": 100}\n')])
+def test_columns_of_a_file_that_differ_in_case_keep_their_own_values(kafka, tmp_path, name, text):
+    (tmp_path / name).write_text(text)
+    kafka.source(f"{name[2:]}+{tmp_path}", "t", rename='"ID" AS other').wait()
+    assert list(kafka.sql("SELECT id, other FROM t")) == [(1, 100)]
+
+
+def test_a_file_source_stops_at_a_mistyped_exclude_and_warns_of_values_in_paths(kafka, tmp_path):
+    (tmp_path / "year=2023").mkdir()
+    (tmp_path / "year=2023/a.csv").write_text("id,password\n1,secret\n")
+    with pytest.warns(RuntimeWarning, match="year=2023/a.csv do not become columns"):
+        source = kafka.source(f"csv+{tmp_path}", "t", exclude="pasword")
+    with pytest.raises(ottla.Error, match="exclude names pasword, but the file has only the column password"):
+        source.wait()
+    assert list(kafka.topic("t").read()) == []

@@ -484,6 +484,19 @@ def test_a_wrong_statement_says_what_would_be_right(kafka):
     assert kafka.topics() == topics
 
 
+def test_a_syntax_error_shows_no_password(kafka):
+    with pytest.raises(ottla.SqlError, match=r"root:\*{6}@") as caught:
+        kafka.sql("CREATE SINK CONNECTOR x WITH (url = 'postgresql://root:s3cret@db/dwh' source = 'orders')")
+    assert "s3cret" not in str(caught.value)
+
+
+def test_a_second_parameter_of_any_name_gets_the_step(kafka):
+    send(kafka, [1])
+    steps = []
+    kafka.sink("orders", lambda rows, batch, steps=steps: steps.append(batch.number), name="s").wait()
+    assert steps == [1]
+
+
 def test_a_known_name_is_not_taken_for_another_target(kafka):
     send(kafka, [1])
     kafka.sql("CREATE SINK CONNECTOR s WITH (connection = 'lake', source = 'orders')")
@@ -519,6 +532,7 @@ def test_a_read_only_connection_creates_no_connector(servers):
 
 def test_a_missing_library_names_its_extra(kafka, monkeypatch):
     monkeypatch.setitem(sys.modules, "psycopg", None)
+    monkeypatch.delitem(sys.modules, "ottla.connectors.postgres.target", raising=False)
     kafka.sql("CREATE STREAM orders (id BIGINT)")
     with pytest.raises(ImportError, match=r"needs psycopg: pip install 'ottla\[postgres\]'"):
         kafka.sink("orders", "postgresql://db/shop")

@@ -339,7 +339,7 @@ class ClientApi(AttributeHints):
         ImportError that names its extra.
 
         target    postgresql://host/database, or delta+, iceberg+, parquet+ or jsonl+ before a folder or a bucket. Or a
-                  function that takes `Rows`, and a `Step` if it has a parameter named step. Or a `Target`
+                  function that takes `Rows`, and a `Step` if it has a second parameter. Or a `Target`
         name      by default the names of the source and of the kind of target, as in orders_delta
         replace   if True, a connector of this name may get another target. It keeps its position
         options   those of CREATE SINK CONNECTOR, such as commit="10s" or table="sales.orders"

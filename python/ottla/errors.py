@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 from ottla import _native
@@ -220,7 +221,8 @@ class SqlError(Error, ValueError):
     def __init__(self, reason: str, text: str = "", position: int | None = None) -> None:
         message = reason
         if position is not None:
-            before, after = text[:position].split("\n"), text[position:].split("\n")[0]
+            shown = re.sub(r"(://[^:/\s']*:)([^\s']*)(?=@)", lambda it: it[1] + "*" * len(it[2]), text)  # a password
+            before, after = shown[:position].split("\n"), shown[position:].split("\n")[0]
             start = f"line {len(before)}: {'...' if len(before[-1]) > 60 else ''}{before[-1][-60:]}".expandtabs()
             message += f"\n{start}{after[:40]}{'...' if len(after) > 40 else ''}\n{' ' * len(start)}^"
         super().__init__(ErrorCode.INVALID_ARGUMENT, message)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import argparse
-import importlib
+import importlib.util
 from collections.abc import Sequence
 
 from ottla import _sql
@@ -14,6 +14,7 @@ _DESCRIPTIONS = {
     "source": "Copies tables of PostgreSQL into topics and then follows their changes, or copies files into a topic.",
     "sink": "Copies a stream, a table or a topic into PostgreSQL, Delta Lake, Iceberg or files.",
 }
+_DEFAULT_NAMES = {"source": "the database, or the topic and the format", "sink": "the source and the kind of target"}
 _ON_ERROR = "on_error", "POLICY", "for a bad row: dead_letter or stop (default: stop for a table, else dead_letter)"
 _OPTIONS = {  # those of CREATE CONNECTOR
     "source": [
@@ -55,13 +56,15 @@ def _parse(kind: str, arguments: Sequence[str]) -> argparse.Namespace:
             metavar="URL",
             help="either postgresql://HOST/DATABASE, or delta+, iceberg+, parquet+ or jsonl+ before a folder",
         )
-    add(
-        "--name", help="the name under which it keeps its position (default: the database, or the topic and the format)"
-    )
+    add("--name", help=f"the name under which it keeps its position (default: {_DEFAULT_NAMES[kind]})")
     what = parser.add_mutually_exclusive_group().add_argument
     what("--once", action="store_true", help="copy what exists now, and exit")
     what("--drop", action="store_true", help="remove the connector" + " and its replication slot" * (kind == "source"))
-    add("--replace", action="store_true", help="allow another URL or fewer tables, and keep the position")
+    add(
+        "--replace",
+        action="store_true",
+        help=f"allow another URL{' or fewer tables and options' * (kind == 'source')}, and keep the position",
+    )
     for name, metavar, text in _OPTIONS[kind]:
         add(f"--{name.replace('_', '-')}", metavar=metavar, help=text)
     return common.parse(parser, arguments)
@@ -69,6 +72,10 @@ def _parse(kind: str, arguments: Sequence[str]) -> argparse.Namespace:
 
 def main(kind: str, arguments: Sequence[str]) -> int:
     options = _parse(kind, arguments)
+    if importlib.util.find_spec("duckdb") is None:
+        extras = "postgres or files" if kind == "source" else "postgres, delta, iceberg or files"
+        common.complain(f"a {kind} needs the extra {extras}, as in pip install 'ottla[postgres]'")
+        return 1
     given = {name: getattr(options, name) for name, *_ in _OPTIONS[kind]}
     if kind == "source":
         given = _sql.source_options(options.url, options.tables, given)

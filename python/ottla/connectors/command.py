@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import sys
 import time
 from collections.abc import Mapping
@@ -15,7 +16,7 @@ from ottla.connectors.handle import Connector
 from ottla.errors import Error, SqlError, TimedOutError
 from ottla.sql.context import Context
 from ottla.sql.runtime import catalog, worker
-from ottla.sql.runtime.task import Status
+from ottla.sql.runtime.task import PAUSED, Status
 
 _LOOK_SECONDS = 0.25
 _PROGRESS_SECONDS = 2  # between two lines about a copy
@@ -27,6 +28,7 @@ def run(connector: Connector, *, once: bool) -> str:
     context, definition = connector._context, connector._definition
     watcher = _Watcher(connector, gives_up=once)
     before = watcher.written()
+    logging.getLogger("ottla.sql").addFilter(lambda record: record.msg != PAUSED)  # the command ends with that reason
     _say(f"connector {definition.name} is a {statements.describe(definition)}")
     try:
         if once:
@@ -41,11 +43,15 @@ def run(connector: Connector, *, once: bool) -> str:
                 if not error.retriable:  # otherwise the task reports it, and retries
                     raise
             watcher.look()
+    except Error as error:
+        if error.code == ErrorCode.INVALID_STATE and "RESUME" in error.message:
+            raise Error(error.code, f"{error.message}. Running this command again also resumes it") from None
+        raise
     finally:
         if any(table.schema for table in definition.tables) and context.catalog.current(definition):
             _say(
-                "the replication slot keeps all new WAL until this source runs again. If it will not, remove it: add "
-                "--drop to this command"
+                "the replication slot keeps all new WAL until this source runs again. To remove the source for good, "
+                "add --drop to this command"
             )
 
 
@@ -109,5 +115,5 @@ class _Watcher:
         if tasks[0].worker not in ("", context.local.name):
             text = f"{tasks[0].worker} runs it now, and this process stands by"
         if text != self._said and (not text or now >= self._said_at + _PROGRESS_SECONDS):
-            _say(text or "it is running")
+            _say(text or f"connector {name} is following new changes")
             self._said, self._said_at = text, now

@@ -116,6 +116,9 @@ class _Delta:
         if table.transaction_version(f"ottla/{self._topic}") not in (None, *map(_fingerprint, self._names)):
             return {f"{self._topic}/another/0": 0}
         found = {name: table.transaction_version(f"ottla/{name}") for name in self._names}
+        if all(offset is None for offset in found.values()):
+            others = {commit.get(_STEP) for commit in table.history(_HISTORY_MAX)} - {None, self._topic}
+            return {f"{topic}/another/0": 0 for topic in others}
         return {name: offset for name, offset in found.items() if offset is not None}
 
     def commit(self, rows: Rows, step: Step) -> None:

@@ -29,9 +29,11 @@ def open_target(destination: Destination) -> contextlib.AbstractContextManager[T
 class _Given:
     def __init__(self, given: Any) -> None:
         self._given = given
-        self._takes_step = False
+        parameters: list[inspect.Parameter] = []
         with contextlib.suppress(TypeError, ValueError):  # objects and some built-in functions have no signature
-            self._takes_step = "step" in inspect.signature(given).parameters
+            parameters = list(inspect.signature(given).parameters.values())
+        named = (it for it in parameters[1:] if it.kind in (it.POSITIONAL_OR_KEYWORD, it.KEYWORD_ONLY))
+        self._step_name = next((it.name for it in named if it.name == "step" or it.default is it.empty), None)
 
     def offsets(self) -> Mapping[str, int] | None:
         return self._given.offsets() if hasattr(self._given, "commit") else None
@@ -42,7 +44,7 @@ class _Given:
         if hasattr(self._given, "commit"):
             result = self._given.commit(rows, step)
         else:
-            result = self._given(rows, step=step) if self._takes_step else self._given(rows)
+            result = self._given(rows, **({self._step_name: step} if self._step_name else {}))
         if inspect.isawaitable(result) or inspect.isgenerator(result) or inspect.isasyncgen(result):
             getattr(result, "close", lambda: None)()
             raise TypeError("the function must finish its work before it returns, so it cannot be async or a generator")

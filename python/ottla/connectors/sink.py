@@ -80,7 +80,7 @@ def check(link: Link, sink: Connector, endpoint: Endpoint, driver: Any) -> None:
     """Raises if a new sink could not write its target. It changes nothing."""
     position = typed(_Position, first_position(link, sink, 0))
     with driver.open_target(_destination(sink, 0, endpoint, position)) as target:
-        _own_offsets(target, position)
+        _own_offsets(target, position, endpoint)
 
 
 def follow(run: Run, driver: Any) -> None:
@@ -99,13 +99,16 @@ def _destination(sink: Connector, index: int, endpoint: Endpoint, position: _Pos
     return Destination(endpoint, sink, relation.topic, columns, _key_of(relation), names, index, position.number)
 
 
-def _own_offsets(target: Target, position: _Position) -> dict[str, int] | None:
+def _own_offsets(target: Target, position: _Position, endpoint: Endpoint) -> dict[str, int] | None:
     """What the target has of this task's partitions."""
     if (offsets := target.offsets()) is None:
         return None
     topic = position.relation.topic
     if any(name.startswith(f"{topic}/") and name.split("/")[1] != position.topic_id for name in offsets):
         raise Paused(f"the target has the rows of another topic that was also named {topic}. {_AGAIN}")
+    others = {name.split("/")[0] for name in offsets} - {topic}
+    if others and not position.number and endpoint.function is None:
+        raise Paused(f"the target has the rows of topic {min(others)}; choose another one, or combine them in a query")
     return {name: offsets[name] for name in position.named(position.offsets) if name in offsets}
 
 
@@ -174,7 +177,7 @@ class _Sink:
 
     def _reconciled(self, position: _Position) -> _Position:
         """The offsets in the target win. So a restored target catches up, and a recreated sink continues."""
-        stored, location = _own_offsets(self._target, position), self._run.endpoint.location
+        stored, location = _own_offsets(self._target, position, self._run.endpoint), self._run.endpoint.location
         if stored is None and position.number and position.location != location:
             raise Paused(f"it has written to {position.location}, and {location} would lack those rows. {_AGAIN}")
         position = dataclasses.replace(position, location=location, read_at=position.read_at or time.time())
@@ -186,8 +189,10 @@ class _Sink:
         names = dict(zip(position.offsets, position.named(position.offsets)))
         offsets = {at: stored.get(name, first.get(at, 0)) for at, name in names.items()}
         if position.number or stored:
-            warning = f"it continues from the offsets in its target, which has {'other' if stored else 'no'} offsets"
-            if not position.number:
+            warning = "its target was restored, so it continues from the offsets in its target"
+            if not stored:
+                warning = "its target is new or was emptied, so it starts again from the beginning"
+            elif not position.number:
                 warning = "it continues from the offsets that an earlier sink has stored in its target"
             if stored and position.relation.kind == "table":
                 warning += ". If they are older than the topic's delete.retention.ms, deleted rows may stay there"
@@ -249,7 +254,7 @@ class _Sink:
         while True:
             self._link.check()
             if goal is None and (request := run.request()) is not None:
-                if _own_offsets(self._target, self._position) not in (None, self._position.stored):
+                if _own_offsets(self._target, self._position, self._run.endpoint) not in (None, self._position.stored):
                     raise Unavailable("the offsets in its target have changed")  # otherwise only a step would notice
                 goal = self._fetch_ends()
             for records in self._poll():

@@ -19,7 +19,7 @@ from ottla.errors import Error, SqlError, TimedOutError
 from ottla.sql.context import Context
 from ottla.sql.database import quote_if_needed
 from ottla.sql.dialects.options import suggest
-from ottla.sql.model import Relation
+from ottla.sql.model import Relation, SourceTable
 from ottla.sql.pull import warn
 from ottla.sql.runtime import snapshot, worker
 from ottla.sql.runtime.catalog import Connector
@@ -28,6 +28,7 @@ from ottla.sql.runtime.task import dead_letter_topic
 from ottla.sql.serialization import formats
 from ottla.sql.serialization.discovery import latest_schema
 
+_REPLACE = "--replace, replace=True or CREATE OR REPLACE"
 _REFRESH_SECONDS = 0.1  # between two reads of the catalog in `wait`
 
 _log = logging.getLogger("ottla.sql")
@@ -118,11 +119,20 @@ def _continuing(old: Connector, new: Connector, source: str | None, *, may_diffe
     if not may_differ and (lost or (is_elsewhere and new.connection is None)):
         raise SqlError(
             f"connector {old.name} is a {describe(old)}; choose another name, or replace it and keep its position: "
-            "--replace, replace=True or CREATE OR REPLACE"
+            + _REPLACE
         )
+    kept_options = {option for table in new.tables for option in _column_options(table)}
+    forgotten = [option for table in old.tables for option in _column_options(table) if option not in kept_options]
+    if forgotten and not may_differ:  # a forgotten exclude would publish a secret
+        raise SqlError(f"connector {old.name} has the option {forgotten[0]}; repeat it, or remove it with {_REPLACE}")
     tables = tuple(dataclasses.replace(it, recopies=recopies.get((it.schema, it.name), 0)) for it in new.tables)
     kept = {name: getattr(old, name) for name in ("name", "id", "revision", "paused", "sources", "starts")}
     return dataclasses.replace(new, tables=tables, **kept)
+
+
+def _column_options(table: SourceTable) -> list[str]:
+    named = {"exclude": table.exclude, "rename": table.rename, "types": dict(table.types)}
+    return [f"{option} for {table.topic}.{name}" for option, names in named.items() for name in names]
 
 
 def _means_the_same(old: Connector, new: Connector, source: str | None) -> bool:

@@ -69,7 +69,11 @@ def serving(context: Context, address: tuple[str, int]) -> Iterator[None]:
     class Server(http.server.HTTPServer):
         address_family = socket.AF_INET6 if ":" in address[0] else socket.AF_INET
 
-    with Server(address, Handler) as server:
+    try:
+        server = Server(address, Handler)
+    except OSError as error:
+        raise OSError(f"cannot serve the metrics at {address[0]}:{address[1]}: {error.strerror}") from None
+    with server:
         threading.Thread(target=server.serve_forever, name="ottla-metrics", daemon=True).start()
         try:
             yield

@@ -193,8 +193,9 @@ def _decoded(db: database.Connection, rows: list[_Row], is_csv: bool, wanted: Wa
                 if not _is_of(type, value):
                     problems[at] = f"{want.name}: expects {type}, not {str(value)!a:.100}"
 
-    # The names are those of fields that no column can have, so any name is allowed and its case matters.
-    read = [Column(f"{name}_1", types.get(name, "VARCHAR")) for name in (fields if is_csv else types)]
+    # With a number after it, any name is allowed, its case matters, and DuckDB can tell id from ID.
+    numbered = {name: f"{name}_{at}" for at, name in enumerate(fields)}
+    read = [Column(numbered[name], types.get(name, "VARCHAR")) for name in (fields if is_csv else types)]
     relation = Relation(
         "", "stream", "", tuple(read), value_format="delimited" if is_csv else "json", renamed=tuple(dict(read))
     )
@@ -209,13 +210,13 @@ def _decoded(db: database.Connection, rows: list[_Row], is_csv: bool, wanted: Wa
         "offset": pyarrow.array(range(len(rows)), "int64"),
         "timestamp": pyarrow.nulls(len(rows), pyarrow.timestamp("ms")),
     }
-    select = Decoder(relation, [f"{name}_1" for name in types]).rows(db, pyarrow.table(records), "_decoded")
+    select = Decoder(relation, [numbered[name] for name in types]).rows(db, pyarrow.table(records), "_decoded")
     shown = [text.decode(errors="backslashreplace").rstrip("\r\n") for text in originals]
     db.register(
         "_batch",
         pyarrow.table({"_row": records["offset"], "_found": pyarrow.array(problems, "string"), "_text": shown}),
     )
-    items = [f"{quote(f'{name}_1')} AS {quote(wants[name].name)}" for name in types]
+    items = [f"{quote(numbered[name])} AS {quote(wants[name].name)}" for name in types]
     items += ["_row", "coalesce(_problem, _found) AS _problem", f"_text AS {ORIGINAL}"]
     select = f"SELECT {', '.join(items)} FROM ({select}) JOIN _batch ON _row = _offset"
     return Batch(len(rows), sum(map(len, texts)), [Column(wants[it].name, type) for it, type in types.items()], select)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import base64
 import contextlib
 import dataclasses
+import difflib
 import hashlib
 import os
 import re
@@ -74,7 +75,10 @@ def _list(folder: Folder, format: str) -> tuple[dict[str, Any], list[str]]:
             "that it has copied, or use a source for each subfolder"
         )
     others = [name for name in found if name not in files]
-    return files, [f"it leaves out files that do not end in .{format}, such as {name}" for name in others[:1]]
+    warnings = [f"it leaves out files that do not end in .{format}, such as {name}" for name in others[:1]]
+    if partitioned := next((name for name in files if "=" in name.rpartition("/")[0]), None):
+        warnings.append(f"the values in a path such as {partitioned} do not become columns")
+    return files, warnings
 
 
 class _Source:
@@ -179,6 +183,10 @@ class _Source:
         self._seen.update(map(str.lower, names))
         if len(set(names)) < len(names):
             raise Paused(f"it has two columns named {next(it for it in names if names.count(it) > 1)!r}")
+        lowered = {name.lower(): name for name in names if not option(dict.fromkeys(table.exclude, True), name)}
+        for name in (it for it in table.exclude if it.lower() not in self._seen):  # a typo would publish a secret
+            for close in difflib.get_close_matches(name.lower(), lowered, 1, 0.85):
+                raise Paused(f"exclude names {name}, but the file has only the column {lowered[close]}")
         for name in names:
             if option(dict.fromkeys(table.exclude, True), name):
                 continue

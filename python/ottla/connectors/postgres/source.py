@@ -103,6 +103,8 @@ def _first_problems(
 def _warnings(server: Server, new: list[Table]) -> Iterator[str]:
     yield from server.warnings()
     for table in new:
+        if table.has_heirs:
+            yield f"the rows of the tables that inherit from {table.name} are left out; list those tables, too"
         generated = {it["name"] for it in table.attributes if it["generated"]}.difference(table.given.exclude)
         if generated:
             yield f"the generated columns of {table.name} are left out: {', '.join(sorted(generated))}"

@@ -26,6 +26,7 @@ FROM pg_type AS t WHERE oid = {}"""
 _TABLES = """
 SELECT place, c.oid::int8, c.relkind AS kind, c.reltuples::int8 AS estimate, c.oid::regclass::text AS sql,
   pg_has_role(c.relowner, 'USAGE') AS is_owned, row_security_active(c.oid) AS has_policy, parts, attributes,
+  c.relkind <> 'p' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid) AS has_heirs,
   CASE WHEN NOT EXISTS (SELECT FROM pg_attribute AS a WHERE attrelid = c.oid AND a.xmin = c.xmin)
     THEN c.xmin::text::int8 END AS writer,
   NOT k.indimmediate AS is_deferrable, (k.indkey::int2[])[:k.indnkeyatts - 1] AS key,
@@ -83,6 +84,7 @@ class Table:
     estimate: int  # of its rows
     is_owned: bool
     has_policy: bool
+    has_heirs: bool  # other tables inherit from it
     writer: int | None  # the transaction that last changed its row in pg_class, unless that also changed a column
     is_deferrable: bool | None
     key: list[int] | None  # the numbers of the attributes

@@ -57,6 +57,8 @@ _UNIQUE_KEYS = """
 
 _FOREIGN_KEYS = """
     SELECT conname, conrelid::regclass::text FROM pg_constraint WHERE contype = 'f' AND %s IN (conrelid, confrelid)"""
+_PUBLISHED = """
+    SELECT 1 FROM pg_publication_tables WHERE starts_with(pubname, 'ottla_') AND (schemaname, tablename) = (%s, %s)"""
 _LOCK = "SELECT pg_advisory_xact_lock(hashtextextended(name, 0)) FROM unnest(%s::text[]) AS name"
 _END_HOLDERS = """
     SELECT pg_terminate_backend(pid) FROM pg_locks, unnest(%s::text[]) AS name
@@ -122,6 +124,11 @@ class _Table:
         self._columns: Sequence[Column] = ()  # that the table is known to hold
         if self._name == _OFFSETS:
             raise Paused(f"table {_OFFSETS} holds the offsets of sinks; choose another one")
+        if not destination.connector.options.table and db.execute(_PUBLISHED, [schema, self._name]).fetchone():
+            raise Paused(
+                f"a source reads table {self._table}, so this sink could overwrite it with its own older rows; choose "
+                "another target with the option table"
+            )
 
     def _oid(self, table: str) -> int | None:
         [(oid,)] = self._db.execute("SELECT to_regclass(%s)::oid", [table])

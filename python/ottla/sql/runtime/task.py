@@ -53,6 +53,7 @@ _REASON_SIZE_MAX = 2000  # characters
 _WRITTEN_MAX = 32  # earlier watermarks in a status, with which a later reader works off the result
 _WRITTEN_OFFSETS_MAX = 2000  # in all of them
 
+PAUSED = "%s is paused: %s"  # a log line
 STATES = ("paused", "stopped", "recovering", "starting", "running")  # the worst first
 
 TOO_LARGE = ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE
@@ -229,12 +230,12 @@ class Task:
                 self._set(state="stopped", reason=None)
             elif self._is_permanent(error):
                 reason = self._reason(error)[:_REASON_SIZE_MAX]
-                _log.error("%s is paused: %s", self._name, reason, exc_info=not isinstance(error, (Paused, Error)))
+                _log.error(PAUSED, self._name, reason, exc_info=not isinstance(error, (Paused, Error)))
                 self._set(state="paused", reason=reason, failures=self.status.failures + 1)
             else:
                 self.retry_at = monotonic() + self._backoff
                 self._backoff = min(2 * self._backoff, _BACKOFF_SECONDS[1])
-                _log.log(logging.INFO if self.is_fenced else logging.WARNING, "%s must recover: %s", self._name, error)
+                _log.log(logging.INFO if self.is_fenced else logging.WARNING, "%s will retry: %s", self._name, error)
                 self._set(state="recovering", reason=str(error)[:_REASON_SIZE_MAX], failures=self.status.failures + 1)
 
     def _run(self) -> None:
