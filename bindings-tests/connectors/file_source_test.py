@@ -13,6 +13,8 @@ from harness import s3
 from ottla.connectors import output
 from ottla.connectors.endpoint import Unavailable
 from ottla.connectors.files import reading, source
+from ottla.sql import database
+from pyarrow.fs import LocalFileSystem
 
 pytestmark = [pytest.mark.thorough, pytest.mark.filterwarnings("ignore:.*dead_letters")]
 
@@ -177,6 +179,22 @@ def test_options_exclude_rename_and_convert_columns(kafka, folder, format):
     assert (columns(kafka), rows(kafka)) == ({"price": "DECIMAL(4,2)"}, [(1.5,)])
     assert "the column pasword, which no file has had" in files.status().warning
     assert [value for value, _ in dead_letters(kafka)] == [None]  # it would have the excluded column
+
+
+def test_a_parquet_file_that_repeats_a_large_value_is_read_in_small_batches(folder):
+    put(folder, "a.parquet", {"note": ["x" * 2000] * 20_000})
+    wanted = lambda names: {"note": reading.Want("note", None, False)}  # noqa: E731
+    with database.connect() as db:
+        found = list(reading.batches(db, LocalFileSystem(), str(folder / "a.parquet"), "parquet", 0, wanted))
+    assert sum(it.rows for it in found) == 20_000 and max(it.size for it in found) < 2 * reading.SIZE_MAX
+
+
+def test_the_limit_of_columns_holds_across_files(kafka, folder, monkeypatch):
+    monkeypatch.setattr(source, "_COLUMNS_MAX", 2)
+    for name in "abc":
+        put(folder, f"{name}.jsonl", f'{{"{name}": 1}}')
+    with pytest.raises(ottla.Error, match=r"c\.jsonl cannot be read: .* more than 2 columns"):
+        copy(kafka, "jsonl", folder)
 
 
 def test_what_cannot_work_is_refused(kafka, folder, monkeypatch):

@@ -75,13 +75,17 @@ BAD = [
     ("int[]", "[0:0]={1}"),
     ("numeric", "1.005"),  # for DECIMAL(5, 2)
     ("timestamp", "2024-02-03 04:05:06"),  # for DATE
+    ("text", "007"),  # for INTEGER. As a key, it would replace the row 7
+    ("int8", "9007199254740993"),  # for DOUBLE
+    ("numeric", "0.123456789"),  # for FLOAT
 ]
 
 
 def test_a_value_that_would_change_is_a_dead_letter_if_the_user_allows_that(kafka, db):
     db(f"CREATE TABLE orders (id int PRIMARY KEY, {', '.join(f'c{at} {it[0]}' for at, it in enumerate(BAD))})")
-    db("ALTER TABLE orders REPLICA IDENTITY FULL; INSERT INTO orders (id, c8) VALUES (-1, '1.500')")
-    source = started(kafka, db, on_error="dead_letter", types="c8 DECIMAL(5, 2), c9 DATE")
+    db("ALTER TABLE orders REPLICA IDENTITY FULL; INSERT INTO orders (id, c8, c11, c12) VALUES (-1, 1.500, 1e18, 0.10)")
+    types = "c8 DECIMAL(5, 2), c9 DATE, c10 INTEGER, c11 DOUBLE, c12 FLOAT"
+    source = started(kafka, db, on_error="dead_letter", types=types)
     db("; ".join(f"INSERT INTO orders (id, c{at}) VALUES ({at}, '{text}')" for at, (_, text) in enumerate(BAD)))
     db("DELETE FROM orders WHERE id = 0")
     with pytest.warns(RuntimeWarning, match="dead_letters"):
@@ -152,11 +156,20 @@ SILENT = {
         "ALTER TABLE orders ADD a int; UPDATE orders SET a = id; ALTER TABLE orders RENAME a TO b",
         "id, b",
     ),
+    "added twice": (
+        "ALTER TABLE orders ADD a int; UPDATE orders SET a = id; ALTER TABLE orders DROP a, ADD a int",
+        "id, a",
+    ),
     "dropped and added": ("ALTER TABLE orders DROP n, ADD n int", "id, n"),
     "created again": (f"DROP TABLE orders; {ORDERS}; DELETE FROM orders WHERE id = 2", "id, n"),
     "swapped": (
         f"ALTER TABLE orders RENAME TO old; {ORDERS}; UPDATE old SET n = 0; DELETE FROM orders WHERE id = 2",
         "id, n",
+    ),
+    "without its key for a while": (
+        "ALTER TABLE orders REPLICA IDENTITY FULL, DROP CONSTRAINT orders_pkey; INSERT INTO orders VALUES (1, 0);"
+        "DELETE FROM orders WHERE n = 0; ALTER TABLE orders ADD PRIMARY KEY (id)",
+        "*",
     ),
     "enum": ("ALTER TYPE mood RENAME VALUE 'sad' TO 'glad'", "*"),
     "unpublished": ("ALTER PUBLICATION {0} DROP TABLE orders; DELETE FROM orders WHERE id = 1", "*"),
@@ -172,6 +185,15 @@ def test_ddl_that_changes_rows_and_sends_nothing_causes_a_copy(kafka, db, case):
     assert_equal(source, kafka, db, columns)
     db("DELETE FROM orders WHERE id = 3")
     assert_equal(source, kafka, db, columns)
+
+
+@pytest.mark.parametrize("value_format", ["avro", "json"])
+def test_a_column_whose_name_only_changes_its_case_pauses_it_until_it_keeps_the_old_name(kafka, db, value_format):
+    db(ORDERS)
+    source = started(kafka, db, value_format=value_format)
+    db('ALTER TABLE orders RENAME n TO "N"; INSERT INTO orders VALUES (4, 4)')
+    assert "column N of orders differs from the former column n only in case" in pause_reason(source)
+    assert_equal(started(kafka, db, value_format=value_format, rename='"N" AS n'), kafka, db)
 
 
 def test_harmless_ddl_causes_no_copy(kafka, db):

@@ -1,17 +1,23 @@
 """A source of PostgreSQL: its copy, its changes, its position, and what it does to the database."""
 
 import itertools
+import json
 import signal
 import subprocess
+import threading
 import time
 
 import ottla
 import pytest
 from harness.postgres import PASSWORD, Postgres
 from harness.waiting import eventually
+from ottla._common.sync import run_blocking
 from ottla.connectors.endpoint import Unavailable
 from ottla.connectors.postgres import changes as changes_module
 from ottla.connectors.postgres import copying, pgoutput
+from ottla.connectors.postgres import source as source_module
+from ottla.sql.runtime.catalog import Connector
+from processes import Processes
 from sourcing import (
     ORDERS,
     QUIET,
@@ -200,6 +206,23 @@ def test_a_table_that_is_rewritten_during_its_copy_does_not_look_empty(kafka, db
     assert_equal(source, kafka, db)
 
 
+def test_a_copy_starts_again_if_the_order_of_its_keys_changes(kafka, db, monkeypatch):
+    db("CREATE TABLE orders (id text PRIMARY KEY); INSERT INTO orders SELECT unnest('{a,B,c,D}'::text[])")
+    limit_steps(monkeypatch, 2)
+    once_in_copy(monkeypatch, lambda: db('ALTER TABLE orders ALTER id TYPE text COLLATE "und-x-icu"'))
+    assert_equal(started(kafka, db), kafka, db)
+
+
+def test_a_table_with_large_rows_is_not_locked_while_a_step_is_committed(kafka, db, monkeypatch):
+    db("CREATE TABLE orders (id int PRIMARY KEY, note text)")
+    db("INSERT INTO orders SELECT generate_series(1, 900), repeat('x', 1000)")
+    monkeypatch.setattr(copying, "STEP_SIZE_MAX", 300_000)
+    locks, held = [], "SELECT mode FROM pg_locks WHERE relation = 'orders'::regclass AND mode = 'AccessShareLock'"
+    after_commits(monkeypatch, lambda _: locks.extend(db(held)))
+    assert_equal(started(kafka, db), kafka, db)
+    assert not locks
+
+
 def test_the_status_names_the_transaction_that_a_copy_waits_for_and_changes_continue(kafka, db):
     db(f"{ORDERS}; CREATE TABLE items (id int PRIMARY KEY); INSERT INTO items VALUES (1)")
     started(kafka, db)
@@ -291,6 +314,67 @@ def test_it_pauses_for_another_server_and_for_a_slot_that_has_lost_its_wal(kafka
         source.drop()
 
 
+@pytest.mark.thorough
+def test_it_pauses_after_a_failover_and_recopy_removes_what_the_standby_never_got(kafka, db):
+    with Postgres() as primary, Postgres(primary) as standby:
+        old, new = (type(db)(server, "postgres") for server in (primary, standby))
+        old(ORDERS)
+        hosts = f"127.0.0.1:{primary.port},127.0.0.1:{standby.port}"
+        source = kafka.source(f"postgresql://postgres@{hosts}/postgres", "orders")
+        source.wait()
+        eventually(lambda: new("SELECT 1 FROM pg_publication"))
+        standby.psql("SELECT pg_promote()")
+        old("INSERT INTO orders VALUES (4, 0); DELETE FROM orders WHERE id = 1")
+        assert_equal(source, kafka, old)
+        new("UPDATE orders SET n = 0 WHERE id = 2")
+        primary.crash()
+        assert "is missing, as after a failover" in pause_reason(source)
+        source.recopy()
+        assert_equal(source, kafka, new)
+        source.drop()
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("lost", "new"), [("DELETE FROM orders", "SELECT"), ("SELECT", "DELETE FROM orders")])
+def test_it_pauses_for_a_restored_disk_even_when_the_wal_has_passed_its_position(kafka, db, lost, new):
+    with Postgres() as server:
+        db, fill = type(db)(server, "postgres"), "CREATE TABLE {} AS SELECT generate_series(1, 20000)"
+
+        def restart(*command):
+            server.crash()
+            subprocess.run(command, cwd=server.folder, check=True)
+            server.start()
+
+        db(ORDERS)
+        source = started(kafka, db)
+        db("INSERT INTO orders VALUES (4, 0)")
+        source.wait()
+        restart("cp", "-a", "data", "backup")  # the slot goes back, but that is no gap
+        db(f"{lost}; {fill.format('a')}")
+        assert_equal(source, kafka, db)
+        restart("sh", "-c", "rm -r data && mv backup data")
+        assert "the database is behind the topics" in pause_reason(source)
+        db(new)
+        db(f"{fill.format('a')}; {fill.format('b')}")
+        source.resume()
+        assert "the database has other transactions" in pause_reason(source)
+        source.recopy()
+        assert_equal(source, kafka, db)
+        source.drop()
+
+
+def test_recopy_follows_a_copy_of_the_database_on_the_same_server(kafka, db):
+    db(ORDERS)
+    pause(started(kafka, db, name="shop"), db)
+    copy = type(db)(db.server, f"{db.name}_copy")
+    db.server.psql(f"CREATE DATABASE {copy.name} TEMPLATE {db.name}")
+    copy("DELETE FROM orders WHERE id = 1")
+    source = kafka.source(copy.url, "orders", name="shop", replace=True)
+    source.recopy()
+    assert_equal(source, kafka, copy)
+    source.drop()
+
+
 def test_recopy_of_a_running_source_loses_no_change(kafka, db):
     db(ORDERS)
     source = started(kafka, db)
@@ -299,6 +383,17 @@ def test_recopy_of_a_running_source_loses_no_change(kafka, db):
     source.recopy()
     source.wait()
     assert changes(kafka) == [*COPIED, ("update", 1), *COPIED]
+
+
+def test_it_copies_again_if_a_mirror_has_its_position_but_not_all_rows(kafka, db):
+    db(ORDERS)
+    source = started(kafka, db)
+    pause(source, db)
+    origin = run_blocking(kafka._describe_topic("orders"))["topicId"]
+    kafka.delete_topic("orders")
+    kafka.create_topic("orders", settings={"cleanup.policy": "compact", "ottla.origin.id": origin})
+    source.resume()
+    assert_equal(source, kafka, db)
 
 
 def test_a_deleted_topic_pauses_it(kafka, db):
@@ -438,3 +533,38 @@ def test_it_takes_its_slot_from_a_stopped_client_and_drop_leaves_nothing(kafka, 
             zombie.kill()
     source.drop()
     assert db("SELECT slot_name FROM pg_replication_slots UNION SELECT pubname FROM pg_publication") == []
+
+
+def test_a_zombie_creates_no_slot_after_drop(kafka, other, db, monkeypatch):
+    db(ORDERS)
+    follow, ended = source_module.follow, threading.Event()
+
+    def late(run):
+        monkeypatch.setattr(run.link, "check", lambda: None)  # it has not noticed anything yet
+        other.sql(f"DROP CONNECTOR {db.name}")
+        try:
+            follow(run)
+        finally:
+            ended.set()
+
+    monkeypatch.setattr(source_module, "follow", late)
+    kafka.source(db.url, "orders")
+    assert ended.wait(60)
+    assert db("SELECT slot_name FROM pg_replication_slots UNION SELECT pubname FROM pg_publication") == []
+
+
+def test_an_id_in_the_catalog_cannot_carry_sql(cluster, kafka, db, tmp_path):
+    db(ORDERS)
+    stored = json.loads(Connector(db.name, "source", "shop").to_json()) | {"id": "x; DROP TABLE orders"}
+    kafka.topic("_ottla_sql").send(json.dumps(stored).encode(), key=f"connector/{db.name}", partition=0).result()
+    with Processes(cluster.bootstrap_servers, tmp_path) as processes:
+        assert "there is no connector" in processes.run("source", db.url, "orders", "--drop", status=1)
+    assert db("SELECT count(*) FROM orders") == [(3,)]
+
+
+def test_it_runs_no_function_or_operator_of_another_user(kafka, db, monkeypatch):
+    trap = "RETURNS bool LANGUAGE plpgsql AS $$BEGIN RAISE 'hijacked'; END$$"
+    db(f"{ORDERS}; CREATE FUNCTION starts_with(name, text) {trap}; CREATE FUNCTION greater(int, int) {trap}")
+    db("CREATE OPERATOR > (FUNCTION = greater, LEFTARG = int, RIGHTARG = int)")
+    limit_steps(monkeypatch, 2)
+    assert_equal(started(kafka, db), kafka, db)

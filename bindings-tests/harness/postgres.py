@@ -31,9 +31,11 @@ class Postgres:
     """A server on loopback, as a context manager. Its superuser is `postgres`, with `PASSWORD`.
 
     It does not sync by default. Tests crash its processes and not the machine, so the page cache loses nothing.
+    With a `primary`, it is a standby of that server.
     """
 
-    def __init__(self, **settings):
+    def __init__(self, primary=None, **settings):
+        self._primary = primary
         self.port = reserved_port()
         self.settings = SETTINGS | {"port": self.port} | settings
         self.programs = programs()
@@ -48,8 +50,10 @@ class Postgres:
     def __enter__(self):
         (self.folder / "password").write_text(PASSWORD)
         options = ["-Upostgres", "--auth=scram-sha-256", "--pwfile=password", "-EUTF8", "--no-locale", "--no-sync"]
-        initdb = [self.programs / "initdb", "-Ddata", *options]
-        subprocess.run(initdb, cwd=self.folder, check=True, stdout=subprocess.DEVNULL, **self._user)
+        create = [self.programs / "initdb", "-Ddata", *options]
+        if self._primary is not None:
+            create = self._primary.command("pg_basebackup", "-Ddata", "-R", "--checkpoint=fast", "--no-sync", "-d")
+        subprocess.run(create, cwd=self.folder, check=True, stdout=subprocess.DEVNULL, **self._user)
         self.start()
         return self
 

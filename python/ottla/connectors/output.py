@@ -96,6 +96,7 @@ class Output:
     """One topic of a source. Without `owned` it takes a topic that is missing or empty.
 
     remedy     the statement that starts the topic anew, for messages
+    id         the topic's id in this cluster
     relation   the topic's declaration, or None before the first `declare`
     """
 
@@ -110,7 +111,7 @@ class Output:
             )
         if (found := current_id(run.link, topic, owned)) is None:
             raise self._deleted()
-        self._id, self._checked = found, -math.inf
+        self.id, self._checked = found, -math.inf
         self.owned = owned or Owned(
             identity_of(run.link, topic, found), value_format(run.link, run.catalog, run.connector, topic)
         )
@@ -127,7 +128,7 @@ class Output:
 
     def check(self) -> None:
         """Raises Paused if the topic was deleted, even if it exists again."""
-        if current_id(self._link, self.topic) != self._id:
+        if current_id(self._link, self.topic) != self.id:
             raise self._deleted()
         self._checked = monotonic()
 
@@ -139,9 +140,15 @@ class Output:
         """Makes the declaration hold these columns. It never loses a column, and no type gets narrower."""
         types = dict(self.relation.columns if self.relation else ())
         if self.relation is not None and self.relation.key != key:
-            keys = (", ".join(names) for names in (self.relation.key, key))
-            raise Paused("the key of {} has changed from ({}) to ({}); run {}".format(self.topic, *keys, self._remedy))
+            old, new = ", ".join(self.relation.key), ", ".join(key)
+            raise Paused(f"the key of {self.topic} has changed from ({old}) to ({new}); run {self._remedy}")
+        spellings = {name.lower(): name for name in types}
         for name, type in columns:
+            if (known := spellings.get(name.lower(), name)) != name:
+                raise Paused(
+                    f"column {name} of {self.topic} differs from the former column {known} only in case. Keep the old "
+                    f"name with the option rename, or run {self._remedy}"
+                )
             if name not in types or widens(types[name], type):
                 types[name] = type
             elif not widens(type, types[name]):

@@ -70,6 +70,10 @@ class Run:
             self._log.cut(sent.result().offset)
             self._uncut_size = 0
 
+    def claim(self) -> None:
+        """Raises if this run was fenced."""
+        self._log.claim()
+
     def send_dead_letters(self, out: Transaction, records: Any) -> None:
         if not self._has_dead_letter_topic:
             create_dead_letter_topic(self.link, self.connector)

@@ -29,7 +29,7 @@ from ottla.sql.serialization.decoding import Decoder
 from ottla.sql.widening import scale, widens
 
 ROWS_MAX, SIZE_MAX = 20_000, 8 << 20  # of a batch. No line can be larger
-_COLUMNS_MAX = 1000
+_PIECE_ROWS_MAX, _BUFFER_SIZE = 500, 64 << 10  # for Parquet. Each column has a buffer
 _NUMBER = re.compile(r"(?!-0$)-?(?:0|[1-9][0-9]{0,99})(\.[0-9]+)?([eE][-+]?[0-9]{1,3})?")  # so 007 and +7 are texts
 _FIELD = re.compile(r',("(?:[^"]|"")*"|[^,\r\n]*)')
 _BOOLEANS = {"true": True, "false": False}
@@ -66,34 +66,55 @@ def batches(
         return
     with system.open_input_stream(path) as file:  # which detects compression by the name
         lines = _lines(io.TextIOWrapper(file, "utf-8-sig", "surrogateescape", newline="" if format == "csv" else "\n"))
-        rows, chunk, size = islice(_csv(lines) if format == "csv" else _json(lines), start, None), [], 0
-        for row in rows:
-            chunk.append(row)
-            if (size := size + len(row[0])) >= SIZE_MAX or len(chunk) == ROWS_MAX:
-                yield _decoded(db, chunk, format == "csv", wanted)
-                chunk, size = [], 0
-        if chunk:
+        rows = islice(_csv(lines) if format == "csv" else _json(lines), start, None)
+        for chunk in _chunks((row, 1, len(row[0])) for row in rows):
             yield _decoded(db, chunk, format == "csv", wanted)
+
+
+def _chunks(items: Iterator[tuple[Any, int, int]]) -> Iterator[list[Any]]:
+    """Gathers items, each with its rows and its size, until they fill a batch."""
+    chunk, total_rows, total_size = [], 0, 0
+    for item, rows, size in items:
+        chunk.append(item)
+        total_rows, total_size = total_rows + rows, total_size + size
+        if total_rows >= ROWS_MAX or total_size >= SIZE_MAX:
+            yield chunk
+            chunk, total_rows, total_size = [], 0, 0
+    if chunk:
+        yield chunk
 
 
 # --- Parquet
 
 
-def _parquet(db: database.Connection, file: Any, start: int, wanted: Wanted) -> Iterator[Batch]:
-    reader = pyarrow.parquet.ParquetFile(file, coerce_int96_timestamp_unit="us")
-    wants, metadata = wanted(reader.schema_arrow.names), reader.metadata
+def _open(file: Any, **options: str) -> Any:
+    """With its defaults, Arrow would load the whole file."""
+    return pyarrow.parquet.ParquetFile(file, buffer_size=_BUFFER_SIZE, pre_buffer=False, **options)
+
+
+def _pieces(file: Any, names: list[str], start: int) -> Iterator[Any]:
+    """They are small, because the sizes in the file's metadata count a repeated value only once."""
+    reader = _open(file, coerce_int96_timestamp_unit="us")
+    metadata = reader.metadata
     size = sum(metadata.row_group(at).total_byte_size for at in range(metadata.num_row_groups))
-    count = max(1, min(ROWS_MAX, SIZE_MAX * metadata.num_rows // max(1, size)))
-    options = {"batch_size": count, "columns": list(wants), "use_threads": False}
+    count = max(1, min(_PIECE_ROWS_MAX, ROWS_MAX, SIZE_MAX * metadata.num_rows // max(1, size)))
+    options = {"batch_size": count, "columns": names, "use_threads": False}
     has_int96 = any(column.physical_type == "INT96" for column in reader.schema)
-    twins = pyarrow.parquet.ParquetFile(file).iter_batches(**options) if has_int96 else repeat(None)
+    twins = _open(file).iter_batches(**options) if has_int96 else repeat(None)
     for data, twin in zip(reader.iter_batches(**options), twins):
         data, start = data.slice(min(start, len(data))), max(0, start - len(data))
         if not len(data):
             continue
-        for name in wants:
+        for name in names:
             if _loses_nanoseconds(data[name], twin and twin[name][-len(data) :]):
                 raise Paused(f"column {name} has nanoseconds in a duration or an INT96, which would be lost")
+        yield data
+
+
+def _parquet(db: database.Connection, file: Any, start: int, wanted: Wanted) -> Iterator[Batch]:
+    wants = wanted(_open(file).schema_arrow.names)
+    for chunk in _chunks((it, len(it), it.nbytes) for it in _pieces(file, list(wants), start)):
+        data = pyarrow.Table.from_batches(chunk)
         numbered = [data[name] for name in wants] + [pyarrow.array(range(len(data)), "int64")]
         db.register("_batch", pyarrow.table(numbered, [*(f"c{at}" for at in range(len(wants))), "_row"]))
         columns, items, problems, texts = [], ["_row"], ["NULL::VARCHAR"], []
@@ -179,8 +200,6 @@ def _decoded(db: database.Connection, rows: list[_Row], is_csv: bool, wanted: Wa
         for name, value in zip(names, map(_csv_value, values) if is_csv else values):
             if value is not None:
                 fields.setdefault(name, {})[at] = value
-    if len(fields) > _COLUMNS_MAX:
-        raise Paused(f"it has more than {_COLUMNS_MAX} columns")
     wants = wanted(rows[0][1] if is_csv else list(fields))
     types: dict[str, str] = {}
     problems: list[str | None] = [None] * len(rows)

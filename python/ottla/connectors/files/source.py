@@ -26,6 +26,7 @@ from ottla.sql.runtime.feed import Link
 from ottla.sql.runtime.pipeline import Paused
 
 FILES_MAX = 20_000  # the position is one record, with 24 bytes for each file
+_COLUMNS_MAX = 1000
 _NAME_SIZE, _STAMP_SIZE = 16, 8  # characters of a hash
 _LIST_SECONDS = {True: 1, False: 10}  # on a disk and in a bucket
 _STEP_SECONDS = 1  # for which it gathers small files
@@ -180,6 +181,8 @@ class _Source:
         wants: dict[str, reading.Want] = {}
         taken: set[str] = set()
         valid = "[A-Za-z_][A-Za-z0-9_]*" if self._output.owned.value_format == "avro" else r"[^\0\ud800-\udfff]+"
+        if len(declared.keys() | map(str.lower, names)) > _COLUMNS_MAX:
+            raise Paused(f"with it, the stream would have more than {_COLUMNS_MAX} columns")
         self._seen.update(map(str.lower, names))
         if len(set(names)) < len(names):
             raise Paused(f"it has two columns named {next(it for it in names if names.count(it) > 1)!r}")

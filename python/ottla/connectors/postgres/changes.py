@@ -78,7 +78,7 @@ class Changes:
             elif (message := messages.popleft())[0] == pgoutput.KEEPALIVE:
                 if self._transaction is None and (lsn := pgoutput.keepalive(message)) > position.lsn:
                     position.lsn, position.count = lsn, 0
-            elif (kind := message[KIND]) in _OPERATIONS or kind == pgoutput.TRUNCATE:
+            elif (kind := message[KIND]) in pgoutput.CHANGES:
                 self._change(kind, message)
             elif kind == pgoutput.BEGIN:
                 self._begin(message)
@@ -130,6 +130,9 @@ class Changes:
         if self._repeats:
             self._repeats -= 1
             return
+        if not self._position.count:
+            assert self._transaction is not None
+            self._position.last = self._transaction[:2]
         if kind == pgoutput.TRUNCATE:
             return self._truncate(pgoutput.truncated(message))
         oid, old, new = pgoutput.change(message)

@@ -16,6 +16,7 @@ from ottla.sql.database import literal, quote
 from ottla.sql.model import SECOND
 
 _SNAPSHOT_SECONDS_MAX = 300  # a snapshot holds back VACUUM, and the stream with its WAL
+_FIRST_STEP_ROWS = 100  # they show how large the rows are
 _ESCAPES = {b"N": NULL, b"b": b"\b", b"f": b"\f", b"n": b"\n", b"r": b"\r", b"t": b"\t", b"v": b"\v", b"\\": b"\\"}
 _BACKSLASH = b"\0\0"
 
@@ -41,9 +42,11 @@ class Snapshot:
         session.execute("SAVEPOINT unlocked")
         self.lsn, self._time = lsn_number(created[1]), round(time.time() * SECOND)
         self._deadline = monotonic() + _SNAPSHOT_SECONDS_MAX
+        self._limit = 0  # the rows of the next SELECT
 
     def copy(self, topic: Topic, inspector: Inspector, writer: Writer, report: Callable[[str], None]) -> bool:
         """Continues the topic's copy. The stream must be at `lsn`. Returns False if the rest needs a new snapshot."""
+        self._limit = min(_FIRST_STEP_ROWS, STEP_ROWS_MAX)
         while (copy := topic.state.copy) is not None:
             table = topic.table
             waiting = f"waiting for a lock on {table.name}"
@@ -71,29 +74,33 @@ class Snapshot:
         if copy.after is not None:
             columns = ", ".join(f"{quote(it['name'])}::{it['found'].sql}" for it in key)
             conditions.append(f"({columns}) > ({', '.join(map(literal, copy.after))})")
-        path = f"concat_ws(', ', nullif(current_setting('search_path'), ''), {literal(', '.join(table.schemas))})"
-        self._session.execute(f"SELECT set_config('search_path', {path}, true)")
+        self._session.execute(f"SET LOCAL search_path = {', '.join(['pg_catalog', *table.schemas])}")
         columns, order = (", ".join(quote(it["name"]) for it in chosen) for chosen in (table.copied, key))
         where = " AND ".join(f"({condition})" for condition in conditions)
-        return f"SELECT {columns} FROM {table.only} WHERE {where} ORDER BY {order} LIMIT {STEP_ROWS_MAX}"
+        return f"SELECT {columns} FROM {table.only} WHERE {where} ORDER BY {order} LIMIT {self._limit}"
 
     def _steps(self, select: str) -> Iterator[tuple[list[bytes], bool]]:
-        """The lines of each step, and whether the part ends with them. The table is unlocked before the last ones."""
+        """The lines of each step, and whether the part ends with them. The table is unlocked before the last ones.
+
+        The limit aims at half the size of a step, so that a SELECT rarely keeps its lock during a commit.
+        """
         self._session.execute(f"COPY ({select}) TO STDOUT")
         lines: list[bytes] = []
-        count = size = 0
+        count = size = sent = 0
         while True:
             received, has_ended = self._session.receive()
             lines += received
             count, size = count + len(received), size + sum(map(len, received))
             if has_ended:
                 self._session.execute("ROLLBACK TO unlocked")
-                yield lines, count < STEP_ROWS_MAX
+                is_last = count < self._limit
+                self._limit = min(STEP_ROWS_MAX, count * STEP_SIZE_MAX // (2 * size + 1) + 1)
+                yield lines, is_last
                 return
-            if size >= STEP_SIZE_MAX:
+            if size - sent >= STEP_SIZE_MAX:
                 yield lines, False
                 lines.clear()
-                size = 0
+                sent = size
             elif not received:
                 self._session.wait(TICK_SECONDS)
 

@@ -15,9 +15,10 @@ from typing import NamedTuple
 import psycopg
 
 from ottla.connectors.endpoint import Unavailable
-from ottla.connectors.postgres.session import Session, lsn_text
+from ottla.connectors.postgres.session import TICK_SECONDS, Session, lsn_text
 
 BEGIN, COMMIT, RELATION, INSERT, UPDATE, DELETE, TRUNCATE = b"BCRIUDT"
+CHANGES = INSERT, UPDATE, DELETE, TRUNCATE
 KEEPALIVE = ord("k")
 KIND = 25  # the place of one of those letters in a message that is no keepalive
 
@@ -96,7 +97,7 @@ def change(message: bytes) -> tuple[int, list[bytes], list[bytes]]:
 
 
 class Stream:
-    """The transactions that commit at or after an LSN. The slot keeps them until `confirm` is called."""
+    """The transactions that commit at or after an LSN, where 0 stands for the slot's. The slot keeps all later ones."""
 
     def __init__(self, session: Session, slot: str, lsn: int) -> None:
         self._session, self._confirmed = session, lsn
@@ -129,10 +130,28 @@ class Stream:
             raise Unavailable("the database has ended the replication")
         return messages
 
+    def last_commit(self, end: int) -> tuple[int, ...] | None:
+        """Reads on to this LSN. Returns the LSN and the time of the last commit before it that has changes."""
+        found, begun = None, (0, 0)
+        while True:
+            if not (messages := self.receive()):
+                self.wait(TICK_SECONDS)
+            for message in messages:
+                if message[0] == KEEPALIVE:
+                    if keepalive(message) >= end:
+                        return found
+                elif message[KIND] == BEGIN and (begun := begin(message)[:2])[0] >= end:
+                    return found
+                elif message[KIND] in CHANGES:
+                    found = begun
+                    if begun[0] == end - 1:  # the rest of a split transaction may be huge
+                        return found
+
     def wait(self, seconds: float) -> None:
         self._session.wait(seconds)
 
     def confirm(self, lsn: int) -> None:
+        """Lets the slot forget the transactions before this LSN."""
         self._confirmed = lsn
         self.ask()
 

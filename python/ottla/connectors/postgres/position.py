@@ -33,6 +33,7 @@ class TableState:
     owned: Owned
     facts: dict[str, str]  # as in `Table`, when it was last checked
     recopies: int
+    topic_id: str  # in the cluster where it last ran
     copy: Copy | None = None
     sweep: Sweep | None = None
     stale: str | None = None  # why it needs a RECOPY, with recopy = 'manual'
@@ -49,6 +50,7 @@ class Position:
     publication: int  # its oid
     lsn: int
     count: int = 0
+    last: tuple[int, ...] = (0, 0)  # the LSN and the time of the last commit with changes. They identify the history
     tables: dict[str, TableState] = dataclasses.field(default_factory=dict)  # by topic
 
     def to_json(self) -> Any:

@@ -17,7 +17,11 @@ from ottla.connectors.postgres.connection import connect
 
 TICK_SECONDS = 0.1  # the longest wait without a look at the task
 
-_SETTINGS = {"standard_conforming_strings": "on", "row_security": "off"}  # a policy then raises, and hides no rows
+_SETTINGS = {
+    "standard_conforming_strings": "on",
+    "row_security": "off",  # a policy then raises, and hides no rows
+    "search_path": "",  # so no function or operator of another user runs with the source's rights
+}
 _NO_TIMEOUTS = """
 SELECT set_config(name, '0', false) FROM pg_settings WHERE name IN ('statement_timeout', 'lock_timeout',
   'idle_session_timeout', 'idle_in_transaction_session_timeout', 'transaction_timeout')"""
@@ -58,7 +62,9 @@ class Session:
     def execute(self, sql: str, on_wait: Callable[[], None] | None = None) -> list[str]:
         """Returns the texts in the first row of the last statement. After a COPY, call `receive`."""
         self._pg.send_query(sql.encode())
-        self._flush()
+        while self._pg.flush():
+            self.wait(0.001)
+            self._pg.consume_input()
         return self._results(on_wait)
 
     def rows(self, sql: str) -> list[dict[str, Any]]:
@@ -105,8 +111,3 @@ class Session:
     def send(self, message: bytes) -> None:
         self._pg.put_copy_data(message)
         self._pg.flush()
-
-    def _flush(self) -> None:
-        while self._pg.flush():
-            self.wait(0.001)
-            self._pg.consume_input()

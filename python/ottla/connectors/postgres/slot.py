@@ -7,6 +7,7 @@ from typing import Any
 
 from ottla._common.clock import monotonic
 from ottla.connectors.endpoint import Unavailable
+from ottla.connectors.postgres.pgoutput import Stream
 from ottla.connectors.postgres.position import Position
 from ottla.connectors.postgres.session import Session, lsn_number
 from ottla.connectors.postgres.tables import Table
@@ -85,7 +86,7 @@ class Slot:
         """`now` is the end of the WAL, and `size` the part of it that the slot keeps."""
         found = self._session.rows(
             f"""SELECT confirmed_flush_lsn - '0/0' AS confirmed, wal_status = 'lost' AS is_lost, now - '0/0' AS now,
-              now - restart_lsn AS size
+              now - restart_lsn AS size, database = current_database() AS is_here
             FROM pg_current_wal_flush_lsn() AS now, (SELECT * {self._row}) AS slot"""
         )
         return found[0] if found else None
@@ -98,10 +99,10 @@ class Slot:
         )
         return found[0] if found else None
 
-    def gap(self, position: Position, system: str) -> str | None:
+    def gap(self, position: Position, system: str, connect: Callable[[], Session]) -> str | None:
         """Why the changes after the position cannot be read. PostgreSQL would skip some such gaps silently."""
         slot, publication = self.state(), self.publication()
-        if system != position.system:
+        if system != position.system or (slot is not None and not slot["is_here"]):
             return "the database is not the one that it has read so far"
         if slot is None or slot["confirmed"] is None:
             return f"its replication slot {self.name} is missing, as after a failover"
@@ -109,11 +110,24 @@ class Slot:
             return f"the database has removed WAL that the slot {self.name} needs; see max_slot_wal_keep_size"
         if slot["confirmed"] > position.lsn:
             return f"its replication slot {self.name} is ahead of the topics, as after a restore of the cluster"
-        if slot["now"] < position.lsn:
+        end = position.lsn + bool(position.count)
+        if slot["now"] < end:
             return "the database is behind the topics, as after a restore or a failover"
         if publication is None or publication["oid"] != position.publication:
             return f"its publication {self.name} was dropped"
+        expected = position.last if position.last[0] >= slot["confirmed"] else None
+        if slot["confirmed"] < end and self._last_commit(end, connect) != expected:
+            return "the database has other transactions than those that were copied, as after a restore or a failover"
         return None
+
+    def _last_commit(self, end: int, connect: Callable[[], Session]) -> tuple[int, ...] | None:
+        """A restored database uses the same LSNs again, so only its transactions tell it from one that has crashed."""
+        with connect() as session:
+            with Stream(session, self.name, 0).answering() as stream:
+                found = stream.last_commit(end)
+            # This waits until the slot is free.
+            self._session.execute(f"SELECT pg_terminate_backend({session.pid}, {_EXIT_SECONDS * 1000})")
+        return found
 
     def publish(self, tables: Sequence[Table]) -> bool:
         """Makes the publication have all changes of these tables, and no others. Returns whether it had to."""
@@ -122,11 +136,10 @@ class Slot:
         if self._session.version >= 18:  # without it, the updates of a table with REPLICA IDENTITY FULL would fail
             options += ", publish_generated_columns = stored"
         if found is None:
-            self._session.execute(f"CREATE PUBLICATION {self.name} FOR TABLE {names} WITH ({options})")
-        elif not found["has_all"]:
-            self._session.execute(f"ALTER PUBLICATION {self.name} SET ({options}); {self._set(names)}")
-        elif found["count"] != len(tables) or not all(table.entry for table in tables):
-            self._session.execute(self._set(names))
+            self._run_ddl(f"CREATE PUBLICATION {self.name} FOR TABLE {names} WITH ({options})")
+        elif not found["has_all"] or found["count"] != len(tables) or not all(table.entry for table in tables):
+            alter = f"ALTER PUBLICATION {self.name} SET"
+            self._run_ddl(f"{alter} ({options}); " * (not found["has_all"]) + f"{alter} TABLE {names}")
         else:
             return False
         return True
@@ -134,17 +147,18 @@ class Slot:
     def refresh_partitions(self) -> None:
         """The stream of version 14 may not notice an attached or detached partition until any publication changes."""
         if self._session.version == 14:
-            self._session.execute(f"CREATE PUBLICATION {self.name}_refresh; DROP PUBLICATION {self.name}_refresh")
+            self._run_ddl(f"CREATE PUBLICATION {self.name}_refresh; DROP PUBLICATION {self.name}_refresh")
 
-    def _set(self, names: str) -> str:
-        return f"ALTER PUBLICATION {self.name} SET TABLE {names}"
+    def unpublish(self) -> None:
+        self._run_ddl(f"DROP PUBLICATION IF EXISTS {self.name}")
+
+    def _run_ddl(self, sql: str) -> None:
+        """The database's event triggers may rely on the usual search path."""
+        self._session.execute(f"SET LOCAL search_path TO DEFAULT; {sql}")
 
     def create(self, replication: Session, on_wait: Callable[[], None]) -> int:
-        """Creates the slot unless it is there, and returns its LSN. The publication must be older than the slot."""
-        found = self.state()
-        if found is not None and not found["is_lost"] and found["confirmed"] is not None:
-            return int(found["confirmed"])
-        self._session.execute(f"SELECT pg_drop_replication_slot(slot_name) {self._row} AND wal_status = 'lost'")
+        """Creates the slot anew, and returns its LSN. The publication must be older than the slot."""
+        self.drop()
         options = "(SNAPSHOT 'nothing', FAILOVER)" if replication.version >= 17 else "NOEXPORT_SNAPSHOT"
         created = replication.execute(f"CREATE_REPLICATION_SLOT {self.name} LOGICAL pgoutput {options}", on_wait)
         return lsn_number(created[1])

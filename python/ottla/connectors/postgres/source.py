@@ -62,7 +62,7 @@ def drop(connector: Connector, endpoint: Endpoint) -> None:
         slot = Slot(session, slot_of(connector))
         slot.end_others(time.sleep)
         slot.drop()
-        session.execute(f"DROP PUBLICATION IF EXISTS {slot.name}")
+        slot.unpublish()
 
 
 def is_transient(error: Exception) -> bool:
@@ -133,6 +133,7 @@ class _Source:
             for warning in _warnings(self._server, new):
                 _log.warning("connector %s: %s", run.connector.name, warning)
         self._topics = [Topic(run, found[it.topic], states.get(it.topic)) for it in run.connector.tables]
+        run.claim()  # any later owner ends this session, so a zombie cannot change the slot or the publication
         self._slot.end_others(run.sleep)
         replication = stack.enter_context(self._connect(replicates=True))
         position = self._start(replication, position)
@@ -147,13 +148,10 @@ class _Source:
         """Returns a position from which the slot has all changes, and begins the copies that were asked for."""
         system, slot = replication.execute("IDENTIFY_SYSTEM")[0], self._slot
         recopied = [topic for topic in self._topics if topic.state.recopies != topic.table.given.recopies]
-        if position is not None and (gap := slot.gap(position, system)):
+        if position is not None and (gap := slot.gap(position, system, lambda: self._connect(replicates=True))):
             if len(recopied) < len(self._topics):
                 name = quote_if_needed(self._run.connector.name)
                 raise Paused(f"changes may be missing, because {gap}. To copy all tables again, run RECOPY {name}")
-            with self._run.commit(self._run.position):  # a zombie sees a gap too, and must not drop the owner's slot
-                pass
-            slot.drop()
             position = None
         found = self._published({topic.output.topic: topic.table for topic in self._topics})
         for topic in recopied:

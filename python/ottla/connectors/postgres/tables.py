@@ -24,12 +24,15 @@ SELECT CASE WHEN typnamespace = 'pg_catalog'::regnamespace THEN typname ELSE '' 
 FROM pg_type AS t WHERE oid = {}"""
 
 _TABLES = """
-SELECT place, c.oid::int8, c.relkind AS kind, c.reltuples::int8 AS estimate, c.oid::regclass::text AS sql,
+SELECT place, c.oid::int8, c.relkind AS kind, c.reltuples::int8 AS estimate,
+  regexp_replace(c.oid::regclass::text, '^public[.]', '') AS sql,
   pg_has_role(c.relowner, 'USAGE') AS is_owned, row_security_active(c.oid) AS has_policy, parts, attributes,
   c.relkind <> 'p' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid) AS has_heirs,
   CASE WHEN NOT EXISTS (SELECT FROM pg_attribute AS a WHERE attrelid = c.oid AND a.xmin = c.xmin)
     THEN c.xmin::text::int8 END AS writer,
   NOT k.indimmediate AS is_deferrable, (k.indkey::int2[])[:k.indnkeyatts - 1] AS key,
+  (SELECT oid::int8 FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p') AS key_oid,
+  (SELECT count(*) FROM pg_attribute WHERE attrelid = c.oid AND attisdropped) AS dropped_count,
   ARRAY(SELECT DISTINCT opcnamespace::regnamespace::text FROM pg_opclass WHERE oid = ANY (k.indclass)) AS schemas,
   (SELECT p.xmin || ' ' || r.oid FROM pg_publication AS p JOIN pg_publication_rel AS r ON r.prpubid = p.oid
    WHERE p.pubname = {publication} AND r.prrelid = c.oid
@@ -44,7 +47,8 @@ LATERAL (
     UNION ALL SELECT p.oid, p.relkind, link || ' ' || i.xmin
     FROM tree JOIN pg_inherits AS i ON i.inhparent = tree.oid AND kind = 'p' JOIN pg_class AS p ON p.oid = i.inhrelid)
   SELECT json_agg(part ORDER BY part.oid) AS parts, array_agg(part.oid::oid) AS oids FROM (
-    SELECT p.oid::int8, p.oid::regclass::text AS sql, kind <> 'p' AS is_leaf, p.relfilenode || link AS file,
+    SELECT p.oid::int8, regexp_replace(p.oid::regclass::text, '^public[.]', '') AS sql,
+      kind <> 'p' AS is_leaf, p.relfilenode || link AS file,
       p.relpersistence = 'p' AS is_logged, p.reltoastrelid::int8 AS toast, p.relreplident = 'f' AS is_full,
       p.relreplident IN ('d', 'f') OR EXISTS (
         SELECT FROM pg_index WHERE indrelid = p.oid AND indisprimary AND indisreplident) AS has_identity
@@ -59,11 +63,13 @@ LATERAL (
 
 _CHANGES = {  # by the first word of a fact
     "table": "it was created again",
-    "key": "its primary key has changed",
+    "key": "its primary key was created again",
     "column": "its column {} has changed",
+    "dropped": "a column was dropped",
     "label": "a label of an enum was renamed",
     "file": "it was rewritten, or a partition was truncated or detached",
     "publication": "the publication was changed",
+    "cluster": "its topic was mirrored or restored, and may lack the last rows",
 }
 
 
@@ -88,6 +94,8 @@ class Table:
     writer: int | None  # the transaction that last changed its row in pg_class, unless that also changed a column
     is_deferrable: bool | None
     key: list[int] | None  # the numbers of the attributes
+    key_oid: int | None  # of the constraint. While that was missing, two rows may have had the same key
+    dropped_count: int  # of its columns. One may be added, dropped and added again between two checks
     schemas: list[str]  # with the operators that order its key
     entry: str | None  # identifies its entry in the publication
     parts: list[dict[str, Any]]
@@ -123,13 +131,14 @@ class Table:
         """If one of these changes, rows may have changed although the stream has nothing. An empty one may vanish."""
         return {
             "table": str(self.oid),
-            "key": str(self.key),
+            "key": str(self.key_oid),
             **{f"column {it['name']}": "" for it in self.attributes},
             **{
                 f"column {it['name']}": f"{it['number']} {types.kind_of(it['found'].natural)} "
                 + self.given.rename.get(it["name"], "")
                 for it in self.copied
             },
+            "dropped": str(self.dropped_count),
             **{f"label {oid}": label for oid, label in self.labels.items()},
             **{f"file {part['oid']}": part["file"] for part in self.leaves},
             "publication": self.entry or "none",

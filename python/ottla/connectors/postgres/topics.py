@@ -63,7 +63,9 @@ class Topic:
             state = None
         owned = state.owned if state else None
         self.output = output.Output(run, given.topic, "table", owned, f"{self.recopy} DELETE TOPIC")
-        self.state = state or TableState(self.output.owned, {}, recopies=-1)
+        self.state = state or TableState(self.output.owned, {}, recopies=-1, topic_id=self.output.id)
+        if self.state.topic_id != self.output.id:  # a mirror or a backup may have the position without its rows
+            self.state.topic_id, self.state.facts["cluster"] = self.output.id, "former"
 
     @property
     def key(self) -> tuple[str, ...]:

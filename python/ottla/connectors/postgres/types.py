@@ -61,8 +61,15 @@ def read(text: str, natural: str, type: str) -> str:
     elif type == _TIMESTAMPTZ:  # the text is in UTC, and this is much faster than the cast of a text with a zone
         value = f"TRY_CAST({text} AS TIMESTAMP)::TIMESTAMPTZ"
     elif (is_integer(type) or type.startswith("DECIMAL")) and not widens(natural, type):  # a cast would round
-        pattern = rf"-?\d+(\.\d{{0,{scale(type)}}}0*)?"
+        pattern = rf"-?(0|[1-9]\d*)(\.\d{{0,{scale(type)}}}0*)?"
+    elif type in ("FLOAT", "DOUBLE") and not widens(natural, type):
+        return f"CASE WHEN {_digits(text)} = {_digits(f'{value}::VARCHAR')} THEN {value} END"
     return value if pattern is None else f"CASE WHEN regexp_full_match({text}, {literal(pattern)}) THEN {value} END"
+
+
+def _digits(number: str) -> str:
+    """The SQL for the significant digits in the text of a number."""
+    return f"trim(regexp_replace({number}, '[eE].*|[^0-9]', '', 'g'), '0')"
 
 
 def _read_array(text: str, natural: str, type: str) -> str:

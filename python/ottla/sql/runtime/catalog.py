@@ -8,6 +8,7 @@ import functools
 import json
 import logging
 import random
+import re
 import secrets
 import threading
 import time
@@ -128,6 +129,10 @@ class Connector(_Stored):
     paused: bool = False
     revision: int = 0
     id: str = dataclasses.field(default_factory=lambda: secrets.token_hex(4))
+
+    def __post_init__(self) -> None:
+        if not re.fullmatch("[0-9a-z]{1,32}", self.id):  # it becomes a part of names in databases and folders
+            raise ValueError(f"its id is {self.id!r:.80}")
 
     def without_recopies(self) -> Connector:
         tables = tuple(dataclasses.replace(table, recopies=0) for table in self.tables)
