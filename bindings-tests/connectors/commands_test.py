@@ -117,20 +117,3 @@ def test_a_sink_refuses_the_target_of_another_topic(kafka, db, tmp_path, system)
     kafka.sink("orders", url, **options).wait()
     with pytest.raises(ottla.SqlError, match="has the rows of topic orders"):
         kafka.sink("customers", url, **options)
-
-
-@pytest.mark.parametrize(("name", "text"), [("a.csv", "id,ID\n1,100\n"), ("a.jsonl", '{"id": 1, "ID": 100}\n')])
-def test_columns_of_a_file_that_differ_in_case_keep_their_own_values(kafka, tmp_path, name, text):
-    (tmp_path / name).write_text(text)
-    kafka.source(f"{name[2:]}+{tmp_path}", "t", rename='"ID" AS other').wait()
-    assert list(kafka.sql("SELECT id, other FROM t")) == [(1, 100)]
-
-
-def test_a_file_source_stops_at_a_mistyped_exclude_and_warns_of_values_in_paths(kafka, tmp_path):
-    (tmp_path / "year=2023").mkdir()
-    (tmp_path / "year=2023/a.csv").write_text("id,password\n1,secret\n")
-    with pytest.warns(RuntimeWarning, match="year=2023/a.csv do not become columns"):
-        source = kafka.source(f"csv+{tmp_path}", "t", exclude="pasword")
-    with pytest.raises(ottla.Error, match="exclude names pasword, but the file has only the column password"):
-        source.wait()
-    assert list(kafka.topic("t").read()) == []

@@ -222,3 +222,37 @@ def test_it_reads_what_a_sink_has_written_to_a_bucket(kafka, tmp_path, monkeypat
         assert rows(kafka) == [(1,), (2,)]
         files.drop()
         sink.drop()
+
+
+@pytest.mark.parametrize(("name", "text"), [("a.csv", "id,ID\n1,100\n"), ("a.jsonl", '{"id": 1, "ID": 100}\n')])
+def test_columns_of_a_file_that_differ_in_case_keep_their_own_values(kafka, tmp_path, name, text):
+    (tmp_path / name).write_text(text)
+    kafka.source(f"{name[2:]}+{tmp_path}", "t", rename='"ID" AS other').wait()
+    assert list(kafka.sql("SELECT id, other FROM t")) == [(1, 100)]
+
+
+def test_a_file_source_stops_at_a_mistyped_exclude_and_warns_of_values_in_paths(kafka, tmp_path):
+    (tmp_path / "year=2023").mkdir()
+    (tmp_path / "year=2023/a.csv").write_text("id,password\n1,secret\n")
+    with pytest.warns(RuntimeWarning, match="year=2023/a.csv do not become columns"):
+        source = kafka.source(f"csv+{tmp_path}", "t", exclude="pasword")
+    with pytest.raises(ottla.Error, match="exclude names pasword, but the file has only the column password"):
+        source.wait()
+    assert list(kafka.topic("t").read()) == []
+
+
+def test_files_that_return_to_an_empty_folder_are_copied_again_only_if_they_differ(kafka, tmp_path):
+    (folder := tmp_path / "mount").mkdir()
+    for id, name in enumerate(["a.csv", "b.csv"]):
+        (folder / name).write_text(f"id\n{id}\n")
+    source = kafka.source(f"csv+{folder}", "t")
+    source.wait()
+    source.pause()
+    folder.rename(tmp_path / "away")
+    folder.mkdir()
+    source.resume()
+    source.wait()
+    (tmp_path / "away/b.csv").write_text("id\n20\n")
+    (tmp_path / "away").rename(folder)
+    source.wait()
+    assert kafka.sql("FROM t")["id"] == [0, 1, 20]

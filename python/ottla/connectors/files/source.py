@@ -41,6 +41,7 @@ class _Position:
     done: str  # for each finished file that still exists: the hash of its name, and that of its size and time
     file: str  # the same for the present file, or nothing
     row: int  # the rows of that file that are written
+    is_empty: bool = False  # the folder had no file at the last look
 
 
 def check(link: Link, catalog: Catalog, connector: Connector, endpoint: Endpoint) -> list[str]:
@@ -96,6 +97,7 @@ class _Source:
         position = position or _Position(self._output.owned, "", "", 0)
         self._done = dict(re.findall(f"(.{{{_NAME_SIZE}}})(.{{{_STAMP_SIZE}}})", position.done))
         self._file, self._row = position.file, position.row
+        self._is_empty = position.is_empty
         self._columns: tuple[Column, ...] = ()  # of the table _rows, which has the rows of the next step
         self._count = self._size = 0
         self._seen: set[str] = set()  # the names of columns, in lower case
@@ -138,6 +140,13 @@ class _Source:
         """The files to copy, beginning with the unfinished one. It forgets those that are gone."""
         names = {_hash(name, _NAME_SIZE): name for name in files}
         present = self._file[:_NAME_SIZE]
+        if self._is_empty and files:  # a disk that was not mounted comes back with the same files
+            self._done = {
+                key: it for key, it in self._done.items() if key in names and it == self._stamp(files[names[key]])
+            }
+        self._is_empty = not files
+        if self._is_empty and not present:
+            return []
         for key, stamp in (self._done | {present: self._file[_NAME_SIZE:]}).items():
             if key in names and stamp != self._stamp(files[names[key]]):
                 raise self._changed(names[key])
@@ -223,7 +232,7 @@ class _Source:
     def _commit(self) -> None:
         self._run.link.check()
         done = "".join(map("".join, self._done.items()))
-        position = dataclasses.asdict(_Position(self._output.owned, done, self._file, self._row))
+        position = dataclasses.asdict(_Position(self._output.owned, done, self._file, self._row, self._is_empty))
         if position != self._run.position:
             headers = output.headers("ottla", file="_key", row="_row::VARCHAR")
             items = f"* EXCLUDE (_key), false AS _deleted, now() AS _timestamp, {headers} AS {output.HEADERS}"
