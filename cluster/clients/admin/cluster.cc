@@ -416,6 +416,7 @@ Future<std::vector<LogDirectory>> describe_log_directories(Admin admin, int32_t 
             {std::string(found.what.view()), std::string(found.user.view()), found.percent, found.failover_percent});
       }
       for (const auto& found : response.ottla_foreign_nodes) directory.foreign_nodes.emplace_back(found.view());
+      for (const int32_t follower : response.ottla_awaited_followers) directory.awaited_followers.push_back(follower);
       for (const auto& folder : result.ottla_strays) directory.strays.emplace_back(folder.view());
       for (const auto& found : result.ottla_damage) {
         directory.damage.push_back({node, std::string(found.partition.view()), std::string(found.state.view()),

@@ -109,6 +109,7 @@ struct LogDirectory {
   int64_t clock_skew_ms = 0;
   std::vector<MemoryShortage> shortages{};
   std::vector<std::string> foreign_nodes{};
+  std::vector<int32_t> awaited_followers{};  // which are behind, but still in an ISR
 
   [[nodiscard]] Fields fields() const;
 };

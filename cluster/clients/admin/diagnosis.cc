@@ -477,6 +477,18 @@ void find_sick_nodes(const ClusterDescription& cluster, std::vector<Diagnosis>& 
   }
 }
 
+// Any other problem would explain the wait better.
+void find_awaited_followers(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
+  for (const LogDirectory& directory : cluster.directories) {
+    if (!found.empty() || directory.awaited_followers.empty()) continue;
+    const Nodes followers(directory.awaited_followers.begin(), directory.awaited_followers.end());
+    found.push_back(
+        {"Writes to " + nodes_text({directory.node}) + " have been waiting for " + nodes_text(followers) +
+             " for several seconds.",
+         "Check the network between them, in both directions. A follower that stays behind leaves the ISR."});
+  }
+}
+
 void find_restored(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
   for (const LogDirectory& directory : cluster.directories) {
     if (!directory.is_restored) continue;
@@ -660,6 +672,7 @@ std::vector<Diagnosis> diagnose(const ClusterDescription& cluster) {
     diagnose_changed_node_ids(cluster, found);
     std::ranges::move(diagnose(*cluster.quorum), std::back_inserter(found));
   }
+  find_awaited_followers(cluster, found);
   const size_t first_advice = found.size();
   find_restored(cluster, found);
   find_cordoned(cluster, found);

@@ -21,6 +21,7 @@
 #include "core/foundation/model/topic_name.h"
 #include "core/protocol/wire/messages/35_describe_log_dirs.h"
 #include "core/replication/controller/replica_placer.h"
+#include "core/replication/replica/follower_lag.h"
 
 namespace ottla::api::describe_log_dirs {
 namespace {
@@ -104,11 +105,23 @@ class DirectoryListing {
       std::vector<wire::String> foreign;
       for (const std::string& node : services_->foreign_nodes->list()) foreign.push_back(context_->arena().copy(node));
       response.ottla_foreign_nodes = move_to_arena(foreign);
+      response.ottla_awaited_followers = find_awaited_followers();
     }
     context_->respond(response);
   }
 
  private:
+  // A link that may be congested gets more time than ottla.replica.stall.timeout.ms, and commits wait meanwhile.
+  std::span<int32_t> find_awaited_followers() {
+    constexpr Duration kRemovalTime = Duration::from_s(1);
+    const Duration usual = IsrTimeouts::of(*services_->settings).stall + kRemovalTime;
+    std::vector<int32_t> awaited;
+    for (const auto& [id, follower] : services_->replicas->replication_stats().followers) {
+      if (follower.lag_time > usual && follower.catch_up_size == 0) awaited.push_back(id.value());
+    }
+    return move_to_arena(awaited);
+  }
+
   template <class T>
   std::span<T> move_to_arena(std::vector<T>& values) {
     const std::span<T> kept = context_->arena().copy_array(values);

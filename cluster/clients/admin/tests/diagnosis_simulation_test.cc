@@ -64,7 +64,8 @@ class GrayRun {
       const size_t kinds = is_single ? std::size(kGrayFaultNames) : static_cast<size_t>(GrayFault::older_copy);
       for (int64_t count = is_single ? 1 : prng_.between(2, 3); count > 0; --count) {
         run_for(Duration::from_ms(prng_.between(0, 3'000)));
-        inject(static_cast<GrayFault>(prng_.below(kinds)), prng_.below(node_count()), is_single);
+        const auto fault = static_cast<GrayFault>(prng_.below(kinds));  // compilers differ in the order of arguments
+        inject(fault, prng_.below(node_count()), is_single);
       }
       run_for(kFaultDuration);
       heal();

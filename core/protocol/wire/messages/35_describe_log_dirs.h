@@ -134,7 +134,8 @@ struct DescribeLogDirsResponse {
   int64_t ottla_clock_skew_ms = 0;      // by how much its clock is ahead; 0 unless that counts as wrong
   bool ottla_has_clock_jumped = false;  // the skew is that of a jump, and no majority has compared the clock
   Array<Shortage> ottla_shortages;
-  Array<String> ottla_foreign_nodes;  // of other clusters, which it refuses; each as "node 1 at host:port"
+  Array<String> ottla_foreign_nodes;       // of other clusters, which it refuses; each as "node 1 at host:port"
+  Array<int32_t> ottla_awaited_followers;  // in an ISR, although they have been behind for longer than a stall may last
 
   static constexpr auto fields() {
     using M = DescribeLogDirsResponse;
@@ -146,7 +147,8 @@ struct DescribeLogDirsResponse {
                         field<&M::ottla_clock_skew_ms>(since(2)).tagged(kFirstOttlaTag + 2),
                         field<&M::ottla_has_clock_jumped>(since(2)).tagged(kFirstOttlaTag + 3),
                         field<&M::ottla_shortages>(since(2)).tagged(kFirstOttlaTag + 4),
-                        field<&M::ottla_foreign_nodes>(since(2)).tagged(kFirstOttlaTag + 5));
+                        field<&M::ottla_foreign_nodes>(since(2)).tagged(kFirstOttlaTag + 5),
+                        field<&M::ottla_awaited_followers>(since(2)).tagged(kFirstOttlaTag + 6));
   }
 };
 
