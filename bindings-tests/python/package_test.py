@@ -220,7 +220,9 @@ def test_mypy_finds_wrong_use(mypy):
 
 @pytest.mark.slow
 def test_mypy_accepts_the_package_itself(mypy):
-    run(sys.executable, "-m", "mypy", "--strict", "-p", "ottla", "--cache-dir", ROOT / "build" / ".mypy_cache", cwd="/")
+    """The tests of the connectors check the modules that need psycopg."""
+    options = "--exclude", "connectors/postgres/", "--cache-dir", ROOT / "build" / ".mypy_cache"
+    run(sys.executable, "-m", "mypy", "--strict", "-p", "ottla", *options, cwd="/")
 
 
 def test_the_stub_matches_the_extension():
