@@ -279,4 +279,4 @@ def test_a_column_that_is_excluded_later_leaves_the_rows(kafka, db):
     started(kafka, db)
     started(kafka, db, exclude="n")
     assert rows(kafka, "SELECT count(n) FROM orders") == [(0,)]
-    assert_equal(started(kafka, db), kafka, db)
+    assert_equal(started(kafka, db, replace=True), kafka, db)

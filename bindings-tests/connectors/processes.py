@@ -22,7 +22,8 @@ class Processes:
     def start(self, *words):
         """The process has a `log`, the path of its output."""
         log = self.folder / f"{words[0]}-{len(self.started)}.log"
-        command = [sys.executable, "-m", "ottla", *map(str, words), "-b", self.servers]
+        # A shell makes its background jobs ignore SIGINT, and their children would inherit that.
+        command = ["env", "--default-signal=INT", sys.executable, "-m", "ottla", *map(str, words), "-b", self.servers]
         with log.open("w") as out:
             process = subprocess.Popen(command, stdout=out, stderr=out, env=os.environ | {"TMPDIR": str(self.folder)})
         process.log = log
