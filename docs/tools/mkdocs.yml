@@ -222,6 +222,7 @@ nav:
       - internals/registry/report.md
       - internals/mirror/report.md
       - internals/sql-benchmark/report.md
+      - internals/connectors-benchmark/report.md
       - internals/queues-benchmark/report.md
       - internals/decisions.md
       - internals/code-map.md

@@ -28,3 +28,9 @@ def test_the_targets_of_connectors_get_their_figures(tmp_path, only):
     results = json.loads((tmp_path / "results.json").read_text())
     measured = [target for target in connectors_report.TARGETS if re.search(only, " ".join(target.series))]
     assert len(measured) >= 2 and all(target.judge(results)[0] for target in measured)
+
+
+def test_the_committed_report_of_connectors_is_that_of_its_figures():
+    folder = peers.ROOT / "docs/internals/connectors-benchmark"
+    rendered = connectors_report.REPORT.render(json.loads((folder / "results.json").read_text()), folder)
+    assert (folder / "report.md").read_text(encoding="utf-8") == rendered
