@@ -33,7 +33,7 @@ from ottla.sql.serialization.discovery import discover, latest_schema
 from ottla.sql.widening import widens
 
 _STEP_SIZE_MAX = 64 << 20  # bytes of keys, values and headers
-_STEP_RECORDS_MAX = 250_000  # a step takes about 1 kB of memory for each
+_STEP_RECORDS_MAX = 250_000  # small records take far more memory in DuckDB than their bytes
 _POLL_RECORDS_MAX = 100_000
 _TICK_SECONDS = 0.05  # the longest delay before it notices a `wait`
 _GATHER_SECONDS = 0.5  # between polls while a step is open, because each batch costs a statement

@@ -683,16 +683,14 @@ class Session:
 
     # --- Connectors
 
-    def connector(
-        self, kind: str, name: str | None, given: Mapping[str, Any], *, replace: bool, run: bool = True
-    ) -> handle.Connector:
+    def connector(self, kind: str, name: str | None, given: Mapping[str, Any], *, replace: bool) -> handle.Connector:
         """Creates a connector, or continues the one of this name. See `Connection.source` and `Connection.sink`."""
         if self.is_read_only:
             raise SqlError("this connection may only read topics, so it cannot create a connector")
         self.context.flush()
         self.catalog.refresh()
         if_exists = "replace" if replace else "continue"
-        created = statements.create(self.context, kind, name, given, _Names(self, {}), if_exists=if_exists, run=run)
+        created = statements.create(self.context, kind, name, given, _Names(self, {}), if_exists=if_exists, run=True)
         return handle.Connector(self.context, created)
 
     def named_connector(self, name: str) -> handle.Connector:

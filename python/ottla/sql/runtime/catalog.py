@@ -228,12 +228,15 @@ class Catalog:
 
     def writers(self, relation: Relation) -> list[Definition]:
         """The queries that write its topic."""
-        return [it for it in self.definitions() if it.is_query and it.relation.topic == relation.topic]
+        return self._queries_writing(relation.topic)
+
+    def _queries_writing(self, topic: str) -> list[Definition]:
+        return [it for it in self.definitions() if it.is_query and it.relation.topic == topic]
 
     def writers_of_topic(self, topic: str) -> list[Job]:
         """The queries and the sources that write it."""
-        queries = [it for it in self.definitions() if it.is_query and it.relation.topic == topic]
-        return [*queries, *(it for it in self.connectors() if it.tables and topic in it.topics.values())]
+        sources = [it for it in self.connectors() if it.tables and topic in it.topics.values()]
+        return [*self._queries_writing(topic), *sources]
 
     def watermark(self, source: Relation, read: Mapping[int, int]) -> int | None:
         """Returns the watermark of the queries that write a stream, for a reader at these offsets, or None."""
