@@ -312,7 +312,7 @@ def test_a_program_follows_only_the_types_of_its_own_statement(kafka, other):
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("on_error", ["dead_letter", "stop"])
-def test_a_sum_over_an_undeclared_topic_that_began_with_7_takes_a_later_fraction(kafka, on_error):
+def test_a_sum_over_an_undeclared_topic_that_began_with_7_takes_a_later_fraction(kafka, on_error, caplog):
     text = f"CREATE OR REPLACE TABLE total WITH (on_error = '{on_error}') AS SELECT sum(n) AS n, max(o.x) AS x FROM t"
     source = kafka.topic("t", value="json")
     source.send({"n": 7, "o": {"x": 2**60 + 1}})
@@ -321,6 +321,7 @@ def test_a_sum_over_an_undeclared_topic_that_began_with_7_takes_a_later_fraction
     assert rows(twice) == [(14,)]
     source.send_many([{"n": 7.5, "o": {"x": 0.5}}, *[{"n": 0}] * 600])
     assert rows(twice) == [(29,)] and rows(total) == [(14.5, 2**60 + 1)], "a DOUBLE would round x"
+    assert "query total now reads t.n as DOUBLE" in caplog.text and "t.o as" not in caplog.text
     assert kafka.sql(text)._definition.revision == 1
 
 
