@@ -29,8 +29,8 @@ with another message, or passes without having a race.
 | --- | --- | ---: | ---: | ---: |
 {sets}
 These are not all of Kafka's tests. The sets leave out Connect, the tests of Kafka's internals, and the classes for a
-missing feature: Kerberos, delegation tokens, tiered storage, plugins, and the telemetry of Streams. The table counts a
-test with a race as failed.
+missing feature: Kerberos, delegation tokens, tiered storage, plugins, and the telemetry of Streams. A test with a race
+counts as failed here, so a run may pass a few more.
 
 ## Tests that fail
 
@@ -64,7 +64,7 @@ def failure_count(classes):
 def figure():
     """A test with a race counts as failed."""
     total = sum(COUNTS.values())
-    return f"{total - failure_count(COUNTS):,} of the {total:,} integration tests in Apache Kafka {VERSION} pass"
+    return f"At least {total - failure_count(COUNTS):,} of {total:,} integration tests from Apache Kafka {VERSION} pass"
 
 
 def set_row(group):
