@@ -357,6 +357,8 @@ REFUSED = {  # ^ marks the place
     "SHOW ^FUNCTIONS": "TOPICS, STREAMS, TABLES, QUERIES or CONNECTORS",
     "DROP STREAM ^my-topic": "needs quotes",
     "DROP STREAM^": "expected a name",
+    "DROP STREAM a ^b": "expected the end of the statement, but found b",
+    "CREATE STREAM s WITH (kafka_topic = 't' ^partitions = 1)": "expected a comma or the end of the list, but found",
     "SET ^'ksql.functions.collect_list.limit' = '9'": "WITH",
     "EXPLAIN ^CREATE STREAM s (a INT)": "a statement with a SELECT",
     "CREATE OR REPLACE STREAM ^IF NOT EXISTS s": "contradict",

@@ -37,7 +37,7 @@ def _list(read: Callable[[Reader], Any], example: str) -> Callable[[str], dict[_
         try:
             for path, rest in _paths(text):
                 found[path] = read(rest)
-                rest.end()
+                rest.end_item()
         except SqlError as error:
             raise ValueError(f"a list such as '{example}', but {error.reason}") from None
         return found

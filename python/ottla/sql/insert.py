@@ -119,7 +119,7 @@ def values(db: database.Connection, select: Select) -> list[str]:
     for number, item in enumerate(reader.items()):
         try:
             cells = item.group().rest
-            item.end()
+            item.end_item()
         except SqlError as error:
             raise SqlError(error.reason, *select.place(error.position)) from None
         row = tokens.render(cells) if cells else ""

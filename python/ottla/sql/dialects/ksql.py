@@ -307,7 +307,7 @@ def _call(reader: Reader, name: Token, group: Token) -> Tokens:
         count = rest.integer() if rest.next.kind == "number" else None
         has_flag = count is None or rest.take(",")
         skips = " FILTER (({0}) IS NOT NULL)" if not has_flag or rest.expect("TRUE", "FALSE") == "TRUE" else ""
-        rest.end()
+        rest.end(")")
         single, part = ("first", f"1:{count}") if word == "EARLIEST_BY_OFFSET" else ("last", f"-{count}:-1")
         if count == 0:
             raise reader.error(f"{name.text} must return at least one value", arguments[1][0])
@@ -448,7 +448,7 @@ class _Blocks:
         if spans is not reader:
             spans.expect(",")
             after = _span(spans)
-            spans.end()
+            spans.end(")")
         kind = tokens[join - 1 - (tokens[join - 1].word == "OUTER")].word
         if reader.take("GRACE PERIOD"):
             _span(reader)
@@ -560,5 +560,5 @@ def _window_spans(reader: Reader, kind: str) -> list[Tokens]:
     while reader.take(","):
         reader.expect("RETENTION", "GRACE PERIOD")  # the result keeps every window, so it satisfies any RETENTION
         _span(reader)
-    reader.end()
+    reader.end("a comma or )")
     return [(Token(span.sql, place.at),) for span in spans]

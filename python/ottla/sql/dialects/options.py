@@ -163,7 +163,7 @@ def pairs(reader: Reader) -> Iterator[tuple[str, str, Token, Token]]:
         if item.sees("NULL") or not (item.next.text.startswith("'") or item.next.kind in ("word", "number")):
             raise item.unexpected("a value in single quotes, or a number")
         token = item.pop()
-        item.end()
+        item.end_item()
         yield name, token.text[1:-1].replace("''", "'") if token.kind == "string" else token.text, first, token
 
 

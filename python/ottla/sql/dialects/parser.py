@@ -408,7 +408,7 @@ def _alter(reader: Reader) -> Alter:
             raise item.error("ALTER can only ADD COLUMN; CREATE OR REPLACE can also widen a column")
         item.take("COLUMN")
         columns.append(Column(item.name(), column_type(item)))
-        item.end()
+        item.end_item()
     if not columns:
         raise reader.unexpected("ADD COLUMN")
     return Alter(reader.text, name, kind, tuple(columns))
@@ -431,7 +431,7 @@ def _columns(reader: Reader, kind: Kind) -> tuple[tuple[Column, ...], tuple[str,
                 headers.append(_header(item, columns[names[0].lower()]))
                 continue
             first, marker = item.next, next((words for words in ("PRIMARY KEY", "KEY") if item.take(words)), "")
-        item.end()
+        item.end_item()
         if marker and marker != (right := "KEY" if kind == "stream" else "PRIMARY KEY"):
             raise item.error(f"the key of a {kind} must be marked {right}", first)
         for name in names if marker else ():
@@ -450,7 +450,7 @@ def _header(reader: Reader, column: Column) -> tuple[str, ...]:
         if has_all
         else [token.text[1:-1].replace("''", "'") for token in reader.group().rest if token.kind == "string"]
     )
-    reader.end()
+    reader.end_item()
     if (
         column.type.lower().replace('"', "") != ("struct(key varchar, value blob)[]" if has_all else "blob")
         or len(name) != 1 - has_all
@@ -486,7 +486,7 @@ def _names(reader: Reader) -> tuple[str, ...]:
         if name.lower() in map(str.lower, names):
             raise item.error(f"{name} is named twice", first)
         names.append(name)
-        item.end()
+        item.end_item()
     return tuple(names)
 
 

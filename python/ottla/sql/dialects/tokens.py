@@ -189,9 +189,13 @@ class Reader:
         tokens, self.rest = self.rest[:index], self.rest[index:]
         return tokens
 
-    def end(self) -> None:
+    def end(self, wanted: str = "the end of the statement") -> None:
         if self.rest:
-            raise self.unexpected("nothing more here")
+            raise self.unexpected(wanted)
+
+    def end_item(self) -> None:
+        """The same for a reader of `items`."""
+        self.end("a comma or the end of the list")
 
     def name(self) -> str:
         if not self.next.name:
