@@ -22,7 +22,7 @@ function(ottla_bench_program name)
 endfunction()
 if(OTTLA_TESTS)
   ottla_bench_program(floor)
-  ottla_bench_program(load CLI11::CLI11 rdkafka)
+  ottla_bench_program(load CLI11::CLI11 rdkafka ssl Threads::Threads)
 endif()
 
 if(OTTLA_FUZZ)

@@ -11,6 +11,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -55,15 +56,22 @@ inline int connect_to(int port) {
 // Splits what a socket receives into frames.
 class FrameReader {
  public:
-  // Reads once. Returns false at the end of the stream. The frames of earlier calls are invalid afterwards.
-  bool receive(int socket) {
+  // Where the next bytes go. The frames of earlier calls are invalid afterwards.
+  std::span<uint8_t> space() {
     if (begin_ == end_ || begin_ > buffer_.size() / 2) {
       std::memmove(buffer_.data(), buffer_.data() + begin_, end_ - begin_);
       end_ -= std::exchange(begin_, 0);
     }
-    const ssize_t size = recv(socket, buffer_.data() + end_, buffer_.size() - end_, 0);
+    return std::span(buffer_).subspan(end_);
+  }
+  void add(size_t size) { end_ += size; }
+
+  // Reads once into space(). Returns false at the end of the stream.
+  bool receive(int socket) {
+    const std::span<uint8_t> into = space();
+    const ssize_t size = recv(socket, into.data(), into.size(), 0);
     if (size == 0 || (size < 0 && errno == ECONNRESET)) return false;
-    end_ += check(size, "recv");
+    add(check(size, "recv"));
     return true;
   }
 

@@ -4,28 +4,38 @@
 // It connects and prepares, prints "ready", and waits for a line on its standard input. So its caller can measure the
 // brokers during the window alone. Any error in a response ends it.
 //
-// The modes produce, fetch and latency check offsets and checksums, too. They send batches that are encoded beforehand,
-// on one thread. That leaves most of the machine to the broker. The mode rdkafka measures what an application on
-// librdkafka sees. The mode http repeats one GET on each connection. The mode share accepts the records of a
-// share group that has the topic's name, and checks that none comes twice.
+// The modes produce, fetch, stream and latency check offsets and checksums, too. They send batches that are encoded
+// beforehand, on one thread. That leaves most of the machine to the broker. The mode rdkafka measures what an
+// application on librdkafka sees. The mode http repeats one GET on each connection. The mode share accepts the records
+// of a share group that has the topic's name, and checks that none comes twice. The mode transactions commits a batch
+// in each transaction.
 #include <librdkafka/rdkafka.h>
 #include <poll.h>
 #include <sys/prctl.h>
+#include <unistd.h>
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <chrono>
 #include <deque>
+#include <functional>
 #include <iostream>
+#include <mutex>
 #include <numeric>
 #include <random>
 #include <thread>
 
-#include "cluster/bench/io.h"
+#include "cluster/bench/load_socket.h"
+#include "core/foundation/model/errors.h"
 #include "core/protocol/record/batch_builder.h"
 #include "core/protocol/record/record_iterator.h"
 #include "core/protocol/wire/messages/00_produce.h"
 #include "core/protocol/wire/messages/01_fetch.h"
+#include "core/protocol/wire/messages/10_find_coordinator.h"
+#include "core/protocol/wire/messages/17_sasl_handshake.h"
+#include "core/protocol/wire/messages/22_init_producer_id.h"
+#include "core/protocol/wire/messages/26_end_txn.h"
+#include "core/protocol/wire/messages/36_sasl_authenticate.h"
 #include "core/protocol/wire/messages/78_share_fetch.h"
 
 namespace ottla::bench {
@@ -44,20 +54,39 @@ struct Options {
   CompressionType compression = CompressionType::none;
   int in_flight = 5;
   int rate = 1000;
+  bool once = false;
+  bool until_input = false;
   std::vector<std::string> settings;
   std::string topic_id;
   int workers = 1;
   int32_t max_records = 500;
   bool exact = false;
+
+  [[nodiscard]] std::string setting(const std::string& name) const {
+    const auto found = std::ranges::find_if(settings, [&](const auto& text) { return text.starts_with(name + "="); });
+    return found == settings.end() ? "" : found->substr(name.size() + 1);
+  }
 };
 
 constexpr int kPatienceSeconds = 30;
 
 double now() { return std::chrono::duration<double>(std::chrono::steady_clock::now().time_since_epoch()).count(); }
 
-double await_start() {
+Timestamp wall_time() {
+  const auto time = std::chrono::system_clock::now().time_since_epoch();
+  return Timestamp::from_ms(std::chrono::duration_cast<std::chrono::milliseconds>(time).count());
+}
+
+bool has_input() {
+  pollfd event{STDIN_FILENO, POLLIN, 0};
+  return check(poll(&event, 1, 0), "poll") > 0;
+}
+
+// `meanwhile` is called again and again until the start.
+double await_start(const std::function<void()>& meanwhile = {}) {
   std::cout << "ready" << std::endl;
-  if (std::string line; !std::getline(std::cin, line)) fail("no line on the standard input has started the window");
+  while (meanwhile && !has_input()) meanwhile();
+  if (char line = 0; read(STDIN_FILENO, &line, 1) != 1) fail("no line on the standard input has started the window");
   return now();
 }
 
@@ -74,14 +103,26 @@ std::string make_value(size_t size, std::minstd_rand& random) {
   return value;
 }
 
-// A connection to the leader of one partition.
+void check_error(const char* request, int16_t code) {
+  if (code != 0) fail(std::string(request) + " has failed with error " + std::to_string(code));
+}
+
+// A connection to the leader of one partition, or to another port.
 class Connection {
  public:
-  Connection(const Options& options, int32_t partition)
-      : socket_(connect_to(options.ports[partition])), topic_(options.topic), partition_(partition) {
+  Connection(const Options& options, int32_t partition) : Connection(options, partition, options.ports[partition]) {}
+  Connection(const Options& options, int32_t partition, int port)
+      : socket_(port, options.setting("security.protocol").ends_with("ssl")),
+        topic_(options.topic),
+        partition_(partition) {
+    if (const std::string user = options.setting("sasl.username"); !user.empty()) {
+      const std::string token = '\0' + user + '\0' + options.setting("sasl.password");
+      check_error("SaslHandshake", ask<wire::SaslHandshakeResponse>(wire::SaslHandshakeRequest{"PLAIN"}, 1).error_code);
+      const wire::SaslAuthenticateRequest request{BytesView::of(token)};
+      check_error("SaslAuthenticate", ask<wire::SaslAuthenticateResponse>(request, 1).error_code);
+    }
     std::minstd_rand random(partition + 1);
-    const auto time = std::chrono::system_clock::now().time_since_epoch();
-    const Timestamp timestamp = Timestamp::from_ms(std::chrono::duration_cast<std::chrono::milliseconds>(time).count());
+    const Timestamp timestamp = wall_time();
     BytesBuffer batch;
     BatchBuilder builder;
     builder.start({.compression = options.compression}, batch);
@@ -99,7 +140,9 @@ class Connection {
     wire::encode_request(request, {.api_version = kProduceVersion, .client_id = "bench"}, produce_).value();
   }
 
-  [[nodiscard]] pollfd events() const { return {socket_, static_cast<short>(POLLIN | (unsent_ > 0 ? POLLOUT : 0)), 0}; }
+  [[nodiscard]] pollfd events() const {
+    return {socket_.descriptor(), static_cast<short>(POLLIN | (unsent_ > 0 ? POLLOUT : 0)), 0};
+  }
   [[nodiscard]] int in_flight() const { return in_flight_; }
   [[nodiscard]] int64_t batch_record_count() const { return batch_record_count_; }
   [[nodiscard]] int64_t offset() const { return offset_; }  // of the next record to be acknowledged or fetched
@@ -111,7 +154,7 @@ class Connection {
     flush();
   }
 
-  void send_fetch(int32_t wait_ms) {
+  void send_fetch(int32_t wait_ms, bool reads_committed = false) {
     wire::FetchRequest::Partition partitions[1];
     partitions[0].partition = partition_;
     partitions[0].fetch_offset = offset_;
@@ -120,6 +163,7 @@ class Connection {
     wire::FetchRequest request;
     request.max_wait_ms = wait_ms;
     request.min_bytes = 1;
+    request.isolation_level = reads_committed ? 1 : 0;
     request.topics = topics;
     send_request(request, kFetchVersion);
   }
@@ -128,7 +172,7 @@ class Connection {
   void send_request(const Request& request, wire::Version version) {
     request_.clear();
     wire::encode_request(request, {.api_version = version, .client_id = "bench"}, request_).value();
-    check(send(socket_, request_.data(), request_.size(), MSG_NOSIGNAL), "send");
+    for (BytesView rest = request_.view(); !rest.empty();) rest = rest.from(socket_.send(rest));
     ++in_flight_;
   }
 
@@ -136,8 +180,17 @@ class Connection {
   template <class Response>
   Response await_response(wire::Version version) {
     std::optional<BytesView> frame;
-    while (!(frame = reader_.next())) receive();
+    while (!(frame = reader_.next())) {
+      socket_.await_input();
+      socket_.receive(reader_);
+    }
     return decode<Response>(*frame, version);
+  }
+
+  template <class Response, class Request>
+  Response ask(const Request& request, wire::Version version) {
+    send_request(request, version);
+    return await_response<Response>(version);
   }
 
   // A broker may know of a new topic before it leads the partition.
@@ -153,20 +206,21 @@ class Connection {
   // These handle the events that poll() has reported, and move offset().
   void on_produce_events(int events) {
     if ((events & POLLOUT) != 0) flush();
-    if ((events & ~POLLOUT) != 0) receive();
+    if ((events & ~POLLOUT) != 0) socket_.receive(reader_);
     while (const std::optional<BytesView> frame = reader_.next()) {
       const auto& stored = decode<wire::ProduceResponse>(*frame, kProduceVersion).responses[0].partition_responses[0];
-      if (stored.error_code != 0) fail("Produce has failed with error " + std::to_string(stored.error_code));
+      check_error("Produce", stored.error_code);
       if (stored.base_offset != offset_) fail("a batch is stored at a wrong offset");
       offset_ += batch_record_count_;
     }
   }
 
   void on_fetch_events(int events) {
-    if (events != 0) receive();
+    if (events != 0) socket_.receive(reader_);
     while (const std::optional<BytesView> frame = reader_.next()) {
       const auto& fetched = decode<wire::FetchResponse>(*frame, kFetchVersion).responses[0].partitions[0];
-      if (fetched.error_code != 0) fail("Fetch has failed with error " + std::to_string(fetched.error_code));
+      check_error("Fetch", fetched.error_code);
+      if (!fetched.aborted_transactions.or_empty().empty()) fail("a transaction is aborted");
       BytesView rest = fetched.records.or_empty().view();
       for (auto batch = BatchView::first_of(rest); batch; batch = BatchView::first_of(rest)) {  // the last may be cut
         if (!batch->crc_matches() || batch->base_offset() != Offset(offset_)) fail("a fetched batch is wrong");
@@ -177,16 +231,9 @@ class Connection {
   }
 
  private:
-  void receive() {
-    if (!reader_.receive(socket_)) fail("the broker has closed the connection");
-  }
-
   void flush() {
     while (unsent_ > 0) {
-      const BytesView rest = produce_.view().from(sent_size_);
-      const ssize_t size = send(socket_, rest.data(), rest.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
-      if (size < 0 && errno == EAGAIN) return;
-      sent_size_ += check(size, "send");
+      sent_size_ += socket_.send(produce_.view().from(sent_size_));
       if (sent_size_ < produce_.size()) return;
       sent_size_ = 0;
       --unsent_;
@@ -204,7 +251,7 @@ class Connection {
     return response;
   }
 
-  const int socket_;
+  LoadSocket socket_;
   const std::string_view topic_;
   const int32_t partition_;
   BytesBuffer produce_;  // every Produce request has these bytes
@@ -317,7 +364,7 @@ class ShareWorker {
   // Returns the size of the response's records. `delivered` has a flag for each offset of the partition.
   size_t receive(std::vector<bool>& delivered) {
     const auto response = connection_.await_response<wire::ShareFetchResponse>(kVersion);
-    check_error(response.error_code);
+    check_error("ShareFetch", response.error_code);
     if (response.responses.empty() || response.responses[0].partitions.empty()) {
       if (held_count_ > 0) fail("an acknowledgement is not confirmed");
       return 0;
@@ -325,8 +372,8 @@ class ShareWorker {
     held_.clear();
     held_count_ = 0;
     const auto& fetched = response.responses[0].partitions[0];
-    check_error(fetched.error_code);
-    check_error(fetched.acknowledge_error_code);
+    check_error("ShareFetch", fetched.error_code);
+    check_error("ShareFetch", fetched.acknowledge_error_code);
     for (const auto& range : fetched.acquired_records) {
       for (int64_t offset = range.first_offset; offset <= range.last_offset; ++offset, ++held_count_) {
         if (delivered.at(offset)) fail("a record is delivered twice");
@@ -341,10 +388,6 @@ class ShareWorker {
  private:
   using Request = wire::ShareFetchRequest;
   static constexpr wire::Version kVersion = 2;
-
-  static void check_error(int16_t code) {
-    if (code != 0) fail("ShareFetch has failed with error " + std::to_string(code));
-  }
 
   [[nodiscard]] int64_t count_held(Offset first, Offset end) const {
     int64_t count = 0;
@@ -427,7 +470,7 @@ void share(const Options& options) {
          {"requests", static_cast<double>(count)}});
 }
 
-// Writes `size_max` bytes first, and reads them again and again.
+// Writes `size_max` bytes first, and reads them once, or again and again.
 void fetch(const Options& options) {
   Connections connections = connect_all(options);
   const auto offset_end = static_cast<int64_t>(options.size_max / options.record_size / connections.size());
@@ -437,7 +480,8 @@ void fetch(const Options& options) {
   const double start = await_start();
   while (true) {
     for (Connection& connection : connections) {
-      if (connection.in_flight() > 0 || is_over(options, start, count)) continue;
+      const bool is_done = options.once ? connection.offset() >= offset_end : is_over(options, start, count);
+      if (connection.in_flight() > 0 || is_done) continue;
       if (connection.offset() >= offset_end) connection.seek(0);
       connection.send_fetch(500);
       ++count;
@@ -455,6 +499,48 @@ void fetch(const Options& options) {
   print_window(options, start, record_count, count);
 }
 
+// A producer and a consumer for each partition. They run before the window too, which warms up the same connections.
+// The window ends with the next input.
+void stream(const Options& options) {
+  Connections connections = connect_all(options);
+  const size_t count = connections.size();
+  for (size_t i = 0; i < count; ++i) connections.emplace_back(options, i);
+  int64_t produced = 0;
+  int64_t consumed = 0;
+  const auto turn = [&] {
+    for (size_t i = 0; i < count; ++i) {
+      while (connections[i].in_flight() < options.in_flight) connections[i].send_produce();
+      if (connections[count + i].in_flight() == 0) connections[count + i].send_fetch(500);
+    }
+    const std::vector<pollfd> events = poll_until(connections, now() + kPatienceSeconds);
+    if (std::ranges::none_of(events, &pollfd::revents)) fail("the broker does not respond");
+    for (size_t i = 0; i < events.size(); ++i) {
+      const int64_t before = connections[i].offset();
+      i < count ? connections[i].on_produce_events(events[i].revents)
+                : connections[i].on_fetch_events(events[i].revents);
+      (i < count ? produced : consumed) += connections[i].offset() - before;
+    }
+  };
+  const double start = await_start(turn);
+  produced = consumed = 0;
+  for (const double end = start + 2 * kPatienceSeconds; produced == 0 || consumed == 0 || !has_input(); turn()) {
+    if (now() > end) fail("the records do not arrive");
+  }
+  print({{"seconds", now() - start},
+         {"records", static_cast<double>(produced)},
+         {"bytes", static_cast<double>(produced) * static_cast<double>(options.record_size)},
+         {"consumed_percent", 100 * static_cast<double>(consumed) / static_cast<double>(produced)}});
+}
+
+void print_latencies(double start, std::vector<double>& latencies) {
+  std::ranges::sort(latencies);
+  print({{"seconds", now() - start},
+         {"records", static_cast<double>(latencies.size())},
+         {"p50_ms", latencies[latencies.size() / 2] * 1e3},
+         {"p99_ms", latencies[latencies.size() * 99 / 100] * 1e3},
+         {"max_ms", latencies.back() * 1e3}});
+}
+
 // A record's latency counts from the time at which it was due to be sent, and a slow broker does not delay later
 // records' times. So a stall counts against all records that it holds up.
 void latency(const Options& options) {
@@ -463,7 +549,7 @@ void latency(const Options& options) {
   Connection& producer = connections[0];
   Connection& consumer = connections.emplace_back(options, 0);
   const int64_t first_offset = producer.offset();
-  const auto count = static_cast<int64_t>(options.seconds * options.rate);
+  auto count = static_cast<int64_t>(options.seconds * options.rate);
   consumer.seek(first_offset);
   consumer.send_fetch(500);
   std::vector<double> latencies;
@@ -472,6 +558,7 @@ void latency(const Options& options) {
   const auto due = [&](int64_t index) { return start + static_cast<double>(index + 1) / options.rate; };
   for (int64_t sent = 0; std::ssize(latencies) < count || producer.in_flight() > 0;) {
     for (; sent < count && due(sent) <= now(); ++sent) producer.send_produce();
+    if (options.until_input && sent > 0 && has_input()) count = sent;
     const std::vector<pollfd> events = poll_until(connections, sent < count ? due(sent) : end);
     consumer.on_fetch_events(events[1].revents);
     const double time = now();
@@ -481,12 +568,126 @@ void latency(const Options& options) {
     producer.on_produce_events(events[0].revents);
     if (time > end) fail("the records do not arrive");
   }
-  std::ranges::sort(latencies);
-  print({{"seconds", now() - start},
-         {"records", static_cast<double>(count)},
-         {"p50_ms", latencies[count / 2] * 1e3},
-         {"p99_ms", latencies[count * 99 / 100] * 1e3},
-         {"max_ms", latencies.back() * 1e3}});
+  print_latencies(start, latencies);
+}
+
+// Writes one record in each transaction, with the requests of Kafka's Java producer 4 (KIP-890).
+class TransactionalProducer {
+ public:
+  TransactionalProducer(const Options& options, Connection& leader, int32_t partition)
+      : options_(options),
+        leader_(leader),
+        partition_(partition),
+        id_(options.topic + "-" + std::to_string(partition)) {
+    std::minstd_rand random(partition + 1);
+    value_ = make_value(options.record_size, random);
+    wire::FindCoordinatorRequest find;
+    find.key = id();
+    find.key_type = 1;
+    wire::InitProducerIdRequest init;
+    init.transactional_id = id();
+    init.transaction_timeout_ms = 60'000;
+    // The first request creates the log of transactions, and a coordinator has to load it.
+    for (const double end = now() + kPatienceSeconds; producer_id_ < 0;) {
+      if (now() > end) fail("a producer gets no id");
+      if (const auto found = leader.ask<wire::FindCoordinatorResponse>(find, 3); found.error_code == 0) {
+        coordinator_.emplace(options, partition, found.port);
+        take_epoch(coordinator_->ask<wire::InitProducerIdResponse>(init, 4));
+      }
+      if (producer_id_ < 0) std::this_thread::sleep_for(std::chrono::milliseconds(20));
+    }
+    run_transaction();
+  }
+
+  // Returns the seconds from the batch's request until the commit is confirmed.
+  double run_transaction() {
+    const double start = now();
+    batch_.clear();
+    builder_.start({.producer_id = ProducerId(producer_id_),
+                    .producer_epoch = ProducerEpoch(epoch_),
+                    .base_sequence = Sequence(0),
+                    .transactional = true},
+                   batch_);
+    builder_.append({.timestamp = wall_time(), .value = BytesView::of(value_)});
+    wire::ProduceRequest::Partition data[] = {{.index = partition_, .records = builder_.finish()}};
+    wire::ProduceRequest::Topic topics[] = {
+        {.name = std::string_view(options_.topic), .topic_id = {}, .partition_data = data}};
+    const wire::ProduceRequest produce{
+        .transactional_id = id(), .acks = -1, .timeout_ms = kPatienceSeconds * 1000, .topic_data = topics};
+    const auto stored = repeat_while_concurrent(
+        "Produce", [&] { return leader_.ask<wire::ProduceResponse>(produce, 12).responses[0].partition_responses[0]; });
+    if (stored.base_offset != leader_.offset()) fail("a batch is stored at a wrong offset");
+    leader_.seek(stored.base_offset + 2);  // the record and its marker
+    const wire::EndTxnRequest commit{id(), producer_id_, epoch_, true};
+    take_epoch(repeat_while_concurrent("EndTxn", [&] { return coordinator_->ask<wire::EndTxnResponse>(commit, 5); }));
+    return now() - start;
+  }
+
+  // A consumer with read_committed must get every transaction.
+  void check_committed() {
+    const int64_t offset_end = leader_.offset();
+    leader_.seek(0);
+    for (const double end = now() + kPatienceSeconds; leader_.offset() < offset_end;) {
+      if (now() > end) fail("a committed transaction is not visible");
+      leader_.send_fetch(100, true);
+      while (leader_.in_flight() > 0) leader_.on_fetch_events(POLLIN);
+    }
+  }
+
+ private:
+  [[nodiscard]] wire::String id() const { return std::string_view(id_); }
+
+  void take_epoch(const auto& response) {
+    producer_id_ = response.producer_id;
+    epoch_ = response.producer_epoch;
+  }
+
+  // The markers of the last transaction may still be under way.
+  template <class Ask>
+  static std::invoke_result_t<Ask> repeat_while_concurrent(const char* request, Ask ask) {
+    auto response = ask();
+    for (const double end = now() + kPatienceSeconds;
+         response.error_code == static_cast<int16_t>(ErrorCode::concurrent_transactions) && now() < end;) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
+      response = ask();
+    }
+    check_error(request, response.error_code);
+    return response;
+  }
+
+  const Options& options_;
+  Connection& leader_;
+  std::optional<Connection> coordinator_;
+  const int32_t partition_;
+  const std::string id_;
+  int64_t producer_id_ = -1;
+  int16_t epoch_ = -1;
+  std::string value_;
+  BatchBuilder builder_;
+  BytesBuffer batch_;
+};
+
+// A thread for each partition runs one transaction after the other.
+void transactions(const Options& options) {
+  Connections leaders = connect_all(options);
+  std::deque<TransactionalProducer> producers;
+  for (size_t i = 0; i < leaders.size(); ++i) producers.emplace_back(options, leaders[i], i);
+  std::vector<double> latencies;
+  std::mutex mutex;
+  std::vector<std::thread> threads;
+  const double start = await_start();
+  for (TransactionalProducer& producer : producers) {
+    threads.emplace_back([&] {
+      for (int64_t count = 0; !is_over(options, start, count); ++count) {
+        const double seconds = producer.run_transaction();
+        const std::lock_guard lock(mutex);
+        latencies.push_back(seconds);
+      }
+    });
+  }
+  std::ranges::for_each(threads, &std::thread::join);
+  print_latencies(start, latencies);
+  std::ranges::for_each(producers, &TransactionalProducer::check_committed);
 }
 
 void rdkafka(const Options& options) {
@@ -577,8 +778,10 @@ void http(const Options& options) {
 int main(int count, char** words) {
   namespace bench = ottla::bench;
   const std::map<std::string, void (*)(const bench::Options&)> modes = {
-      {"produce", bench::produce}, {"fetch", bench::fetch}, {"latency", bench::latency},
-      {"rdkafka", bench::rdkafka}, {"share", bench::share}, {"http", bench::http}};
+      {"produce", bench::produce}, {"fetch", bench::fetch},
+      {"latency", bench::latency}, {"rdkafka", bench::rdkafka},
+      {"share", bench::share},     {"http", bench::http},
+      {"stream", bench::stream},   {"transactions", bench::transactions}};
   bench::Options options;
   CLI::App app("Puts one window of load on a broker.");
   app.set_version_flag("--version", std::string("librdkafka ") + rd_kafka_version_str());
@@ -603,7 +806,10 @@ int main(int count, char** words) {
       "The codec of the batches");
   app.add_option("--in-flight", options.in_flight, "Produce requests under way on each connection");
   app.add_option("--rate", options.rate, "Records a second, for latency");
-  app.add_option("--setting", options.settings, "NAME=VALUE of librdkafka");
+  app.add_flag("--until-input", options.until_input, "The window of latency ends early, with the next input");
+  app.add_flag("--once", options.once, "The window of fetch ends when it has read all records");
+  app.add_option("--setting", options.settings,
+                 "NAME=VALUE of librdkafka. Other modes obey security.protocol, sasl.username and sasl.password");
   app.add_option("--topic-id", options.topic_id, "The id of the topic, for share");
   app.add_option("--workers", options.workers, "Share sessions for each partition");
   app.add_option("--max-records", options.max_records, "Records that each share fetch asks for");

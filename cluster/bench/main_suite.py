@@ -10,6 +10,7 @@ import pathlib
 import re
 import subprocess
 import sys
+import tempfile
 import time
 import types
 
@@ -17,13 +18,13 @@ import confluent_kafka.admin
 import ottla
 import report
 from harness.writers import Ticker, Topic
-from measure import Usage, finish_load, recycle_memory, resident_mb, start_load, threads
-from peers import PATIENCE_SECONDS, BenchError, java
+from measure import SlowCores, Usage, begin_load, finish_load, recycle_memory, resident_mb, start_load, threads
+from peers import PATIENCE_SECONDS, PROGRAM, BenchError, Floor, java
 
 REPORT = report
 HAS_PEERS = True  # Apache Kafka, or another build
 COMPARES_BUILDS = True
-SIZES = {}
+SIZES = {"cap_percent": [4]}  # of a core, for each thread in the scenarios `cores-*`
 PARTITIONS = 3
 # Kafka handles one request of a connection at a time, and Ottla several. So the raw load has one in flight on each of
 # many connections, each to a partition of its own: then both brokers have the same number under way.
@@ -54,6 +55,7 @@ def run(bench):
                     bench.warm_up(broker, functools.partial(mixed_window, bench.effort))
             on_clusters(bench, size, peers, brokers)
     secure(bench)
+    many_cores(bench, "cores-plaintext", 16, [], is_secure=False)
     for size in NODES:
         start(bench, size)
     if not bench.against:  # the package is that of this build
@@ -112,8 +114,7 @@ def load_window(bench, size, mode, partitions, persisted=False, tls=False, in_fl
         with peer.topic(partitions, persisted) as topic:
             own = options | {"seconds": bench.effort.seconds, "size_max": size_max, "in_flight": in_flight}
             if tls:
-                topic.ports = [peer.tls_ports[1]] * partitions
-                own["setting"] = [*own["setting"], *(f"{name}={value}" for name, value in peer.tls_client.items())]
+                own["setting"] = [*own["setting"], *peer.over_tls(topic)]
             load = start_load(topic, mode, **own)
             if mode != "fetch":
                 recycle_memory(bench.folder, int(min(size_max, written.get(peer.name, size_max) * 1.3) * size))
@@ -133,8 +134,9 @@ def throughput(bench, size, peers, brokers):
         bench.measure(f"{name}-{size}", section, f"{title}, {NODES[size]}", description, metrics, among, window)
 
     batches = "Nine connections each keep one request in flight: records of 1,000 bytes, acks=all, no idempotence."
-    scenario("produce-256k", "Produce, 256 KiB batches", batches, "produce", batch_size=256 << 10)
-    scenario("produce-16k", "Produce, 16 KiB batches", batches, "produce", batch_size=16 << 10)
+    among = peers + [Floor(report.FLOOR_OF_LEADERS, bench.folder / "floor", size, all_lead=True)] * (size > 1)
+    for kib in (256, 16):
+        scenario(f"produce-{kib}k", f"Produce, {kib} KiB batches", batches, "produce", among, batch_size=kib << 10)
     synced = f"{batches} Every replica syncs a batch to its disk before it counts."
     scenario("persisted", "Produce, 16 KiB batches, persisted", synced, "produce", persisted=True, batch_size=16 << 10)
     fetches = "Nine connections fetch 1 MiB at a time from the page cache, and check the checksums."
@@ -152,7 +154,7 @@ def throughput(bench, size, peers, brokers):
 
 
 def secure(bench):
-    if not bench.only.search("secure-3"):
+    if not any(map(bench.only.search, ["secure-3", "cores-16k", "cores-256k"])):
         return
     window = load_window(bench, 3, "rdkafka", PARTITIONS, tls=True, setting=RDKAFKA)
     description = (
@@ -166,6 +168,55 @@ def secure(bench):
                 bench.warm_up(cluster, window, 1)
         title, metrics = "librdkafka, 1,000 B records, three secure nodes", ["mb_per_second", "cpu_seconds_per_gb"]
         bench.measure("secure-3", "Throughput, three nodes", title, description, metrics, clusters, window)
+        for kib in (16, 256):
+            many_cores(bench, f"cores-{kib}k", kib, [cluster for cluster in clusters if cluster.is_jvm])
+
+
+def no_threads():
+    """A build without network threads refuses 0, and ignores other values."""
+    command = [PROGRAM, "node", "--set", "num.network.threads=0", "--set", "num.partitions=none"]
+    return int("num.network.threads" in subprocess.run(command, capture_output=True, text=True).stderr)
+
+
+def many_cores(bench, name, kib, kafkas, is_secure=True):
+    """An emulation of a large machine, on which the busiest threads limit the throughput."""
+    percent, seconds = bench.sizes["cap_percent"][0], 4 * bench.effort.seconds
+    if not bench.only.search(name):
+        return
+    if not SlowCores.are_allowed():
+        return bench.note(f"The scenario {name} is skipped: `chrt --deadline` fails. It needs root, and all cores.")
+
+    def window(peer):
+        with peer.topic(CONNECTIONS) as topic:
+            settings = peer.over_tls(topic) if is_secure else []
+            load = start_load(topic, "stream", batch_size=kib << 10, in_flight=5, setting=settings)
+            with SlowCores(topic.pids, percent) as cores:
+                cores.follow(seconds)
+                begin_load(load)
+                used = cores.measure(seconds)
+                sample = with_rates(finish_load(load) | used)
+        loops = {"loops_seconds_per_gb": sample["main_threads_seconds"] / sample["bytes"] * 1e9}
+        return sample if peer.is_jvm else sample | loops
+
+    title = f"{kib} KiB batches, three {'secure' if is_secure else 'plaintext'} nodes, slow cores"
+    description = (
+        f"A broker's thread may use {percent}% of a core. Nine partitions each have a producer with five requests "
+        f"in flight, and a consumer. The same connections run for {seconds:g} s before the window. Ottla has "
+        "num.network.threads=3, which is Kafka's default, and runs again with 0. The emulation holds while the busiest "
+        "thread keeps to its cap, and the machine has time left."
+    )
+    metrics = ["mb_per_second", "consumed_percent", "cpu_seconds_per_gb", "loops_seconds_per_gb"]
+    metrics += ["busiest_percent", "machine_percent"]
+    builds = [(peer, 3) for peer in bench.brokers if peer.name != "Apache Kafka"]
+    builds.append((dataclasses.replace(bench.brokers[0], name=report.NO_THREADS), no_threads()))
+    with contextlib.ExitStack() as stack:
+        folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(dir=bench.folder)))
+        clusters = [
+            dataclasses.replace(peer, folder=folder).cluster(3, secure=is_secure, settings={"num.network.threads": n})
+            for peer, n in builds
+        ]
+        among = [*map(stack.enter_context, clusters), *kafkas]
+        bench.measure(name, "Many slow cores, emulated", title, description, metrics, among, window)
 
 
 def latency(bench, size, peers):

@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import tempfile
 import time
@@ -59,6 +60,10 @@ def threads(pids):
     return found
 
 
+def is_compiler(thread_name):
+    return "CompilerThre" in thread_name
+
+
 def resident_mb(pids, field="VmRSS"):
     """The field VmHWM is the peak."""
     statuses = [pathlib.Path(f"/proc/{pid}/status").read_text() for pid in pids]
@@ -103,13 +108,73 @@ class Usage:
         for id, (name, running, waited) in threads(self.pids).items():
             _, ran_before, waited_before = self.threads.get(id, (name, 0, 0))
             waiting += waited - waited_before
-            compiling += (running - ran_before) * ("CompilerThre" in name)
+            compiling += (running - ran_before) * is_compiler(name)
         return {
             "processes": len(self.pids),
             "cpu_seconds": cpu,
             "waiting_threads": waiting / seconds,
             "compiling_cores": compiling / seconds,
             "stolen_share": (machine_seconds()[1] - self.stolen) / seconds / os.cpu_count(),
+        }
+
+
+class SlowCores(contextlib.AbstractContextManager):
+    """Gives each busy thread of the processes a part of a core, so that a few cores act as many slow ones.
+
+    The kernel admits only as many such threads as the cores can serve, and a JVM has a hundred. So a thread gets its
+    cap when it has used half of it. `busiest_percent` shows whether that has held back all of them.
+    """
+
+    PERIOD_NS = 10_000_000
+
+    def __init__(self, pids, percent):
+        self.pids, self.percent, self.capped = pids, percent, set()
+        self.first_seen = {id: (ran, time.monotonic()) for id, (_, ran, _) in threads(pids).items()}
+
+    def __exit__(self, *_):
+        for id in self.capped:
+            with contextlib.suppress(ProcessLookupError):
+                os.sched_setscheduler(int(id), os.SCHED_OTHER, os.sched_param(0))
+
+    @classmethod
+    def chrt(cls, percent, *target):
+        """Returns whether the kernel admits it. A thread that a capped one starts has no cap."""
+        times = ["-T", str(cls.PERIOD_NS * percent // 100), "-P", str(cls.PERIOD_NS), "-D", str(cls.PERIOD_NS)]
+        return subprocess.run(["chrt", "--reset-on-fork", "-d", *times, *target], capture_output=True).returncode == 0
+
+    @classmethod
+    def are_allowed(cls):
+        return bool(shutil.which("chrt")) and cls.chrt(1, "0", "true")
+
+    def follow(self, seconds):
+        """Sleeps, and meanwhile caps the threads that become busy, the busiest first."""
+        for _ in range(8):
+            time.sleep(seconds / 8)
+            now, shares = time.monotonic(), {}
+            for id, (name, ran, _) in threads(self.pids).items():
+                before, since = self.first_seen.setdefault(id, (0, now - seconds / 8))
+                if id not in self.capped and not is_compiler(name):
+                    shares[id] = (ran - before) / (now - since) * 100
+            for id in sorted(shares, key=shares.get, reverse=True):
+                if shares[id] > self.percent / 2 and self.chrt(self.percent, "-p", "0", id):
+                    self.capped.add(id)
+
+    def measure(self, seconds):
+        """Like follow(), and returns what the processes have used."""
+        usage, (busy, _) = Usage(self.pids), machine_seconds()
+        self.follow(seconds)
+        ran = {
+            id: after - usage.threads.get(id, (name, 0))[1]
+            for id, (name, after, _) in threads(self.pids).items()
+            if not is_compiler(name)
+        }
+        seconds, figures = time.monotonic() - usage.began, usage.figures()
+        del figures["waiting_threads"]  # a capped thread waits on purpose
+        return figures | {
+            "main_threads_seconds": sum(ran[str(pid)] for pid in self.pids),
+            "capped_threads": len(self.capped),
+            "busiest_percent": max(ran.values()) / seconds * 100,
+            "machine_percent": (machine_seconds()[0] - busy) / seconds / os.cpu_count() * 100,
         }
 
 
@@ -136,6 +201,11 @@ def start_load(topic, mode, **options):
     if load.stdout.readline() != "ready\n":
         raise BenchError(f"bench_load {mode}: {load.communicate()[1]}")
     return load
+
+
+def begin_load(load):
+    """Begins the window without waiting for it. Some modes end theirs with finish_load()."""
+    print(file=load.stdin, flush=True)
 
 
 def finish_load(load):

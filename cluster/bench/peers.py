@@ -81,8 +81,9 @@ class Cluster:
     tls_client = {"security.protocol": "ssl", "ssl.ca.location": str(CERTIFICATE)}  # librdkafka's, for `tls_ports`
     admin_client = {}
 
-    def __init__(self, name, folder, size, tls=False, secure=False):
+    def __init__(self, name, folder, size, tls=False, secure=False, settings=None):
         """With `tls` there is a listener for it. A `secure` cluster also has TLS between its nodes."""
+        self.settings = self.settings | (settings or {})
         self.name, self.folder, self.size, self.is_secure = name, folder, size, secure
         ids = range(1, size + 1)
         self.ports = {id: reserved_port() for id in ids}
@@ -196,6 +197,12 @@ class Cluster:
         yield Topic(name, [self.ports[ids[0]] for ids in replicas], self.pids)
         self.delete_topic(name)
 
+    def over_tls(self, topic):
+        """Gives the topic the ports for TLS, and returns a client's settings as NAME=VALUE."""
+        tls_ports = {port: self.tls_ports[id] for id, port in self.ports.items()}
+        topic.ports = [tls_ports[port] for port in topic.ports]
+        return [f"{name}={value}" for name, value in self.tls_client.items()]
+
     def delete_topic(self, name):
         self.admin.delete_topics([name])[name].result(PATIENCE_SECONDS)
         wait_for("a topic's deletion", lambda: not list(self.folder.glob(f"*/{name}-*")))
@@ -285,19 +292,21 @@ class Floor(contextlib.AbstractContextManager):
     is_jvm = False
     is_broker = False
 
-    def __init__(self, name, folder, size, tls=False):
+    def __init__(self, name, folder, size, tls=False, all_lead=False):
         self.name, self.folder, self.size = name, folder.parent, size
+        self.shape = "all-lead" if all_lead else "one-leader"
 
     def __exit__(self, *_):
         pass
 
     @contextlib.contextmanager
     def topic(self, partitions, persisted=False):
-        command = [BENCH_PROGRAMS / "bench_floor", str(self.size), "persisted" if persisted else "replicated"]
+        durability = "persisted" if persisted else "replicated"
+        command = [BENCH_PROGRAMS / "bench_floor", str(self.size), durability, self.shape]
         with subprocess.Popen([*ENDS_WITH_US, *command], cwd=self.folder, stdout=subprocess.PIPE, text=True) as leader:
             try:
-                port, *pids = map(int, leader.stdout.readline().split())
-                yield Topic("bench", [port] * partitions, pids)
+                ports, pids = ([int(word) for word in leader.stdout.readline().split()] for _ in range(2))
+                yield Topic("bench", [ports[index % len(ports)] for index in range(partitions)], pids)
             finally:
                 leader.kill()
                 leader.stdout.read()  # it ends when the followers have ended, too

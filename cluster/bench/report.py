@@ -13,6 +13,8 @@ import textwrap
 METHOD = pathlib.Path(__file__).parents[2] / "docs/internals/benchmark.md"
 SUBJECT, FLOOR = "Ottla", "floor"
 REPLICATED = "replicated"  # Ottla without syncs, beside Ottla with them
+FLOOR_OF_LEADERS = "floor, three leaders"
+NO_THREADS = "no network threads"  # Ottla without them, beside Ottla with them
 COLOURS = {SUBJECT: "#0f8b8d", FLOOR: "#c9ced6", REPLICATED: "#87c5c6"}
 OTHER_COLOUR = "#5b6472"
 WAITING_MAX = {"rate": 2.0, "latency": 0.1}  # a broker's threads that wait for a core, on average
@@ -25,11 +27,16 @@ class Metric:
     unit: str
     more_is_better: bool = False
     load: str = ""  # a key of WAITING_MAX, if waiting for a core distorts it
+    is_compared: bool = True  # or it only shows the conditions of a window
 
 
 METRICS = {
     "mb_per_second": Metric("throughput", "MB/s", True, "rate"),
     "cpu_seconds_per_gb": Metric("broker CPU", "s/GB"),
+    "loops_seconds_per_gb": Metric("event loops' CPU", "s/GB"),
+    "consumed_percent": Metric("consumed", "%", is_compared=False),
+    "busiest_percent": Metric("busiest thread", "% of a core", is_compared=False),
+    "machine_percent": Metric("machine", "% busy", is_compared=False),
     "p50_ms": Metric("median latency", "ms", load="latency"),
     "p99_ms": Metric("99th percentile", "ms", load="latency"),
     "mean_ms": Metric("mean latency", "ms", load="latency"),
@@ -79,7 +86,7 @@ class Figure:
 
 
 def figures(scenario, key):
-    return [Figure(scenario, peer, key) for peer in scenario["samples"]]
+    return [Figure(scenario, peer, key) for peer, samples in scenario["samples"].items() if key in samples[0]]
 
 
 def progress(scenario):
@@ -103,12 +110,12 @@ def table(head, rows, text_columns=1):
 
 
 def losses(results):
-    """Every figure in which Ottla's median is worse than that of a peer, but for the floor and Ottla itself."""
+    """Every figure in which Ottla's median is worse than that of a peer, but for the floors and Ottla itself."""
     for scenario in results["scenarios"]:
-        for key in scenario["metrics"]:
+        for key in (key for key in scenario["metrics"] if METRICS[key].is_compared):
             own, *others = figures(scenario, key)
             for other in others:
-                if other.peer not in (FLOOR, REPLICATED) and own.is_worse_than(other):
+                if other.peer not in (FLOOR, FLOOR_OF_LEADERS, REPLICATED, NO_THREADS) and own.is_worse_than(other):
                     what = f"{scenario['title']}: {own.metric.label}, {own.metric.unit}"
                     yield [what, other.peer + ", within the spread" * own.overlaps(other), own, other]
 
@@ -139,7 +146,8 @@ def render(results, folder):
         for scenario in scenarios:
             keys = scenario["metrics"]
             head = [f"`{scenario['name']}`", *(f"{METRICS[key].label}, {METRICS[key].unit}" for key in keys)]
-            rows = [[peer, *(Figure(scenario, peer, key) for key in keys)] for peer in scenario["samples"]]
+            columns = [{figure.peer: figure for figure in figures(scenario, key)} for key in keys]
+            rows = [[peer, *(column.get(peer, "") for column in columns)] for peer in scenario["samples"]]
             if "waiting_threads" in scenario["samples"][SUBJECT][0]:
                 head.append("waiting threads")
                 for row, samples in zip(rows, scenario["samples"].values()):

@@ -36,6 +36,9 @@ def test_two_builds_are_compared(tmp_path):
     assert found["persisted-3"] == found["latency-1"] == ["Ottla", "other build", "floor"]
     assert found["failover"] == found["tls-1"] == found["start-3"] == ["Ottla", "other build"]
     assert found["partitions-1000-slow"] == ["Ottla", "other build", "replicated"]
+    assert found["produce-16k-3"] == ["Ottla", "other build", "floor", "floor, three leaders"]
+    if measure.SlowCores.are_allowed():
+        assert found["cores-16k"] == found["cores-plaintext"] == ["Ottla", "other build", "no network threads"]
 
 
 @pytest.mark.long
@@ -52,11 +55,12 @@ def test_every_scenario_of_the_committed_report_runs_with_kafka(tmp_path):
 
 @pytest.mark.slow
 def test_kafka_is_skipped_with_a_message_if_it_cannot_be_fetched(tmp_path):
-    done = bench(tmp_path, "--only", "fetch-1|pytest", PATH=str(without_maven(tmp_path)))
+    done = bench(tmp_path, "--only", "fetch-1|pytest|cores-plaintext", PATH=str(without_maven(tmp_path)))
     found = peers_by_scenario(done, tmp_path)
     assert found == {"fetch-1": ["Ottla", "floor"], "pytest": ["Ottla", "librdkafka's mock"]}
     assert "Apache Kafka and its tools are skipped" in done.stdout
     assert "Apache Kafka and its tools are skipped" in (tmp_path / "report.md").read_text()
+    assert "cores-plaintext is skipped" in done.stdout  # that PATH has no chrt
 
 
 @pytest.mark.slow
@@ -157,6 +161,22 @@ def test_starvation_is_seen_in_processes_that_share_a_core():
         for process in busy:
             process.kill()
             process.wait()
+
+
+@pytest.mark.slow
+def test_a_thread_that_starts_late_is_capped_and_released():
+    if not measure.SlowCores.are_allowed():
+        return
+    spin = "import threading\ndef spin():\n while True: pass\ninput()\nthreading.Thread(target=spin).start()"
+    with subprocess.Popen([sys.executable, "-c", spin], stdin=subprocess.PIPE) as process:
+        try:
+            with measure.SlowCores([process.pid], 4) as cores:
+                os.write(process.stdin.fileno(), b"\n")
+                peers.wait_for("the cap", lambda: cores.follow(0.1) or cores.capped - {str(process.pid)})
+                assert cores.measure(0.5)["busiest_percent"] < 8
+            assert {os.sched_getscheduler(int(id)) for id in cores.capped} == {os.SCHED_OTHER}
+        finally:
+            process.kill()
 
 
 @pytest.mark.parametrize(
