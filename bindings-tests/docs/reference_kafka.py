@@ -25,7 +25,7 @@ in bytes. A metric with the label `api` or `topic` has a series only for the API
 """
 METRIC_SECTIONS = {  # the first pattern that matches a name takes it
     "Requests": "ottla_(request|response|fetch)",
-    "Connections": "ottla_(connections|frames|sockets|certificate|ca_|jwks|reauth)",
+    "Connections": "ottla_(connections|frames|sockets|network|certificate|ca_|jwks|reauth)",
     "Replication": "ottla_(partitions_|isr|leader|replica_|truncations)",
     "Topics": "ottla_(topic|partitions)",
     "Groups and transactions": "ottla_(group|streams|transaction)",
@@ -40,10 +40,10 @@ METRIC_SECTIONS = {  # the first pattern that matches a name takes it
     "The schema registry's port": "ottla_http",
     "The console": "ottla_console",
     "The audit log": "ottla_audit",
-    "Process": "ottla_(node|turn|jobs|limit|memory|isolated|clock)|process",
+    "Process": "ottla_(node|turn|loop|jobs|limit|memory|isolated|clock)|process",
 }
 # These have no samples on nodes without TLS and OAuth.
-OF_SECURE_LISTENERS = ("ottla_certificate_", "ottla_jwks_")
+LABELS_WITH_TLS = {"ottla_certificate_": "listener", "ottla_jwks_": "listener", "ottla_network_thread_": "thread"}
 APIS = """\
 # Kafka APIs and versions
 
@@ -134,8 +134,8 @@ def metrics(folder):
             """Every metric has shown its labels, and one node is the controller."""
             pages[:] = [scrape(nodes[id]) for id in (1, 2, 3)]
             found.update({name: facts for page in pages for name, facts in page.items() if facts[2] is not None})
-            for name in (name for name in pages[0] if name.startswith(OF_SECURE_LISTENERS)):
-                found[name] = (*pages[0][name][:2], ["listener"])
+            for prefix, label in LABELS_WITH_TLS.items():
+                found.update({name: (*pages[0][name][:2], [label]) for name in pages[0] if name.startswith(prefix)})
             return all(page.keys() <= found.keys() for page in pages) and len({len(page) for page in pages}) > 1
 
         eventually(is_complete, lambda: pages)

@@ -209,6 +209,7 @@ nav:
       - internals/archive-format.md
       - internals/log-format.md
       - internals/background-work.md
+      - internals/network-threads.md
       - internals/record-format.md
       - internals/compatibility.md
       - internals/macos.md

@@ -107,6 +107,46 @@ class Tap:
             target.shutdown(socket.SHUT_WR)
 
 
+def offloaded_count(node):
+    return sum(value for name, value in node.metrics().items() if name.startswith("ottla_network_thread_connections"))
+
+
+def test_network_threads_carry_records_through_a_kill_and_a_stop(cluster):
+    eager = "--set", "ottla.network.threads.eager=true"
+    nodes = [cluster.first_node.start("--secure", *eager), cluster.grow(*eager), cluster.grow(*eager)]
+    first = nodes[0]
+    eventually(lambda: all(map(has_ca_keys, nodes)))
+    first.admin("topic", "create", "orders", "--partitions", "6", "--replication-factor", "3")
+    lines = [f"{number:07}" * 1000 + "\n" for number in range(9000)]
+    assert cluster.admin("produce", "orders", input="".join(lines[:1000])) == ""
+    eventually(lambda: offloaded_count(first) == 2)  # the data connections of its links
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        for node, by, part in ((nodes[1], signal.SIGKILL, lines[1000:5000]), (nodes[2], signal.SIGTERM, lines[5000:])):
+            producing = pool.submit(cluster.admin, "produce", "orders", input="".join(part))
+            eventually(lambda: offloaded_count(first) > 2 or producing.done())
+            node.restart(by)
+            assert producing.result() == ""
+            eventually(lambda: "Nothing is wrong" in cluster.admin("cluster"))
+    assert sorted(cluster.admin("consume", "orders").splitlines(keepends=True)) == lines
+    eventually(lambda: offloaded_count(first) == 2)
+    assert first.metrics()['ottla_network_thread_busy_seconds_total{thread="1"}'] > 0
+
+    # The setting applies to new connections, such as those of a link that is opened again.
+    first.admin("config", "set", "node", "all", "num.network.threads=0")
+    nodes[1].restart()
+    eventually(lambda: "Nothing is wrong" in cluster.admin("cluster"))
+    eventually(lambda: offloaded_count(first) == 1)
+
+
+def test_a_quiet_node_starts_no_network_thread(cluster):
+    node = cluster.first_node.start(
+        "--secure", "--set", "ottla.network.threads.eager=false", "--set", "num.network.threads=3"
+    )
+    assert cluster.admin("produce", "orders", input=("x" * 9999 + "\n") * 300) == ""
+    assert node.metrics()["ottla_network_threads"] == 0
+    assert node.metrics()["ottla_loop_busy_seconds_total"] > 0
+
+
 def test_three_nodes_stay_available_without_the_first(cluster):
     first = cluster.first_node.start("--secure")
     second = cluster.grow()

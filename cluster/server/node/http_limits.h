@@ -2,7 +2,7 @@
 // node close connections at another.
 #pragma once
 
-#include "cluster/server/node/config/memory_limit.h"
+#include "cluster/server/node/config/resource_limits.h"
 #include "cluster/server/node/node.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/foundation/model/settings_handles.h"

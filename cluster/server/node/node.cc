@@ -6,7 +6,7 @@
 #include "cluster/schema/codec.h"
 #include "cluster/server/node/broker_handler.h"
 #include "cluster/server/node/config/data_directory.h"
-#include "cluster/server/node/config/memory_limit.h"
+#include "cluster/server/node/config/resource_limits.h"
 #include "cluster/server/node/descriptor_budget.h"
 #include "cluster/server/node/membership/address_book.h"
 #include "cluster/server/node/membership/membership.h"
@@ -209,6 +209,7 @@ Result<void, StartError> Node::open(Loop& loop, const NodeOptions& options) {
   awaits_ca_keys_ = options.awaits_ca_keys;
   handler_ = std::make_unique<BrokerHandler>(*broker_, settings, options.sync_delay);
   host_ = std::make_unique<Host>(loop, *handler_, *options.threads, &settings, *options.sink);
+  if (options.network_threads != nullptr) host_->use_network_threads(*options.network_threads);
   for (const BoundListener& client : clients) {
     if (!client.keys.jwks) continue;
     issuers_.push_back(std::make_unique<JwksFetcher>(loop, *options.sink, client.endpoint.name, *client.keys.jwks,
@@ -288,6 +289,7 @@ Readiness Node::readiness() const {
 void Node::write_metrics(std::string& text, const NodeOptions& options) {
   PrometheusPage page(text);
   write_host_metrics(page, host_->counts());
+  if (options.network_threads != nullptr) write_network_thread_metrics(page, options.network_threads->stats());
   if (options.links != nullptr) write_link_metrics(page, options.links->counts());
   if (registry_ != nullptr && registry_->server() != nullptr) write_http_metrics(page, registry_->server()->counts());
   write_certificate_metrics(page, certificates_->listeners());

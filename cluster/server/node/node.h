@@ -55,6 +55,7 @@ class CertificateReloader;
 class Host;
 class JwksFetcher;
 class MonitoringPort;
+class NetworkThreads;
 class PrometheusPage;
 class RegistryPort;
 struct BoundListener;
@@ -64,7 +65,8 @@ struct NodeOptions {
   SettingValues* settings = nullptr;  // must have passed check_node_settings
   LogSink* sink = nullptr;
   Entropy* entropy = nullptr;
-  JobThreads* threads = nullptr;  // at least two; nodes may share them
+  JobThreads* threads = nullptr;              // at least two; nodes may share them
+  NetworkThreads* network_threads = nullptr;  // null: the loop serves all connections
   OpenDisk open_disk = open_posix_disk;
   size_t nodes_in_process = 1;                  // they share its file descriptors
   bool ephemeral = false;                       // as in BrokerOptions

@@ -24,6 +24,22 @@ void write_host_metrics(PrometheusPage& page, const HostStats& counts) {
   page.one("ottla_sockets_accept_failures_total", "counter",
            "Connections that had to wait for lack of file descriptors or memory.", counts.accept_failed);
   page.one("ottla_turns_total", "counter", "Event loop iterations.", counts.turns);
+  page.one("ottla_loop_busy_seconds_total", "counter", "Time for which the event loop has not been idle.",
+           counts.loop_busy_time);
+}
+
+void write_network_thread_metrics(PrometheusPage& page, std::span<const NetworkThreadStats> threads) {
+  page.one("ottla_network_threads", "gauge", "Network threads that the node has started.", threads.size());
+  const auto by_thread = [&](const char* name, const char* type, const char* help, auto NetworkThreadStats::* number) {
+    page.describe(name, type, help);
+    for (size_t at = 0; at < threads.size(); ++at)
+      page.value(name, PrometheusPage::label("thread", std::to_string(at + 1)), threads[at].*number);
+  };
+  by_thread("ottla_network_thread_connections", "gauge",
+            "Connections that a network thread serves. Each has a buffer of up to 512 KiB.",
+            &NetworkThreadStats::connections);
+  by_thread("ottla_network_thread_busy_seconds_total", "counter", "Time for which a network thread has not been idle.",
+            &NetworkThreadStats::busy_time);
 }
 
 void write_http_metrics(PrometheusPage& page, const HttpServer::Counts& counts) {

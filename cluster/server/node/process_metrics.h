@@ -14,6 +14,7 @@
 namespace ottla {
 
 void write_host_metrics(PrometheusPage& page, const HostStats& counts);
+void write_network_thread_metrics(PrometheusPage& page, std::span<const NetworkThreadStats> threads);
 void write_console_metrics(PrometheusPage& page, const console::Console::Counts& counts);
 void write_link_metrics(PrometheusPage& page, const LinkStats& counts);
 void write_http_metrics(PrometheusPage& page, const HttpServer::Counts& counts);

@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <optional>
 
+#include "cluster/server/node/config/resource_limits.h"
 #include "cluster/server/node/local/local_nodes.h"
 #include "cluster/server/node/log_line.h"
 #include "cluster/server/node/membership/startup_logger.h"
@@ -18,6 +19,7 @@
 #include "cluster/server/node/spdlog_sink.h"
 #include "cluster/transport/net/job_threads.h"
 #include "cluster/transport/net/loop.h"
+#include "cluster/transport/net/network_threads.h"
 #include "cluster/transport/net/service_notifier.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/settings_load.h"
@@ -78,7 +80,7 @@ class NodeRunner {
   NodeRunner(LoadedSettings& loaded, StartupSecurity secure, LogSink& sink, Options options)
       : loaded_(loaded), secure_(std::move(secure)), options_(std::move(options)), sink_(sink), threads_(kJobThreads) {
     if (options_.is_dev) faults_ = options_.make_faults(loop_);
-    if (!options_.is_dev) links_ = Links::make(loop_, threads_, sink_);
+    if (!options_.is_dev) make_links();
     if (supervisor_ == nullptr) signals_.emplace(loop_), notifier_.emplace(loop_);
     if (supervisor_ != nullptr) supervisor_->set_loop(&loop_);
   }
@@ -124,6 +126,17 @@ class NodeRunner {
   }
 
  private:
+  // The network threads take their turn first, so that the links and the host see their reports in the same round.
+  void make_links() {
+    const size_t node_count = options_.nodes_in_process;
+    const NetworkThreads::Resources resources{
+        .spare_cores = spare_cores(node_count),
+        .memory_size = memory_budget(loaded_.values, node_count).of(MemoryPart::network_buffers)};
+    network_threads_.emplace(loop_, loaded_.values, resources, sink_);
+    links_ = Links::make(loop_, threads_, sink_);
+    links_->use_network_threads(*network_threads_);
+  }
+
   void await_catch_up() {
     const auto is_caught_up = [this] {
       return std::ranges::all_of(nodes_->nodes(),
@@ -159,6 +172,7 @@ class NodeRunner {
     options.sink = &sink_;
     options.entropy = &entropy_;
     options.threads = &threads_;
+    if (network_threads_) options.network_threads = &*network_threads_;
     options.open_disk = [this](const std::string& name) -> IoResult<std::unique_ptr<Disk>> {
       if (secure_.directory.disk != nullptr && name == secure_.directory.name) return std::move(secure_.directory.disk);
       return options_.open_disk(name);
@@ -228,9 +242,10 @@ class NodeRunner {
   PosixEntropy entropy_;
   JobThreads threads_;
   Loop loop_;
-  std::optional<StopSignals> signals_;       // unless there is a supervisor
-  std::optional<ServiceNotifier> notifier_;  // the same
-  std::unique_ptr<Links> links_;             // a cluster for tests has none
+  std::optional<StopSignals> signals_;             // unless there is a supervisor
+  std::optional<ServiceNotifier> notifier_;        // the same
+  std::optional<NetworkThreads> network_threads_;  // a cluster for tests has none
+  std::unique_ptr<Links> links_;                   // the same
   std::optional<NodeAuthenticator> authenticator_;
   std::unique_ptr<DevFaults> faults_;  // only a cluster for tests has them
   std::unique_ptr<LocalNodes> nodes_;

@@ -1,8 +1,11 @@
 // The socket of one client. The Host and the ProtocolHandler behind it make all decisions.
 #pragma once
 
+#include <optional>
+#include <string>
 #include <utility>
 
+#include "cluster/transport/net/network_threads.h"
 #include "cluster/transport/net/stream_socket.h"
 #include "core/broker/broker.h"
 
@@ -39,6 +42,8 @@ class ClientSocket final : public StreamSocket {
   bool may_be_peer = false;                       // its first bytes will show whether it comes from another node
   bool is_over_quota = false;                     // it may stay only if it comes from another node
   std::shared_ptr<const TlsServer> optional_tls;  // set until its first byte has shown whether it speaks TLS
+  std::string own_issuer;                         // of the certificate that it got in its handshake
+  std::optional<NetworkThreads::Registration> offloading;
 
  private:
   void became_ready() override { owner_.became_ready(*this); }

@@ -9,7 +9,7 @@
 namespace ottla {
 namespace {
 
-// How much a byte of the connection counts in a turn. With TLS it is also encrypted and copied.
+// How much a byte of the connection counts in a turn. With TLS on the loop, it is also encrypted and copied.
 size_t weight_of(const ClientSocket& connection) { return connection.tls() != nullptr ? 8 : 1; }
 
 }  // namespace
@@ -19,7 +19,12 @@ Host::Host(Loop& loop, ProtocolHandler& handler, JobThreads& threads, const Sett
   loop_.add_handler(*this);
 }
 
-Host::~Host() { loop_.remove_handler(*this); }
+// The outputs may have slices of files, which must be released before their disk goes.
+Host::~Host() {
+  connections_.clear();
+  if (network_threads_ != nullptr) network_threads_->await_closes();
+  loop_.remove_handler(*this);
+}
 
 void Host::listen(ListenerId id, std::string name, FileDescriptor socket, const SocketOptions& options,
                   ListenerSecurity security) {
@@ -40,6 +45,7 @@ std::vector<FileDescriptor> Host::release_listeners() {
 HostStats Host::counts() const {
   HostStats counts = counts_;
   counts.connections = connections_.size();
+  counts.loop_busy_time = loop_.busy_time();
   return counts;
 }
 
@@ -129,6 +135,10 @@ void Host::run_handshakes() {
     ClientAddress address = connection->address();
     address.certificate_subject = connection->tls()->peer_name();
     address.is_encrypted = true;
+    connection->own_issuer = connection->tls()->own_issuer();
+    if (network_threads_ != nullptr)
+      connection->offloading.emplace(*network_threads_, *connection,
+                                     listener_names_.at(connection->listener().value()));
     handler_.client_opened(connection->id(), connection->listener(), address);
     schedule(*connection);
   }
@@ -138,10 +148,9 @@ std::vector<std::string> Host::clients_of_issuer(const std::string& issuer) cons
   std::vector<std::string> addresses;
   for (const auto& [id, connection] : connections_) {
     if (addresses.size() == limits::kListedClientsMax) break;
-    if (connection->tls() == nullptr || connection->in_handshake) continue;
+    if (connection->own_issuer.empty() || connection->own_issuer != issuer) continue;
     const std::string& address = connection->address().text;
-    if (std::ranges::count(addresses, address) == 0 && connection->tls()->own_issuer() == issuer)
-      addresses.push_back(address);
+    if (std::ranges::count(addresses, address) == 0) addresses.push_back(address);
   }
   return addresses;
 }
@@ -229,12 +238,22 @@ ClientSocket* Host::find(ConnectionId id) {
   return at == connections_.end() ? nullptr : at->second.get();
 }
 
+// A connection counts against the quotas until its descriptor is closed.
 void Host::remove_connection(ClientSocket& connection) {
-  // The listener may be closed by now, but its counters remain.
-  if (!connection.is_over_quota)
-    quotas_.count_closed(listener_names_.at(connection.listener().value()), connection.address().text);
-  for (const auto& listener : listeners_) listener->not_before = Instant();  // a slot may be free again
+  if (connection.is_offloaded()) {
+    connection.offloading->on_close([this, listener = connection.listener(), address = connection.address().text] {
+      count_closed(listener, address);
+    });
+  } else if (!connection.is_over_quota) {
+    count_closed(connection.listener(), connection.address().text);
+  }
   connections_.erase(connection.id().value());
+}
+
+// The listener may be closed by now, but its counters remain.
+void Host::count_closed(ListenerId listener, const std::string& address) {
+  quotas_.count_closed(listener_names_.at(listener.value()), address);
+  for (const auto& each : listeners_) each->not_before = Instant();  // a slot may be free again
 }
 
 // --- Bytes
@@ -351,7 +370,7 @@ void Host::apply_effects(Instant now) {
     ClientSocket* connection = find(id);
     if (connection == nullptr) continue;
     connection->closing = true;
-    if (connection->output().empty()) {
+    if (connection->output_size() == 0) {
       remove_connection(*connection);
     } else {
       closing_.emplace_back(now + kCloseTimeout, id);

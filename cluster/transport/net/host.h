@@ -25,6 +25,7 @@
 #include "cluster/transport/net/job_threads.h"
 #include "cluster/transport/net/listener.h"
 #include "cluster/transport/net/loop.h"
+#include "cluster/transport/net/network_threads.h"
 #include "cluster/transport/net/peer_transport.h"
 #include "cluster/transport/net/protocol_handler.h"
 #include "core/foundation/base/log_rate_limiter.h"
@@ -38,6 +39,7 @@ struct HostStats {
   uint64_t rejected = 0;       // their address or their listener had too many connections
   uint64_t accept_failed = 0;  // for lack of descriptors or memory
   uint64_t turns = 0;
+  Duration loop_busy_time;
 };
 
 class Host final : public EventHandler, private ClientSocket::Owner {
@@ -60,6 +62,8 @@ class Host final : public EventHandler, private ClientSocket::Owner {
   std::vector<FileDescriptor> release_listeners();
   // From now on, every listener also accepts connections from other nodes. The transport must outlive the host.
   void connect_peers(PeerTransport& peers) { peers_ = &peers; }
+  // From now on, busy TLS connections may move to these threads. They must outlive the host.
+  void use_network_threads(NetworkThreads& threads) { network_threads_ = &threads; }
 
   // Gives the handler a turn soon. Call it after a call to the handler between turns.
   void request_turn() { turn_requested_ = true; }
@@ -116,12 +120,14 @@ class Host final : public EventHandler, private ClientSocket::Owner {
   void apply_effects(Instant now);
   ClientSocket* find(ConnectionId id);
   void remove_connection(ClientSocket& connection);
+  void count_closed(ListenerId listener, const std::string& address);
   void close_expired(Instant now);
 
   Loop& loop_;
   ProtocolHandler& handler_;
   LogSink& sink_;
   PeerTransport* peers_ = nullptr;
+  NetworkThreads* network_threads_ = nullptr;
   ConnectionQuotas quotas_;
   JobThreads::Submitter submitter_;
   JobThreads::Submitter::Finished finished_;

@@ -65,6 +65,7 @@ void Loop::remove_handler(EventHandler& handler) {
 void Loop::run_until(const std::function<bool()>& done) {
   bool has_polled = true;  // at the sockets, since the last turns
   has_done_handshakes_ = false;
+  awake_since_ = monotonic_now();
   while (true) {
     events_.run(kEventsMax);
     take_turns();
@@ -78,7 +79,9 @@ void Loop::run_until(const std::function<bool()>& done) {
       port_.poll();
     } else {
       arm_timer();
+      busy_time_ = busy_time_ + (monotonic_now() - awake_since_);
       port_.wait();
+      awake_since_ = monotonic_now();
     }
   }
 }
@@ -95,6 +98,7 @@ bool Loop::may_handshake(const EventHandler& handler) {
 
 void Loop::take_turns() {
   const Instant now = monotonic_now();
+  busy_time_ = busy_time_ + (now - std::exchange(awake_since_, now));
   for (size_t at = 0; at < handlers_.size(); ++at) {
     EventHandler& handler = *handlers_[at];
     if (handler.wants_turn() || handler.next_deadline() <= now) handler.turn(now);

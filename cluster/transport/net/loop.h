@@ -51,6 +51,9 @@ class Loop {
   // handshakes between two polls of the sockets, and the handlers take turns.
   [[nodiscard]] bool may_handshake(const EventHandler& handler);
 
+  // For how long the loop has not slept, up to the start of the present round. It includes the times in which it was preempted.
+  [[nodiscard]] Duration busy_time() const { return busy_time_; }
+
   // KJ's port, on which descriptors and signals are observed.
   [[nodiscard]] kj::UnixEventPort& port() { return port_; }
 
@@ -86,6 +89,8 @@ class Loop {
   kj::EventLoop events_;
   kj::WaitScope scope_;
   std::vector<EventHandler*> handlers_;
+  Duration busy_time_;
+  Instant awake_since_;               // as far as busy_time_ does not have it yet
   size_t next_handshaker_ = 0;        // where the search in handlers_ begins
   bool has_done_handshakes_ = false;  // since the last poll
   // KJ's timer. When a deadline moves away, the timer stays and fires too early, which is cheaper than moving it each

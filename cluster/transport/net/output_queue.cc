@@ -7,7 +7,6 @@
 #include <cerrno>
 
 #include "cluster/transport/net/socket_calls.h"
-#include "core/foundation/base/assert.h"
 
 namespace ottla {
 namespace {

@@ -9,6 +9,7 @@
 
 #include "cluster/transport/net/tls.h"
 #include "core/broker/runtime/output.h"
+#include "core/foundation/base/assert.h"
 
 namespace ottla {
 
@@ -35,6 +36,14 @@ class OutputQueue {
   Sent send(int socket, size_t size_max);
   // The same through TLS, for which slices of files have to be read first.
   Sent send(TlsSession& tls, size_t size_max);
+  // Passes each output to `take`, and leaves the queue empty. None of them may be sent in part.
+  template <class Take>
+  void take_all(Take take) {
+    OTTLA_ASSERT(first_ == 0 && skipped_ == 0);
+    for (Output& output : outputs_) take(std::move(output));
+    outputs_.clear();
+    size_ = 0;
+  }
 
  private:
   int64_t send_bytes(int socket);

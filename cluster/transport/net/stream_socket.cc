@@ -12,7 +12,7 @@ namespace ottla {
 
 StreamSocket::StreamSocket(FileDescriptor socket, kj::UnixEventPort& port)
     : socket_(std::move(socket)),
-      observer_(port, socket_.number(), kj::UnixEventPort::FdObserver::OBSERVE_READ_WRITE) {}
+      observer_(std::in_place, port, socket_.number(), kj::UnixEventPort::FdObserver::OBSERVE_READ_WRITE) {}
 
 StreamSocket::~StreamSocket() {
   tls_.reset();  // sends close_notify
@@ -57,7 +57,19 @@ StreamSocket::Read StreamSocket::receive(std::span<uint8_t> into, int flags) {
 }
 
 StreamSocket::Read StreamSocket::read(std::span<uint8_t> into) {
-  if (tls_ != nullptr) return receive_encrypted(into);
+  const Read got = is_offloaded()    ? receive_offloaded(into)
+                   : tls_ != nullptr ? receive_encrypted(into)
+                                     : receive_plain(into);
+  count(got.size);
+  return got;
+}
+
+StreamSocket::Read StreamSocket::receive_offloaded(std::span<uint8_t> into) {
+  if (offloaded_->is_at_end()) return {0, true};
+  return {offloaded_->read(into), false};
+}
+
+StreamSocket::Read StreamSocket::receive_plain(std::span<uint8_t> into) {
   const Read got = receive(into, 0);
   // KJ does not report an end that it has already seen, so read on instead of waiting for it.
   if (got.size != 0 && got.size < into.size() && !is_at_end()) wait_until_readable();
@@ -79,6 +91,12 @@ bool StreamSocket::wait_for_more(size_t seen_size) {
 }
 
 OutputQueue::Sent StreamSocket::send(size_t size_max) {
+  const OutputQueue::Sent sent = is_offloaded() ? offloaded_->send(output_) : send_here(size_max);
+  count(sent.size);
+  return sent;
+}
+
+OutputQueue::Sent StreamSocket::send_here(size_t size_max) {
   const OutputQueue::Sent sent =
       tls_ == nullptr ? output_.send(socket_.number(), size_max) : output_.send(*tls_, size_max);
   if (sent.state == OutputQueue::State::blocked) wait_until_writable();
@@ -86,9 +104,27 @@ OutputQueue::Sent StreamSocket::send(size_t size_max) {
   return sent;
 }
 
+void StreamSocket::count(size_t size) {
+  traffic_.size += size;
+  traffic_.count += size != 0 ? 1 : 0;
+}
+
+void StreamSocket::offload(OffloadedSocket& offloaded) {
+  became_readable_ = nullptr;
+  became_writable_ = nullptr;
+  observer_.reset();
+  offloaded_ = &offloaded;
+  offloaded.open(std::move(socket_), std::move(tls_), std::exchange(output_, {}));
+}
+
+void StreamSocket::apply(const NetworkReport& report) {
+  offloaded_->apply(report);
+  became_ready();
+}
+
 void StreamSocket::wait_until_readable() {
   readable_ = false;
-  became_readable_ = observer_.whenBecomesReadable()
+  became_readable_ = observer_->whenBecomesReadable()
                          .then([this] {
                            readable_ = true;
                            became_ready();
@@ -98,7 +134,7 @@ void StreamSocket::wait_until_readable() {
 
 void StreamSocket::wait_until_writable() {
   writable_ = false;
-  became_writable_ = observer_.whenBecomesWritable()
+  became_writable_ = observer_->whenBecomesWritable()
                          .then([this] {
                            writable_ = true;
                            readable_ |= tls_ != nullptr;  // a session may have to write before it reads on

@@ -4,6 +4,8 @@
 // KJ reports each change once, and only to a promise that waits for it. So the socket waits only after the system has
 // reported that there is nothing (EAGAIN, or fewer bytes than asked for). Until then it assumes that there may be more.
 // The promises do nothing but note the change, so they may be dropped at any time.
+//
+// A TLS socket may be offloaded to a network thread between two turns (network_threads.h). Its owner need not know.
 #pragma once
 
 #include <kj/async-unix.h>
@@ -11,9 +13,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <utility>
 
+#include "cluster/transport/net/offloaded_socket.h"
 #include "cluster/transport/net/output_queue.h"
 #include "cluster/transport/net/tls.h"
 #include "core/foundation/os/file_descriptor.h"
@@ -38,20 +42,34 @@ class StreamSocket {
   // more can come.
   bool wait_for_more(size_t seen_size);
   // True also before the first read.
-  [[nodiscard]] bool readable() const { return readable_; }
+  [[nodiscard]] bool readable() const { return is_offloaded() ? offloaded_->readable() : readable_; }
 
   [[nodiscard]] int descriptor() const { return socket_.number(); }
   OutputQueue& output() { return output_; }
-  [[nodiscard]] size_t output_size() const { return output_.size(); }
+  // Bytes that send() has not returned as sent yet.
+  [[nodiscard]] size_t output_size() const { return output_.size() + (is_offloaded() ? offloaded_->unsent_size() : 0); }
   // Sends as much as the system takes, and then waits until the socket is writable.
   OutputQueue::Sent send(size_t size_max);
-  [[nodiscard]] bool can_send() const { return !output_.empty() && writable_; }
+  [[nodiscard]] bool can_send() const {
+    return is_offloaded() ? !output_.empty() || offloaded_->has_send_result() : !output_.empty() && writable_;
+  }
 
   // From now on everything goes through TLS. The handshake comes first.
   void encrypt(std::unique_ptr<TlsSession> tls) { tls_ = std::move(tls); }
   enum class Handshake : uint8_t { done, waits, failed };
   Handshake continue_handshake();
-  [[nodiscard]] const TlsSession* tls() const { return tls_.get(); }  // null: plain text
+  [[nodiscard]] const TlsSession* tls() const { return tls_.get(); }  // null: plain text, or offloaded
+
+  // Of the reads and sends that have moved bytes.
+  struct Traffic {
+    uint64_t size = 0;
+    uint64_t count = 0;
+  };
+  [[nodiscard]] Traffic traffic() const { return traffic_; }
+  // Hands over the descriptor, the session and the output. From now on, reads and sends go through `offloaded`.
+  void offload(OffloadedSocket& offloaded);
+  [[nodiscard]] bool is_offloaded() const { return offloaded_ != nullptr; }
+  void apply(const NetworkReport& report);
 
   // The errno that broke the connection; 0 if it is not, or if the other side has closed it.
   [[nodiscard]] int error() const { return error_; }
@@ -68,7 +86,11 @@ class StreamSocket {
  private:
   Read receive(std::span<uint8_t> into, int flags);
   Read receive_encrypted(std::span<uint8_t> into);
-  [[nodiscard]] bool is_at_end() { return observer_.atEndHint().orDefault(false); }
+  Read receive_plain(std::span<uint8_t> into);
+  Read receive_offloaded(std::span<uint8_t> into);
+  OutputQueue::Sent send_here(size_t size_max);
+  void count(size_t size);
+  [[nodiscard]] bool is_at_end() { return observer_->atEndHint().orDefault(false); }
   void wait_until_readable();
   void wait_until_writable();
 
@@ -76,10 +98,12 @@ class StreamSocket {
   bool writable_ = true;
   bool has_low_water_mark_ = false;
   int error_ = 0;
+  Traffic traffic_;
+  OffloadedSocket* offloaded_ = nullptr;
   OutputQueue output_;
   FileDescriptor socket_;            // declared before the observer, which must go first
   std::unique_ptr<TlsSession> tls_;  // null: plain text
-  kj::UnixEventPort::FdObserver observer_;
+  std::optional<kj::UnixEventPort::FdObserver> observer_;
   kj::Promise<void> became_readable_ = nullptr;
   kj::Promise<void> became_writable_ = nullptr;
 };

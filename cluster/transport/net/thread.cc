@@ -1,7 +1,10 @@
 #include "cluster/transport/net/thread.h"
 
+#include <sched.h>
 #include <signal.h>
+#include <unistd.h>
 
+#include <algorithm>
 #include <memory>
 #include <system_error>
 
@@ -47,6 +50,13 @@ void Thread::join() {
   const int error = ::pthread_join(*id_, nullptr);
   OTTLA_ASSERT(error == 0, error);
   id_.reset();
+}
+
+size_t usable_core_count() {
+#if !OTTLA_PORTABLE
+  if (cpu_set_t set; ::sched_getaffinity(0, sizeof(set), &set) == 0) return static_cast<size_t>(CPU_COUNT(&set));
+#endif
+  return static_cast<size_t>(std::max(::sysconf(_SC_NPROCESSORS_ONLN), 1L));
 }
 
 void name_this_thread(const std::string& name) {

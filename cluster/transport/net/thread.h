@@ -4,6 +4,7 @@
 
 #include <pthread.h>
 
+#include <cstddef>
 #include <functional>
 #include <optional>
 #include <string>
@@ -31,6 +32,8 @@ class Thread {
   std::optional<pthread_t> id_;
 };
 
+// How many cores this thread may run on.
+size_t usable_core_count();
 // For debuggers and `top`. A long name is cut.
 void name_this_thread(const std::string& name);
 // When this thread wakes, it does not preempt the others. The threads that it starts inherit that. Only Linux can do it.

@@ -28,6 +28,8 @@
 
 namespace ottla {
 
+class NetworkThreads;
+
 // What the links have done since the process began.
 struct LinkStats {
   struct Traffic {
@@ -113,6 +115,8 @@ class Links : public PeerTransport {
   // --- In a secure cluster. Nodes of one process need none of this.
   // From now on the authenticator checks each connection. It lives as long as the loop runs these links.
   virtual void set_authenticator(PeerAuthenticator&) {}
+  // Busy data connections may move to these threads, which must outlive the links. Control connections never move.
+  virtual void use_network_threads(NetworkThreads&) {}
   // Ends all connections to nodes that the authenticator does not know or accept any more.
   virtual void drop_former_members() {}
   virtual void send_certificate_request(const std::string& /*address*/, const CertificateRequest&,

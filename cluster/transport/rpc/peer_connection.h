@@ -8,7 +8,10 @@
 #include <algorithm>
 #include <cstdint>
 #include <memory>
+#include <optional>
+#include <string>
 
+#include "cluster/transport/net/network_threads.h"
 #include "cluster/transport/rpc/peer_authenticator.h"
 #include "cluster/transport/rpc/peer_stream.h"
 #include "core/foundation/base/time.h"
@@ -68,10 +71,14 @@ class PeerConnection final : private kj::TaskSet::ErrorHandler, private PeerStre
   // Of the messages that were not acknowledged yet, or that the system has not even taken.
   [[nodiscard]] size_t in_flight_size() const { return std::max(in_flight_size_, stream_.unsent_size()); }
   void add(kj::Promise<void> task) { tasks_.add(kj::mv(task)); }
+  // The stream may move to one of these threads, which must outlive the connection.
+  void allow_offloading(NetworkThreads& threads) { offloading_.emplace(threads, stream_); }
 
   // State that the owner keeps here.
   BrokerId peer = kNoBroker;             // at the other end, once it is known
   std::optional<NodeIdentity> identity;  // in a secure cluster: the member that the other end has proved to be
+  std::string subject;                   // of the other end's certificate
+  std::string channel_binding;           // of the TLS session
   bool is_closed = false;                // nothing that comes from it counts any more
   bool is_listed = false;                // among the connections with work
 
@@ -85,6 +92,7 @@ class PeerConnection final : private kj::TaskSet::ErrorHandler, private PeerStre
   // Where the connection is. Calls of the other node may outlive it, and find nothing here then.
   const std::shared_ptr<PeerConnection*> connection_ref_ = std::make_shared<PeerConnection*>(this);
   PeerStream stream_;
+  std::optional<NetworkThreads::Registration> offloading_;
   capnp::TwoPartyVatNetwork network_;
   capnp::RpcSystem<capnp::rpc::twoparty::VatId> rpc_;
   kj::Maybe<peer::MessageReceiver::Client> receiver_;  // of the other node

@@ -547,6 +547,7 @@ void PeerLinks::link_opened(Peer& peer) {
   if (peer.link != nullptr) close_superseded_link(peer);
   peer.link = std::move(peer.next);
   os::set_tcp_timeout(peer.link->data->stream().descriptor(), kDataTimeout);
+  if (network_threads_ != nullptr && authenticator_ != nullptr) peer.link->data->allow_offloading(*network_threads_);
   ++counts_.opened;
   peer.wants_link = false;
   peer.backoff.reset();
@@ -860,7 +861,8 @@ void PeerLinks::continue_handshakes() {
     const PeerStream::Handshake outcome = stream.advance_handshake();
     if (outcome == PeerStream::Handshake::failed) reject(*connection, stream.failure());
     if (outcome != PeerStream::Handshake::done) continue;
-    const std::string subject = stream.tls()->peer_name();
+    const std::string& subject = connection->subject = stream.tls()->peer_name();
+    connection->channel_binding = stream.tls()->channel_binding();
     connection->identity = authenticator_->find_member(subject);
     if (const auto chain = stream.tls()->peer_fingerprints(); connection->identity && !chain.empty()) {
       connection->identity->certificate = chain.front();
@@ -904,7 +906,7 @@ std::string PeerLinks::identity_error(const PeerConnection& connection, const Pe
 void PeerLinks::drop_former_members() {
   for (const auto& [number, connection] : connections_) {
     if (!connection->identity) continue;
-    const bool is_member = authenticator_->find_member(connection->stream().tls()->peer_name()).has_value();
+    const bool is_member = authenticator_->find_member(connection->subject).has_value();
     if (is_member && authenticator_->accepts(*connection->identity)) continue;
     std::erase_if(events_, [peer = connection->peer](const PeerEvent& events) {
       return peer != kNoBroker && events.peer == peer && std::holds_alternative<PeerMessage>(events.what);
@@ -932,8 +934,7 @@ void PeerLinks::send_certificate_request(const std::string& address, const Certi
   const auto send_request = [this, on_response, certificate_request, needs_proofs](PeerConnection& connection) {
     CertificateRequest complete = certificate_request;
     if (needs_proofs)
-      complete.secret =
-          authenticator_->bootstrap_proof(TlsSession::Side::client, connection.stream().tls()->channel_binding());
+      complete.secret = authenticator_->bootstrap_proof(TlsSession::Side::client, connection.channel_binding);
     auto request = connection.service().requestCertificateRequest();
     write(complete, request.initRequest());
     connection.add(request.send().then(
@@ -950,7 +951,7 @@ void PeerLinks::send_certificate_request(const std::string& address, const Certi
 }
 
 bool PeerLinks::has_valid_proof(PeerConnection& connection, TlsSession::Side of, const std::string& proof) {
-  const std::string expected = authenticator_->bootstrap_proof(of, connection.stream().tls()->channel_binding());
+  const std::string expected = authenticator_->bootstrap_proof(of, connection.channel_binding);
   return !expected.empty() && constant_time_equal(BytesView::of(expected), BytesView::of(proof));
 }
 
@@ -960,9 +961,8 @@ kj::Promise<void> PeerLinks::on_certificate_request(PeerConnection& connection, 
   const bool is_bootstrap = certificate_request.what == CertificateRequest::What::bootstrap;
   const bool is_proven =
       is_bootstrap && has_valid_proof(connection, TlsSession::Side::client, certificate_request.secret);
-  const std::string proof = is_proven ? authenticator_->bootstrap_proof(TlsSession::Side::server,
-                                                                        connection.stream().tls()->channel_binding())
-                                      : "";
+  const std::string proof =
+      is_proven ? authenticator_->bootstrap_proof(TlsSession::Side::server, connection.channel_binding) : "";
   auto respond = [context, proof](CertificateResponse response) mutable {
     response.proof = proof;
     write(response, context.getResults().initResponse());

@@ -32,6 +32,7 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
 
   [[nodiscard]] LinkStats counts() const override;
   void set_authenticator(PeerAuthenticator& authenticator) override { authenticator_ = &authenticator; }
+  void use_network_threads(NetworkThreads& threads) override { network_threads_ = &threads; }
   void drop_former_members() override;
   void send_certificate_request(const std::string& address, const CertificateRequest& certificate_request,
                                 Callback<CertificateResponse> callback) override;
@@ -196,8 +197,9 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
   PeerNode self_;
   PeerListener* listener_ = nullptr;
   PeerAuthenticator* authenticator_ = nullptr;  // null: the cluster is not secure
-  Prng prng_;                                   // for the backoff
-  BlockPool blocks_;                            // for what the connections receive
+  NetworkThreads* network_threads_ = nullptr;
+  Prng prng_;         // for the backoff
+  BlockPool blocks_;  // for what the connections receive
   Instant next_trim_;
   Instant ask_at_;  // of ask_for_addresses(); never while a request is in flight
   size_t ask_count_ = 0;

@@ -42,6 +42,7 @@ enum class MemoryPart : uint8_t {
   console_operations,
   compaction_keys,
   metadata_cache,
+  network_buffers,  // of the connections on network threads
 };
 
 namespace memory_table {
@@ -69,6 +70,7 @@ inline constexpr Fraction kParts[] = {
     {MemoryPart::console_operations, std::nullopt, 1, 8},
     {MemoryPart::compaction_keys, std::nullopt, 1, 8},
     {MemoryPart::metadata_cache, std::nullopt, 1, 8},
+    {MemoryPart::network_buffers, std::nullopt, 1, 8},
 };
 
 constexpr size_t sixteenths_of_parts(std::optional<MemoryShare> share) {

@@ -268,6 +268,8 @@ inline constexpr IntegerSetting kMetricsPartitionsMax{SettingScope::node, "ottla
 // --- The node's sockets
 
 inline constexpr IntegerSetting kMaxConnectionCreationRate{SettingScope::node, "max.connection.creation.rate"};
+inline constexpr IntegerSetting kNumNetworkThreads{SettingScope::node, "num.network.threads"};
+inline constexpr BooleanSetting kNetworkThreadsEager{SettingScope::node, "ottla.network.threads.eager"};
 inline constexpr IntegerSetting kMaxConnectionsPerIp{SettingScope::node, "max.connections.per.ip"};
 inline constexpr TextSetting kMaxConnectionsPerIpOverrides{SettingScope::node, "max.connections.per.ip.overrides"};
 inline constexpr IntegerSetting kSocketListenBacklogSize{SettingScope::node, "socket.listen.backlog.size"};

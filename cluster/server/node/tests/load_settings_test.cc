@@ -62,10 +62,10 @@ TEST_F(LoadSettings, report_all_errors) {
 }
 
 TEST_F(LoadSettings, warn_about_settings_without_effect) {
-  const LoadedSettings loaded = load_node_settings({file("num.io.threads=8\n"), {"num.network.threads=3"}});
+  const LoadedSettings loaded = load_node_settings({file("num.io.threads=8\n"), {"background.threads=3"}});
   EXPECT_THAT(loaded.errors, ElementsAre());
   EXPECT_THAT(loaded.warnings, ElementsAre(HasSubstr("line 1: num.io.threads has no effect"),
-                                           HasSubstr("--set: num.network.threads has")));
+                                           HasSubstr("--set: background.threads has")));
 }
 
 TEST_F(LoadSettings, name_a_file_that_cannot_be_read) {

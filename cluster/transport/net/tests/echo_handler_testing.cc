@@ -3,6 +3,7 @@
 namespace ottla {
 
 void EchoHandler::client_received(ConnectionId connection, size_t size) {
+  received_size += size;
   received_in_turn += size;
   received_in_turn_max = std::max(received_in_turn_max, received_in_turn);
   size_t start = 0;

@@ -35,9 +35,11 @@ class EchoHandler final : public ProtocolHandler {
   std::map<uint64_t, Client> clients;
   std::set<uint64_t> in_handshake;
   std::vector<uint64_t> closed;
+  size_t received_size = 0;
   size_t received_in_turn = 0;
   size_t received_in_turn_max = 0;
   size_t turns = 0;
+  bool closes_clients = false;  // at the end of the next turn
   Instant wake_at = Instant::never();
   std::set<std::thread::id> job_threads;
 
@@ -77,6 +79,9 @@ class EchoHandler final : public ProtocolHandler {
   }
   void completed(JobId id, JobResult result) override;
   void take_effects(Effects& effects) override {
+    if (std::exchange(closes_clients, false)) {
+      for (const auto& [id, client] : std::exchange(clients, {})) effects_.close.emplace_back(id);
+    }
     effects.clear();
     std::swap(effects, effects_);
   }

@@ -77,6 +77,21 @@ void TestClient::abort() {
   close();
 }
 
+SettingValues network_thread_settings(const std::map<std::string, std::string>& changes) {
+  SettingValues settings(SettingScope::node, SettingProfile::node);
+  for (const auto& [name, value] : changes)
+    OTTLA_ASSERT(settings.set(name, value, ConfigSource::static_broker).ok(), name);
+  return settings;
+}
+
+std::vector<size_t> EchoHost::offloaded_counts() {
+  return on_loop([this](Host&, EchoHandler&) {
+    std::vector<size_t> counts;
+    for (const NetworkThreadStats& thread : network_threads_->stats()) counts.push_back(thread.connections);
+    return counts;
+  });
+}
+
 EchoHost::EchoHost(const SettingValues* settings, size_t listeners, const ListenerSecurity& security) {
   std::promise<void> started;
   thread_ = std::thread([&] { run(settings, listeners, security, started); });
@@ -92,7 +107,13 @@ void EchoHost::run(const SettingValues* settings, size_t listeners, const Listen
                    std::promise<void>& started) {
   JobThreads threads(2);
   Loop loop;
+  std::optional<NetworkThreads> network_threads;
   Host host(loop, handler, threads, settings, sink);
+  if (settings != nullptr) {
+    const NetworkThreads::Resources resources{kSpareCores, kOffloadedMax * OffloadedSocket::kBufferSize};
+    network_threads_ = &network_threads.emplace(loop, *settings, resources, sink);
+    host.use_network_threads(*network_threads);
+  }
   for (size_t at = 0; at < listeners; ++at) {
     auto socket = listen_at("127.0.0.1", 0, {.backlog = 1000});
     OTTLA_ASSERT(socket.ok(), socket.error().text);

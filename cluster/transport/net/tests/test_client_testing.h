@@ -6,6 +6,7 @@
 #include <atomic>
 #include <functional>
 #include <future>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -51,9 +52,15 @@ class CountingSink final : public LogSink {
   std::atomic<int> line_count{0};
 };
 
-// An EchoHandler behind a listener at a free port. Its loop has its own thread.
+// Those of a node, with these changes.
+SettingValues network_thread_settings(const std::map<std::string, std::string>& changes);
+
+// An EchoHandler behind a listener at a free port. Its loop has its own thread. With settings, it has network threads.
 class EchoHost {
  public:
+  static constexpr size_t kSpareCores = 2;
+  static constexpr size_t kOffloadedMax = 16;
+
   explicit EchoHost(const SettingValues* settings = nullptr, size_t listeners = 1,
                     const ListenerSecurity& security = {});
   ~EchoHost();
@@ -83,6 +90,8 @@ class EchoHost {
     }
     return false;
   }
+  // How many connections each network thread serves.
+  std::vector<size_t> offloaded_counts();
 
   EchoHandler handler;  // belongs to the loop's thread
   CountingSink sink;
@@ -94,6 +103,7 @@ class EchoHost {
   std::vector<uint16_t> ports_;
   Loop* loop_ = nullptr;
   Host* host_ = nullptr;
+  NetworkThreads* network_threads_ = nullptr;
   std::mutex mutex_;
   std::vector<std::function<void()>> tasks_;
   bool stop_ = false;

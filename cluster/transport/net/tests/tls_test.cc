@@ -5,74 +5,27 @@
 #include <sys/resource.h>
 #include "core/foundation/base/prng.h"
 
-#include <fstream>
-#include <sstream>
 #include <thread>
 
 #include "cluster/transport/net/tests/test_client_testing.h"
-#include "core/foundation/base/tests/source_path.h"
+#include "cluster/transport/net/tests/tls_client_testing.h"
 #include "core/foundation/os/posix_disk.h"
 #include "core/foundation/os/tests/temporary_directory_testing.h"
 
 namespace ottla {
 namespace {
 
-// Holds a private key and a self-signed certificate for localhost and 127.0.0.1.
-std::string localhost_pem() {
-  const std::ifstream file(source_path("cluster/transport/net/tests/testdata/localhost.pem"));
-  std::ostringstream text;
-  text << file.rdbuf();
-  return text.str();
-}
-
-ListenerSecurity security() {
-  auto server = TlsServer::make({.certificates = localhost_pem(), .key = localhost_pem()});
-  EXPECT_TRUE(server.ok()) << server.error();
-  return {.tls = *server};
-}
-
-// Speaks TLS on the blocking socket of a test client.
-class TlsTestClient {
- public:
-  TlsTestClient(uint16_t port, const TlsClient::Options& options, const std::string& host = "localhost")
-      : plain_(port), tls_(TlsClient::make(options).value()), session_(tls_->connect(plain_.socket().number(), host)) {
-    handshake_ = session_->continue_handshake();
-  }
-
-  [[nodiscard]] bool is_connected() const { return handshake_ == TlsSession::Outcome::done; }
-  [[nodiscard]] const std::string& error() const { return session_->error(); }
-  void send(std::string_view text) {
-    while (!text.empty()) {
-      const TlsSession::Transfer transfer = session_->write(BytesView::of(text));
-      ASSERT_EQ(transfer.outcome, TlsSession::Outcome::done) << session_->error();
-      text.remove_prefix(transfer.size);
-    }
-  }
-  // Fewer bytes when the other side closes first.
-  std::string receive(size_t size) {
-    std::string text(size, '\0');
-    size_t at = 0;
-    while (at < size) {
-      const TlsSession::Transfer transfer = session_->read({reinterpret_cast<uint8_t*>(text.data()) + at, size - at});
-      ended_ = transfer.outcome == TlsSession::Outcome::ended;
-      if (transfer.outcome != TlsSession::Outcome::done) break;
-      at += transfer.size;
-    }
-    text.resize(at);
-    return text;
-  }
-  [[nodiscard]] bool ended() const { return ended_; }
-
- private:
-  TestClient plain_;
-  std::shared_ptr<TlsClient> tls_;
-  std::unique_ptr<TlsSession> session_;
-  TlsSession::Outcome handshake_;
-  bool ended_ = false;
+// The parameter says whether a network thread serves the connections.
+class TlsTransfer : public testing::TestWithParam<bool> {
+ protected:
+  const SettingValues settings =
+      network_thread_settings({{"ottla.network.threads.eager", GetParam() ? "true" : "false"}});
+  EchoHost host{&settings, 1, localhost_security()};
 };
+INSTANTIATE_TEST_SUITE_P(, TlsTransfer, testing::Bool(),
+                         [](const auto& each) { return each.param ? "on_a_thread" : "on_the_loop"; });
 
-TEST(Tls, carries_bytes_both_ways) {
-  EchoHost host(nullptr, 1, security());
+TEST_P(TlsTransfer, carries_bytes_both_ways) {
   TlsTestClient client(host.port(), {.trusted = localhost_pem()});
   ASSERT_TRUE(client.is_connected()) << client.error();
   client.send("hello");
@@ -88,14 +41,13 @@ TEST(Tls, carries_bytes_both_ways) {
 }
 
 // More than the socket takes at once, so that the host has to go on where it stopped. Some of it comes from a file.
-TEST(Tls, sends_slices_of_files_to_slow_clients) {
+TEST_P(TlsTransfer, sends_slices_of_files_to_slow_clients) {
   const TemporaryDirectory directory;
   const auto disk = PosixDisk::open(directory.path()).value();
   std::string content(5'000'000, '\0');
   for (size_t i = 0; i < content.size(); ++i) content[i] = static_cast<char>('a' + (i / 7 + i / 1009) % 20);
   const FilePtr file = disk->create("f").value();
   ASSERT_TRUE(file->write(0, BytesView::of(content)).ok());
-  EchoHost host(nullptr, 1, security());
   host.on_loop([&](Host&, EchoHandler& handler) { handler.slice = {file, 1000, 3'000'000}; });
   TlsTestClient client(host.port(), {.trusted = localhost_pem()});
   ASSERT_TRUE(client.is_connected()) << client.error();
@@ -117,7 +69,7 @@ TEST(Tls, loses_no_byte_in_writes_and_reads_of_any_size) {
 // Such records cost far more than they deliver, and so do padded ones and key updates.
 TEST(Tls, reads_only_some_tiny_records_in_a_turn) {
   constexpr size_t kCount = 5000;
-  EchoHost host(nullptr, 1, security());
+  EchoHost host(nullptr, 1, localhost_security());
   TlsTestClient client(host.port(), {.trusted = localhost_pem()});
   client.send("x");
   ASSERT_EQ(client.receive(1), "x");
@@ -131,7 +83,7 @@ TEST(Tls, reads_only_some_tiny_records_in_a_turn) {
 }
 
 TEST(Tls, accepts_only_a_trusted_certificate_for_the_host_name) {
-  EchoHost host(nullptr, 1, security());
+  EchoHost host(nullptr, 1, localhost_security());
   const uint16_t port = host.port();
   EXPECT_EQ(TlsTestClient(port, {}).error(), "self-signed certificate");
   EXPECT_EQ(TlsTestClient(port, {.trusted = localhost_pem()}, "elsewhere.example").error(), "hostname mismatch");
@@ -143,7 +95,7 @@ TEST(Tls, accepts_only_a_trusted_certificate_for_the_host_name) {
 
 // An idle client and a plaintext client do not delay the others.
 TEST(Tls, opens_no_client_before_its_handshake_and_lets_the_handler_close_it) {
-  EchoHost host(nullptr, 1, security());
+  EchoHost host(nullptr, 1, localhost_security());
   TestClient idle(host.port());
   TestClient plain(host.port());
   plain.send("GET / HTTP/1.1\r\n\r\n");

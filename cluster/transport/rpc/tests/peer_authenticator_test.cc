@@ -77,6 +77,7 @@ class SecureLinks : public testing::Test {
     SecureNode(SecureLinks& test, int32_t id, int32_t certified_id)
         : LinkedNode(test.loop_.loop, test.loop_.threads, id), authenticator(test.authority_, certified_id) {
       links().set_authenticator(authenticator);
+      if (id == 1) links().use_network_threads(test.network_threads_);  // the other end stays on the loop
     }
     SimpleAuthenticator authenticator;
   };
@@ -88,7 +89,16 @@ class SecureLinks : public testing::Test {
     EXPECT_THAT(callee.recorder.numbers, testing::Not(testing::Contains(99)));
   }
 
+  static SettingValues eager_settings() {
+    SettingValues settings(SettingScope::node, SettingProfile::node);
+    EXPECT_TRUE(settings.set("ottla.network.threads.eager", "true", ConfigSource::static_broker).ok());
+    return settings;
+  }
+
   TestLoop loop_;
+  const SettingValues settings_ = eager_settings();
+  ReasonSink sink_;
+  NetworkThreads network_threads_{loop_.loop, settings_, {.memory_size = SIZE_MAX}, sink_};
   const std::string authority_ = make_ca("nodes").value();
   SecureNode one_{*this, 1, 1};
 };
@@ -103,6 +113,28 @@ TEST_F(SecureLinks, carry_messages_until_a_node_is_no_member_any_more) {
   one_.links().drop_former_members();
   EXPECT_EQ(one_.counts().open, 0U);
   expect_rejection(two, one_, 1, "node 2 was removed");
+}
+
+TEST_F(SecureLinks, move_only_the_data_connection_to_a_network_thread) {
+  auto two = std::make_unique<SecureNode>(*this, 2, 2);
+  two->add_peer(one_);
+  std::vector<Bytes> batches;
+  for (size_t size = 1; size < 9'000'000; size = size * 3 + 1) {
+    BytesBuffer batch;
+    for (size_t at = 0; at < size; ++at) batch.append(static_cast<uint8_t>(at % 251));
+    batches.push_back(batch.freeze());
+  }
+  two->send_batches(1, 1, batches);
+  ASSERT_TRUE(loop_.run_until([&] { return !one_.recorder.batches.empty(); }));
+  one_.send_batches(2, 2, one_.recorder.batches);
+  ASSERT_TRUE(loop_.run_until([&] { return !two->recorder.batches.empty(); }));
+  EXPECT_TRUE(std::ranges::equal(two->recorder.batches, batches, {}, &Bytes::view, &Bytes::view));
+  ASSERT_EQ(network_threads_.stats().size(), 1U);
+  EXPECT_EQ(network_threads_.stats()[0].connections, 1U);
+  one_.send_batches(2, 3, batches);
+  two.reset();
+  EXPECT_TRUE(loop_.run_until([&] { return one_.recorder.count("lost the process of 2") == 1; }));
+  EXPECT_TRUE(loop_.run_until([&] { return network_threads_.stats()[0].connections == 0; }));
 }
 
 TEST_F(SecureLinks, end_when_their_ca_is_dropped_and_stop_no_node) {

@@ -95,6 +95,9 @@ node("ottla.metrics.partitions.max", int32, "0",
      "Maximum number of partitions whose size, offsets and lag are listed in the metrics. They are chosen in name "
      "order.")
     .between(0, 10000),
+node("ottla.network.threads.eager", boolean, "false",
+     "Moves every TLS connection to a network thread right after its handshake, however many cores there are. This is "
+     "for tests, because it slows down small requests."),
 node("ottla.oauthbearer.groups.claim.name", string, nullptr,
      "The token claim that lists the user's groups, such as groups or realm_access.roles. ACLs refer to a group as, "
      "for example, Group:billing.")
