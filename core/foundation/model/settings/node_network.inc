@@ -1,7 +1,7 @@
 // Listeners, connections and requests.
 
 node("listeners", list, "PLAINTEXT://:9092", "Addresses clients connect to, each as NAME://host:port.")
-    .follows(setting_validators::kListeners).per_broker()
+    .follows(setting_validators::kListeners)
     .ours("PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093", "PLAINTEXT://127.0.0.1:0",
           "unencrypted listeners stay on loopback unless ottla.insecure.listeners allows others. Other nodes connect "
           "to the listener in controller.listener.names, or to the first if there is none. Embedded clusters use a "
