@@ -59,7 +59,7 @@ def test_a_cluster_is_broken_and_healed_from_outside(tmp_path):
     [
         ("inject --delay 3", "--delay: expects a duration such as 300ms"),
         ("kill one", "NODE: expects a number, not one"),
-        ("kill", "NODE is required"),
+        ("kill", "ottla fault kill needs NODE"),
         ("melt", 'has no command "melt"; its commands are inject'),
     ],
 )

@@ -447,7 +447,7 @@ def test_a_copier_ends_with_its_parent(script, source, tmp_path):
         (lambda kafka, path: ottla.Archive(path).restore(kafka, until=5), TypeError, "until: expects"),
         (lambda kafka, path: ottla.Archive("gs://bucket").backups(), ottla.Error, "a directory, or s3://"),
         (lambda kafka, path: ottla.Archive("s3://key:secret@bucket").backups(), ottla.Error, "AWS_. variables"),
-        (lambda kafka, path: ottla.Cluster(restore=path / "missing"), ottla.Error, "is missing"),
+        (lambda kafka, path: ottla.Cluster(restore=path / "missing"), ottla.Error, "there is no archive at"),
     ],
 )
 def test_bad_input_is_named(target, tmp_path, call, error, text):

@@ -15,6 +15,9 @@ namespace {
 
 constexpr std::string_view kBrokersSetting = "brokers=";  // rpk has no option for the addresses
 
+// The Python package runs these itself, and passes the others on to this program.
+constexpr std::string_view kPythonCommands[] = {"sql", "source", "sink", "sim"};
+
 // "-" and "-1h" are arguments.
 bool is_option_word(const std::string& word) {
   return word.size() > 1 && word[0] == '-' && (word[1] < '0' || word[1] > '9');
@@ -38,6 +41,8 @@ std::vector<std::string> subcommand_names(const CLI::App& command) {
   for (const CLI::App* inner : command.get_subcommands(nullptr)) {
     if (!inner->get_group().empty()) names.push_back(inner->get_name());  // otherwise it is hidden
   }
+  if (command.get_parent() == nullptr)
+    names.insert(names.end(), std::begin(kPythonCommands), std::end(kPythonCommands));
   return names;
 }
 
@@ -147,6 +152,8 @@ class CommandLineReader {
       throw UsageError(has("-f") ? "-f is --follow, and takes no value; use --format for a format string, or --json"
                                  : "ottla consume reads one topic");
     }
+    if (path_ == "node" && argument_count_ > 0)
+      throw UsageError("ottla node takes no arguments; pass a configuration file with --config");
     if (path_ == "produce" && has("-t") && argument_count_ > 0 && !has("-l"))
       throw UsageError(
           "kcat would send the file as one record, but ottla sends one record per line; pass -l if that is what you "
@@ -159,11 +166,17 @@ class CommandLineReader {
   }
 
   [[nodiscard]] std::string unknown_command(const std::string& word) const {
-    if (path_.empty() && (word == "sim" || word == "sql" || word == "source" || word == "sink"))
+    if (path_.empty() && std::ranges::count(kPythonCommands, word) > 0)
       return word + " comes with the Python package; after `make venv` it is .venv/bin/ottla " + word;
     const std::string text = title() + " has no command \"" + word + "\"";
     const auto suggest = [&](const std::string& line) { return text + "; did you mean `" + line + "`?"; };
-    if (const auto advice = find_advice(path_, word)) return text + "; " + std::string(*advice);
+    if (const auto advice = find_advice(path_.empty() ? "ottla" : path_, word))
+      return text + "; " + std::string(*advice);
+    if (next_ < words_.size()) {  // "create topic"
+      const CLI::App* outer = find_subcommand(*command_, nearest_name(words_[next_], subcommand_names(*command_)));
+      if (outer != nullptr && find_subcommand(*outer, word) != nullptr)
+        return suggest(title() + " " + outer->get_name() + " " + word);
+    }
     if (find_subcommand(program_, word) != nullptr) return suggest("ottla " + word);
     if (find_option(command_, "--" + word) != nullptr) return suggest(title() + " --" + word);
     const std::string nearest = nearest_name(word == "ls" ? "list" : word, subcommand_names(*command_));
@@ -205,6 +218,30 @@ class CommandLineReader {
 
 std::vector<std::string> normalize_command_line(const CLI::App& program, std::vector<std::string> words) {
   return CommandLineReader(program, std::move(words)).read();
+}
+
+std::string explain_parse_error(const CLI::App& program, const CLI::ParseError& error) {
+  const CLI::App* command = &program;
+  std::string title = program.get_name();
+  while (!command->get_subcommands().empty()) {
+    command = command->get_subcommands().front();
+    title += " " + command->get_name();
+  }
+  const std::string help = "; see `" + title + " --help`";
+  if (error.get_exit_code() == static_cast<int>(CLI::ExitCodes::RequiredError)) {
+    std::vector<std::string> missing;
+    for (const CLI::Option* option : own_options(*command)) {
+      // An argument that is also an option has the name that the usage line shows.
+      if (option->get_required() && option->count() == 0) missing.push_back(option->get_name(option->get_positional()));
+    }
+    if (!missing.empty()) return title + " needs " + CLI::detail::join(missing, " ") + help;
+  }
+  if (error.get_exit_code() == static_cast<int>(CLI::ExitCodes::ExtrasError)) {
+    for (const std::string& word : program.remaining(true)) {
+      if (word != "--") return title + " does not expect the argument \"" + word + "\"" + help;
+    }
+  }
+  return error.what() + help;
 }
 
 const CLI::App* outer_command(const CLI::App* command) {

@@ -11,6 +11,9 @@ namespace ottla::cli {
 // option throws a UsageError that names the nearest right one. So does a line that means something else in another tool.
 std::vector<std::string> normalize_command_line(const CLI::App& program, std::vector<std::string> words);
 
+// The message for an error that CLI11 has thrown while it parsed the words for `program`.
+std::string explain_parse_error(const CLI::App& program, const CLI::ParseError& error);
+
 // The outer command whose options are also valid here; null if there is none.
 const CLI::App* outer_command(const CLI::App* command);
 // An option that is valid for the command, by a name with its dashes; null if there is none.

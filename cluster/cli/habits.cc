@@ -7,7 +7,7 @@ namespace ottla::cli {
 namespace {
 
 struct Habit {
-  std::string_view command;  // with its subcommands
+  std::string_view command;  // with its subcommands. "" matches all, and "ottla" only where the first command belongs
   std::string_view theirs;   // separated by spaces
   std::string_view ours;
 };
@@ -77,6 +77,10 @@ constexpr Habit kAdvice[] = {
     {"user", "create", "use `ottla user add`"},
     {"user", "delete", "use `ottla user remove`"},
     {"profile", "current", "`ottla profile list` shows it"},
+    {"schema", "create register", "use `ottla schema add`"},
+    {"ottla", "start server serve", "use `ottla node`"},
+    {"ottla", "stop", "stop a node with Ctrl-C or SIGTERM"},
+    {"ottla", "status", "use `ottla cluster`"},
     {"", "-C", "use `ottla consume`"},
     {"", "-P", "use `ottla produce`"},
     {"", "-L", "use `ottla topic describe` or `ottla cluster`"},

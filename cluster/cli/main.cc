@@ -42,7 +42,8 @@ void parse(CLI::App& program, std::vector<std::string> words) {
 }
 
 // The parent of `ottla node --test` reads only the output.
-int fail_usage(const std::vector<std::string>& words, const char* text) {
+int fail_usage(const std::vector<std::string>& words, const std::string& text) {
+  std::fprintf(stderr, "ottla: %s\n", text.c_str());
   if (!words.empty() && words[0] == "node" && std::ranges::count(words, "--test") > 0)
     ottla::cli::write_test_error(STDOUT_FILENO, text);
   return kUsageError;
@@ -98,10 +99,10 @@ int run(int argc, char** argv) {
   try {
     parse(program, words);
   } catch (const ottla::cli::UsageError& error) {
-    std::fprintf(stderr, "ottla: %s\n", error.what());
     return fail_usage(words, error.what());
   } catch (const CLI::ParseError& error) {
-    return program.exit(error) == 0 ? kDone : fail_usage(words, error.what());
+    if (error.get_exit_code() == kDone) return program.exit(error);  // --help or --version
+    return fail_usage(words, ottla::cli::explain_parse_error(program, error));
   }
   if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) {
     std::fputs("ottla: cannot write the output\n", stderr);

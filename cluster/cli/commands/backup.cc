@@ -185,10 +185,9 @@ void restore_cluster(const ArchiveOptions& options) {
 }
 
 CLI::Option* add_archive_argument(CLI::App& command, ArchiveOptions& options) {
-  return command
-      .add_option("archive", options.archive,
-                  "A directory, or s3://BUCKET/PREFIX. The endpoint and credentials come from the AWS_* variables.")
-      ->type_name("ARCHIVE");
+  return command.add_option(
+      "ARCHIVE", options.archive,
+      "A directory, or s3://BUCKET/PREFIX. The endpoint and credentials come from the AWS_* variables.");
 }
 
 void add_until_option(CLI::App& command, ArchiveOptions& options) {

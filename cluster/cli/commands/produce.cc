@@ -277,7 +277,10 @@ void produce(const ProduceOptions& options) {
   const ClientSettings settings = read_client_settings(options.client);
   const std::unique_ptr<FILE, int (*)(FILE*)> file(
       options.file.empty() ? stdin : std::fopen(options.file.c_str(), "re"), std::fclose);
-  if (file == nullptr) throw CommandError("cannot open " + options.file + ": " + std::strerror(errno));
+  if (file == nullptr) {
+    throw CommandError("cannot open " + options.file + ": " + std::strerror(errno) +
+                       "; the records come from a file or from standard input");
+  }
   const std::shared_ptr<SharedClient> client = connect_to_cluster(settings);
   CellEncoder values(options, settings, client, false);
   CellEncoder keys(options, settings, client, true);

@@ -10,7 +10,7 @@ COMMANDS = (
     "node, run, produce, consume, work, cluster, console, balance, scrub, mirror, backup, restore,"
     " quorum, upgrade, topic, schema, group,"
     " config, transaction, health, invite, ca, user, acl, audit, quota, report, fault, demo, log, wire,"
-    " profile, completion"
+    " profile, completion, sql, source, sink, sim"
 )
 
 
@@ -38,6 +38,13 @@ def test_a_wrong_command_line_gets_a_list_of_commands(words, message):
     "line, hint",
     [
         ("nodes --config x", "did you mean `ottla node`?"),
+        ("sourc x", "did you mean `ottla source`?"),
+        ("sinks", "did you mean `ottla sink`?"),
+        ("sq", "did you mean `ottla sql`?"),
+        ("start", "use `ottla node`"),
+        ("create topic t", "did you mean `ottla topic create`?"),
+        ("list groups", "did you mean `ottla group list`?"),
+        ("node server.properties", "pass a configuration file with --config"),
         ("wire decod 00", "did you mean `ottla wire decode`?"),
         ("topic -b a:1 craete t", "did you mean `ottla topic create`?"),
         ("topic consume t", "did you mean `ottla consume`?"),
@@ -60,6 +67,32 @@ def test_a_wrong_command_line_gets_a_list_of_commands(words, message):
 def test_an_unknown_command_or_option_gets_the_nearest_right_one(line, hint):
     done = ottla(*line.split())
     assert done.returncode == 2 and done.stderr.endswith(f"; {hint}\n"), done.stderr
+
+
+@pytest.mark.parametrize(
+    "line, command, problem",
+    [
+        ("topic create", "topic create", "ottla topic create needs NAME"),
+        ("consume -n 1", "consume", "ottla consume needs TOPIC"),
+        ("topic delete-records t", "topic delete-records", "ottla topic delete-records needs --before"),
+        ("config show", "config show", "ottla config show needs KIND NAME"),
+        ("restore", "restore", "ottla restore needs ARCHIVE"),
+        ("topic list orders", "topic list", 'ottla topic list does not expect the argument "orders"'),
+        ("topic create t -p 0", "topic create", "--partitions: "),
+    ],
+)
+def test_a_missing_or_wrong_argument_is_named_as_in_the_help(line, command, problem):
+    done = ottla(*line.split())
+    assert done.returncode == 2 and done.stderr.startswith(f"ottla: {problem}"), done.stderr
+    assert done.stderr.endswith(f"; see `ottla {command} --help`\n")
+
+
+def test_an_archive_that_does_not_exist_is_called_an_archive(node, tmp_path):
+    nowhere = tmp_path / "no" / "archive"
+    restored = ottla("restore", nowhere)
+    assert restored.stderr == f"ottla: there is no archive at {nowhere}: the directory does not exist\n"
+    saved = ottla("backup", nowhere, "-b", f"127.0.0.1:{node().port}")
+    assert saved.stderr == f"ottla: cannot create the archive {nowhere}: its parent directory does not exist\n"
 
 
 def test_only_the_help_of_the_program_names_the_commands_of_the_python_package():

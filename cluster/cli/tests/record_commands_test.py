@@ -215,7 +215,8 @@ def test_errors_say_what_is_wrong(ottla):
         == 'ottla: line 2: has no ";" between key and value\n'
     )
     assert "line 1: not JSON" in ottla("produce", "orders", "--json", lines=["{"], code=1)
-    assert "cannot open missing.txt: No such file" in ottla("produce", "orders", "missing.txt", code=1)
+    refusal = "cannot open hello: No such file or directory; the records come from a file or from standard input"
+    assert refusal in ottla("produce", "orders", "hello", code=1)
     assert "Kafka's name for queue.buffering.max.ms is linger.ms" in ottla(
         "consume", "orders", "--set", "queue.buffering.max.ms=1", code=1
     )

@@ -14,7 +14,13 @@ class DirectoryBucket final : public Bucket {
  public:
   DirectoryBucket(std::string path, bool creates) : path_(std::move(path)) {
     if (creates) (void)::mkdir(path_.c_str(), S_IRWXU);  // for its owner alone; the next call reports a failure
-    disk_ = value_of(creates ? PosixDisk::open_or_create(path_) : PosixDisk::open(path_), "");
+    auto opened = creates ? PosixDisk::open_or_create(path_) : PosixDisk::open(path_);
+    if (!opened.ok() && opened.error() == IoError::not_found) {
+      throw admin::Error(ErrorCode::resource_not_found,
+                         creates ? "cannot create the archive " + path_ + ": its parent directory does not exist"
+                                 : "there is no archive at " + path_ + ": the directory does not exist");
+    }
+    disk_ = value_of(std::move(opened), "");
   }
 
   void put(const std::string& key, const std::string& bytes) override {
