@@ -133,18 +133,24 @@ class SlowCores(contextlib.AbstractContextManager):
 
     def __exit__(self, *_):
         for id in self.capped:
+            # Linux keeps the reservation of a thread that leaves the policy while it sleeps, and later caps would be
+            # refused. So the reservation first shrinks to one that rounds to zero.
+            self.chrt(1024, 1_100_000_000, "-p", "0", id)
             with contextlib.suppress(ProcessLookupError):
                 os.sched_setscheduler(int(id), os.SCHED_OTHER, os.sched_param(0))
 
-    @classmethod
-    def chrt(cls, percent, *target):
+    @staticmethod
+    def chrt(runtime_ns, period_ns, *target):
         """Returns whether the kernel admits it. A thread that a capped one starts has no cap."""
-        times = ["-T", str(cls.PERIOD_NS * percent // 100), "-P", str(cls.PERIOD_NS), "-D", str(cls.PERIOD_NS)]
+        times = ["-T", str(runtime_ns), "-P", str(period_ns), "-D", str(period_ns)]
         return subprocess.run(["chrt", "--reset-on-fork", "-d", *times, *target], capture_output=True).returncode == 0
+
+    def cap(self, *target):
+        return self.chrt(self.PERIOD_NS * self.percent // 100, self.PERIOD_NS, *target)
 
     @classmethod
     def are_allowed(cls):
-        return bool(shutil.which("chrt")) and cls.chrt(1, "0", "true")
+        return bool(shutil.which("chrt")) and cls([], 1).cap("0", "true")
 
     def follow(self, seconds):
         """Sleeps, and meanwhile caps the threads that become busy, the busiest first."""
@@ -156,7 +162,7 @@ class SlowCores(contextlib.AbstractContextManager):
                 if id not in self.capped and not is_compiler(name):
                     shares[id] = (ran - before) / (now - since) * 100
             for id in sorted(shares, key=shares.get, reverse=True):
-                if shares[id] > self.percent / 2 and self.chrt(self.percent, "-p", "0", id):
+                if shares[id] > self.percent / 2 and self.cap("-p", "0", id):
                     self.capped.add(id)
 
     def measure(self, seconds):
