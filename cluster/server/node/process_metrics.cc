@@ -35,8 +35,7 @@ void write_network_thread_metrics(PrometheusPage& page, std::span<const NetworkT
     for (size_t at = 0; at < threads.size(); ++at)
       page.value(name, PrometheusPage::label("thread", std::to_string(at + 1)), threads[at].*number);
   };
-  by_thread("ottla_network_thread_connections", "gauge",
-            "Connections that a network thread serves. Each has a buffer of up to 512 KiB.",
+  by_thread("ottla_network_thread_connections", "gauge", "Connections that a network thread serves.",
             &NetworkThreadStats::connections);
   by_thread("ottla_network_thread_busy_seconds_total", "counter", "Time for which a network thread has not been idle.",
             &NetworkThreadStats::busy_time);

@@ -91,28 +91,38 @@ class NetworkThread::Sockets final : public EventHandler {
     thread_.commands_.take(commands_);
     for (NetworkCommand& command : commands_) apply(command);
     commands_.clear();
-    const size_t scheduled_count = scheduled_.size();
-    size_t served = 0;
-    for (size_t cost = 0; served < scheduled_count && cost < kTurnCostMax; ++served) {
-      const auto at = sockets_.find(scheduled_[served]);
-      if (at != sockets_.end()) cost += kServeCost + at->second->serve(reports_);
-    }
-    scheduled_.erase(scheduled_.begin(), scheduled_.begin() + static_cast<std::ptrdiff_t>(served));
+    serve(scheduled_links_);
+    serve(scheduled_clients_);
     if (!reports_.empty() && thread_.reports_.push(reports_)) thread_.owner_.wake();
     thread_.busy_ns_.store(loop_.busy_time().ns(), std::memory_order_relaxed);
   }
-  [[nodiscard]] bool wants_turn() const override { return !scheduled_.empty() || !thread_.commands_.empty(); }
+  [[nodiscard]] bool wants_turn() const override {
+    return !scheduled_links_.empty() || !scheduled_clients_.empty() || !thread_.commands_.empty();
+  }
   [[nodiscard]] Instant next_deadline() const override { return Instant::never(); }
 
  private:
-  // The node's loop gets the reports at the end of a turn, so a turn is short. Both are in bytes.
+  // The node's loop gets the reports at the end of a turn, so a turn is short. The links may take this much of it, and
+  // so may the clients. Both are in bytes.
   static constexpr size_t kTurnCostMax = size_t{256} * 1024;
   static constexpr size_t kServeCost = size_t{4} * 1024;
 
+  void serve(std::vector<uint64_t>& scheduled) {
+    const size_t scheduled_count = scheduled.size();
+    size_t served = 0;
+    for (size_t cost = 0; served < scheduled_count && cost < kTurnCostMax; ++served) {
+      const auto at = sockets_.find(scheduled[served]);
+      if (at != sockets_.end()) cost += kServeCost + at->second->serve(reports_);
+    }
+    scheduled.erase(scheduled.begin(), scheduled.begin() + static_cast<std::ptrdiff_t>(served));
+  }
+
   void apply(NetworkCommand& command) {
     const uint64_t id = command.connection;
-    if (auto* open = std::get_if<std::unique_ptr<NetworkCommand::Open>>(&command.what))
-      sockets_.emplace(id, std::make_unique<Socket>(id, std::move(**open), loop_.port(), scheduled_));
+    if (auto* open = std::get_if<std::unique_ptr<NetworkCommand::Open>>(&command.what)) {
+      std::vector<uint64_t>& scheduled = (*open)->is_link ? scheduled_links_ : scheduled_clients_;
+      sockets_.emplace(id, std::make_unique<Socket>(id, std::move(**open), loop_.port(), scheduled));
+    }
     Socket& socket = *sockets_.at(id);
     if (auto* output = std::get_if<Output>(&command.what)) socket.output().push(std::move(*output));
     if (const auto* consumed = std::get_if<NetworkCommand::Consumed>(&command.what)) socket.consumed(consumed->size);
@@ -124,7 +134,10 @@ class NetworkThread::Sockets final : public EventHandler {
 
   NetworkThread& thread_;
   Loop& loop_;
-  std::vector<uint64_t> scheduled_;  // connections with work, in the order in which they are served
+  // Connections with work, in the order in which they are served. In one queue with the clients, a link would get no
+  // more than each of them, and followers would fall behind.
+  std::vector<uint64_t> scheduled_links_;
+  std::vector<uint64_t> scheduled_clients_;
   std::unordered_map<uint64_t, std::unique_ptr<Socket>> sockets_;
   std::vector<NetworkCommand> commands_;
   std::vector<NetworkReport> reports_;

@@ -80,6 +80,7 @@ void NetworkThreads::exchange_messages(Worker& worker) {
     if (connection.socket != nullptr) connection.socket->apply(report);
     if (!report.is_closed) continue;
     if (connection.on_close) connection.on_close();
+    buffers_size_ -= OffloadedSocket::buffer_size(connection.is_link());
     connections_.erase(report.connection);
     --worker.connection_count;
     --worker.closing_count;
@@ -114,23 +115,22 @@ void NetworkThreads::review(Instant now) {
   }
   // A link to another node may carry as much as many clients. With the largest loads first, the threads get equal parts.
   std::ranges::sort(chosen, std::greater());
-  size_t offloaded_count = 0;
-  for (const Worker& worker : workers_) offloaded_count += worker.connection_count;
-  for (const auto& [load, id] : chosen) {
-    if (offloaded_count >= resources_.memory_size / OffloadedSocket::kBufferSize) return;
-    if (offload(id, load, now)) ++offloaded_count;
-  }
+  for (const auto& [load, id] : chosen) offload(id, load, now);
 }
 
-bool NetworkThreads::offload(uint64_t id, uint64_t load, Instant now) {
+// Clients keep their buffers while they are idle. So they leave a quarter of the memory to links that open later.
+void NetworkThreads::offload(uint64_t id, uint64_t load, Instant now) {
   Connection& connection = connections_.at(id);
+  const size_t buffer_size = OffloadedSocket::buffer_size(connection.is_link());
+  const size_t reserved_size = connection.is_link() ? 0 : resources_.memory_size / 4;
+  if (buffers_size_ + buffer_size + reserved_size > resources_.memory_size) return;
   connection.worker = choose_worker(threads_max(connection.listener), now);
-  if (connection.worker == nullptr) return false;
+  if (connection.worker == nullptr) return;
+  buffers_size_ += buffer_size;
   connection.worker->load += load;
   ++connection.worker->connection_count;
-  connection.offloaded = std::make_unique<OffloadedSocket>(id, connection.worker->commands);
+  connection.offloaded = std::make_unique<OffloadedSocket>(id, connection.is_link(), connection.worker->commands);
   connection.socket->offload(*connection.offloaded);
-  return true;
 }
 
 size_t NetworkThreads::threads_max(std::string_view listener) const {

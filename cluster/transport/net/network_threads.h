@@ -49,6 +49,7 @@ class NetworkThreads final : private EventHandler {
   // Must be destroyed right before its socket. If the socket was offloaded, the thread closes it a little later.
   class Registration {
    public:
+    // A socket without a listener belongs to a link to another node.
     Registration(NetworkThreads& threads, StreamSocket& socket, std::string_view listener = {});
     ~Registration();
     Registration(const Registration&) = delete;
@@ -86,6 +87,8 @@ class NetworkThreads final : private EventHandler {
     Worker* worker = nullptr;
     std::unique_ptr<OffloadedSocket> offloaded{};
     std::function<void()> on_close = nullptr;
+
+    [[nodiscard]] bool is_link() const { return listener.empty(); }
   };
 
   void turn(Instant now) override;
@@ -95,7 +98,7 @@ class NetworkThreads final : private EventHandler {
   void exchange_messages(Worker& worker);
   [[nodiscard]] bool is_review_due() const;
   void review(Instant now);
-  bool offload(uint64_t id, uint64_t load, Instant now);
+  void offload(uint64_t id, uint64_t load, Instant now);
   [[nodiscard]] size_t threads_max(std::string_view listener) const;
   Worker* choose_worker(size_t count, Instant now);
 
@@ -108,6 +111,7 @@ class NetworkThreads final : private EventHandler {
   std::deque<Worker> workers_;
   std::unordered_map<uint64_t, Connection> connections_;
   std::vector<NetworkReport> reports_;
+  size_t buffers_size_ = 0;  // of the offloaded connections
   uint64_t last_id_ = 0;
   uint64_t reviewed_id_ = 0;  // last_id_ at the last review
   Instant reviewed_at_;

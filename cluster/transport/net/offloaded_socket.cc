@@ -8,7 +8,8 @@ namespace ottla {
 
 void OffloadedSocket::open(FileDescriptor socket, std::unique_ptr<TlsSession> tls, OutputQueue output) {
   unsent_size_ = output.size();
-  NetworkCommand::Open open{std::move(socket), std::move(tls), std::move(output), {buffer_.get(), kBufferSize}};
+  const std::span<uint8_t> buffer(buffer_.get(), buffer_size(is_link_));
+  NetworkCommand::Open open{std::move(socket), std::move(tls), std::move(output), buffer, is_link_};
   commands_.push_back({connection_, std::make_unique<NetworkCommand::Open>(std::move(open))});
 }
 

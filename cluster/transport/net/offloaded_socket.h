@@ -24,6 +24,7 @@ struct NetworkCommand {
     std::unique_ptr<TlsSession> tls;
     OutputQueue output;  // the session may be in the middle of its first bytes
     std::span<uint8_t> buffer;
+    bool is_link;  // to another node
   };
   struct Consumed {
     size_t size;
@@ -48,10 +49,14 @@ class OffloadedSocket {
  public:
   // The thread stops reading when this much is not consumed.
   static constexpr size_t kBufferSize = size_t{512} * 1024;
+  // A buffer is emptied once in a turn of the loop, and a link carries the records of many clients. So its buffer holds
+  // the default replication window.
+  static constexpr size_t kLinkBufferSize = size_t{4} * 1024 * 1024;
+  static size_t buffer_size(bool is_link) { return is_link ? kLinkBufferSize : kBufferSize; }
 
   // `commands` are those that the thread gets next. The vector must outlive this object.
-  OffloadedSocket(uint64_t connection, std::vector<NetworkCommand>& commands)
-      : connection_(connection), commands_(commands) {}
+  OffloadedSocket(uint64_t connection, bool is_link, std::vector<NetworkCommand>& commands)
+      : connection_(connection), is_link_(is_link), commands_(commands), buffer_(new uint8_t[buffer_size(is_link)]) {}
 
   void open(FileDescriptor socket, std::unique_ptr<TlsSession> tls, OutputQueue output);
   // The object must stay until a report says that the connection is closed.
@@ -72,10 +77,11 @@ class OffloadedSocket {
   void report_consumed();
 
   const uint64_t connection_;
+  const bool is_link_;
   std::vector<NetworkCommand>& commands_;
-  const std::unique_ptr<uint8_t[]> buffer_{new uint8_t[kBufferSize]};  // its pages take memory only when they are used
-  std::vector<BytesView> received_;                                    // two parts if they wrap around the buffer's end
-  size_t consumed_size_ = 0;                                           // the thread does not know of these yet
+  const std::unique_ptr<uint8_t[]> buffer_;  // its pages take memory only when they are used
+  std::vector<BytesView> received_;          // two parts if they wrap around the buffer's end
+  size_t consumed_size_ = 0;                 // the thread does not know of these yet
   size_t unsent_size_ = 0;
   size_t sent_size_ = 0;
   bool has_ended_ = false;

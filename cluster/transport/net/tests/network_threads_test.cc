@@ -1,15 +1,19 @@
 #include "cluster/transport/net/network_threads.h"
 
+#include <fcntl.h>
 #include <gmock/gmock.h>
+#include <poll.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 
+#include <array>
 #include <list>
 #include <numeric>
 #include <optional>
 
 #include "cluster/transport/net/tests/tls_client_testing.h"
 #include "core/foundation/base/prng.h"
+#include "core/foundation/model/settings_handles.h"
 #include "core/foundation/os/posix_clock.h"
 #include "core/foundation/os/posix_disk.h"
 #include "core/foundation/os/system.h"
@@ -291,6 +295,105 @@ TEST_F(NetworkThreadsTest, stop_under_load_and_release_everything) {
   file_.reset();
   for (std::thread& client : clients) client.join();
   EXPECT_EQ(os::open_descriptor_count(), descriptor_count);
+}
+
+// The loop runs only when the test says so, and there is one thread.
+class LinkBesideClients : public testing::Test {
+ protected:
+  static constexpr size_t kMemorySize = size_t{16} << 20;
+
+  // The node's end of a connection, and the session of the other end.
+  class Socket final : public StreamSocket {
+   public:
+    Socket(LinkBesideClients& test, std::array<int, 2> ends, std::string_view listener)
+        : StreamSocket(FileDescriptor(ends[0]), test.loop_.port()),
+          test_(test),
+          other_end_(ends[1]),
+          other_(test.client_->connect(ends[1], "localhost")) {
+      encrypt(test.server_->accept(ends[0]));
+      for (int flight = 0; flight < 3; ++flight) (void)other_->continue_handshake(), (void)continue_handshake();
+      registration_.emplace(test.threads_, *this, listener);
+    }
+    // Returns false if the node stops reading.
+    bool receives(size_t size) {
+      const std::string text(size, 'x');
+      for (BytesView rest = BytesView::of(text); !rest.empty();) {
+        const TlsSession::Transfer transfer = other_->write(rest);
+        rest = rest.from(transfer.size);
+        pollfd polled{other_end_.number(), POLLOUT, 0};
+        if (transfer.size == 0 && (!TlsSession::is_blocked(transfer.outcome) || ::poll(&polled, 1, 10'000) != 1))
+          return false;
+      }
+      return true;
+    }
+
+   private:
+    void became_ready() override {
+      if (is_offloaded()) test_.served_.push_back(this);
+    }
+
+    LinkBesideClients& test_;
+    const FileDescriptor other_end_;
+    const std::unique_ptr<TlsSession> other_;
+    std::optional<NetworkThreads::Registration> registration_;
+  };
+
+  ~LinkBesideClients() noexcept override = default;
+
+  Socket& connect(std::string_view listener) {
+    std::array<int, 2> ends{};
+    EXPECT_EQ(::socketpair(AF_UNIX, SOCK_STREAM, 0, ends.data()), 0);
+    for (const int end : ends) EXPECT_EQ(::fcntl(end, F_SETFL, O_NONBLOCK), 0);
+    return sockets_.emplace_back(*this, ends, listener);
+  }
+  Socket& connect_link() { return connect({}); }
+  Socket& connect_client() { return connect("CLIENTS"); }
+  void run_one_round() {
+    loop_.run_until([] { return true; });
+  }
+
+  const SettingValues settings_ =
+      network_thread_settings({{"ottla.network.threads.eager", "true"}, {"num.network.threads", "1"}});
+  const std::shared_ptr<const TlsServer> server_ = localhost_security().tls;
+  const std::shared_ptr<TlsClient> client_ = TlsClient::make({.trusted = localhost_pem()}).value();
+  CountingSink sink_;
+  Loop loop_;
+  NetworkThreads threads_{loop_, settings_, {.memory_size = kMemorySize}, sink_};
+  std::vector<const Socket*> served_;  // in the order of the thread's reports
+  std::list<Socket> sockets_;
+};
+
+TEST_F(LinkBesideClients, moves_although_the_clients_have_taken_all_that_they_can) {
+  for (size_t size = 0; size < kMemorySize; size += OffloadedSocket::kBufferSize) connect_client();
+  run_one_round();
+  const Socket& link = connect_link();
+  const Socket& client = connect_client();
+  run_one_round();
+  EXPECT_TRUE(link.is_offloaded());
+  EXPECT_FALSE(client.is_offloaded());
+  const Socket& next_link = connect_link();
+  run_one_round();
+  EXPECT_FALSE(next_link.is_offloaded()) << "the memory is used up";
+  sockets_.clear();
+  threads_.await_closes();
+  const Socket& later_client = connect_client();
+  run_one_round();
+  EXPECT_TRUE(later_client.is_offloaded());
+}
+
+TEST_F(LinkBesideClients, does_not_queue_behind_them) {
+  for (int i = 0; i < 5; ++i) ASSERT_TRUE(connect_client().receives(1));
+  Socket& link = connect_link();
+  ASSERT_TRUE(link.receives(1));
+  for (int i = 0; i < 5; ++i) ASSERT_TRUE(connect_client().receives(1));
+  loop_.run_until([this] { return !served_.empty(); });
+  EXPECT_EQ(served_.front(), &link);
+}
+
+TEST_F(LinkBesideClients, receives_a_replication_window_during_one_turn_of_the_loop) {
+  Socket& link = connect_link();
+  run_one_round();
+  EXPECT_TRUE(link.receives(static_cast<size_t>(settings_.get(settings::kReplicationWindowBytes))));
 }
 
 }  // namespace

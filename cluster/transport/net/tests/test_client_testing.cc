@@ -110,7 +110,7 @@ void EchoHost::run(const SettingValues* settings, size_t listeners, const Listen
   std::optional<NetworkThreads> network_threads;
   Host host(loop, handler, threads, settings, sink);
   if (settings != nullptr) {
-    const NetworkThreads::Resources resources{kSpareCores, kOffloadedMax * OffloadedSocket::kBufferSize};
+    const NetworkThreads::Resources resources{kSpareCores, kOffloadedMax * OffloadedSocket::kBufferSize / 3 * 4};
     network_threads_ = &network_threads.emplace(loop, *settings, resources, sink);
     host.use_network_threads(*network_threads);
   }

@@ -59,7 +59,7 @@ SettingValues network_thread_settings(const std::map<std::string, std::string>& 
 class EchoHost {
  public:
   static constexpr size_t kSpareCores = 2;
-  static constexpr size_t kOffloadedMax = 16;
+  static constexpr size_t kOffloadedMax = 12;
 
   explicit EchoHost(const SettingValues* settings = nullptr, size_t listeners = 1,
                     const ListenerSecurity& security = {});
