@@ -22,6 +22,7 @@ class NetworkThread::Socket final : public StreamSocket {
 
   Socket(uint64_t id, NetworkCommand::Open open, kj::UnixEventPort& port, std::vector<uint64_t>& scheduled)
       : StreamSocket(std::move(open.socket), port), id_(id), buffer_(open.buffer), scheduled_(scheduled) {
+    open.tls->keep_buffers();  // the threads share malloc's arenas with the loop, and would contend for their locks
     encrypt(std::move(open.tls));
     output() = std::move(open.output);
   }

@@ -341,6 +341,10 @@ TlsSession::Outcome TlsSession::continue_handshake() {
   return classify(OpenSsl::get().SSL_do_handshake(ssl_));
 }
 
+void TlsSession::keep_buffers() {
+  OpenSsl::get().SSL_ctrl(ssl_, SSL_CTRL_CLEAR_MODE, SSL_MODE_RELEASE_BUFFERS, nullptr);
+}
+
 std::string TlsSession::peer_name() const {
   const X509* certificate = OpenSsl::get().SSL_get0_peer_certificate(ssl_);
   return certificate == nullptr || OpenSsl::get().SSL_get_verify_result(ssl_) != X509_V_OK ? ""

@@ -48,6 +48,8 @@ class TlsSession {
   // more. The system holds the end back to fill its packets if bytes are left, or if `more_follows` is set.
   Transfer write(BytesView bytes, bool more_follows = false);
   static constexpr size_t kWriteSizeMax = size_t{64} * 1024;
+  // From now on OpenSSL keeps its two buffers of 16 KiB. By default it allocates one for each record.
+  void keep_buffers();
   // The subject of the other side's certificate, which a trusted CA has signed; empty if it has presented none.
   [[nodiscard]] std::string peer_name() const;
   // The fingerprints of that certificate and of its chain. The last one is that of the trusted CA.
