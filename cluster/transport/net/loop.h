@@ -51,7 +51,7 @@ class Loop {
   // handshakes between two polls of the sockets, and the handlers take turns.
   [[nodiscard]] bool may_handshake(const EventHandler& handler);
 
-  // For how long the loop has not slept, up to the start of the present round. It includes the times in which it was preempted.
+  // For how long the loop has not slept, up to the start of the present round. Being preempted counts as work.
   [[nodiscard]] Duration busy_time() const { return busy_time_; }
 
   // KJ's port, on which descriptors and signals are observed.

@@ -1,7 +1,7 @@
 // Moves the busy TLS connections of a loop to network threads. docs/internals/network-threads.md has the design.
 //
-// Every connection begins on the loop. Its owner registers it after the handshake, and goes on using the StreamSocket as
-// before. Now and then the registered connections are reviewed. If the loop is busy, those with large transfers are
+// Every connection begins on the loop. Its owner registers it after the handshake, and goes on using the StreamSocket
+// as before. Now and then the registered connections are reviewed. If the loop is busy, those with large transfers are
 // offloaded for good. A thread starts when it gets its first connection.
 //
 // Only the loop's thread may use this class.

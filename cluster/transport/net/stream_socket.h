@@ -44,7 +44,7 @@ class StreamSocket {
   // True also before the first read.
   [[nodiscard]] bool readable() const { return is_offloaded() ? offloaded_->readable() : readable_; }
 
-  [[nodiscard]] int descriptor() const { return socket_.number(); }
+  [[nodiscard]] int descriptor() const { return socket_.number(); }  // -1 once it is offloaded
   OutputQueue& output() { return output_; }
   // Bytes that send() has not returned as sent yet.
   [[nodiscard]] size_t output_size() const { return output_.size() + (is_offloaded() ? offloaded_->unsent_size() : 0); }
@@ -71,7 +71,7 @@ class StreamSocket {
   [[nodiscard]] bool is_offloaded() const { return offloaded_ != nullptr; }
   void apply(const NetworkReport& report);
 
-  // The errno that broke the connection; 0 if it is not, or if the other side has closed it.
+  // The errno that broke the connection; 0 if it is not, if the other side has closed it, or if it is offloaded.
   [[nodiscard]] int error() const { return error_; }
   // Hands over the socket. This object cannot be used afterwards.
   FileDescriptor release() { return std::move(socket_); }
