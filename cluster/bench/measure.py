@@ -7,11 +7,12 @@ import os
 import pathlib
 import re
 import shutil
+import signal
 import subprocess
 import tempfile
 import time
 
-from peers import BENCH_PROGRAMS, BenchError
+from peers import BENCH_PROGRAMS, BenchError, wait_for
 
 COMPILING_MAX = 0.1  # cores that the JIT compilers of a warm JVM use
 GAIN_MAX = 1.05  # the rate is steady when the last two windows are not better than all earlier ones by more
@@ -58,6 +59,12 @@ def threads(pids):
         except (FileNotFoundError, ProcessLookupError):
             pass  # the thread has just ended
     return found
+
+
+def is_stopped(thread_id):
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # or it has ended
+        return pathlib.Path(f"/proc/{thread_id}/stat").read_text().rpartition(") ")[2][0] in "TZ"
+    return True
 
 
 def is_compiler(thread_name):
@@ -132,12 +139,27 @@ class SlowCores(contextlib.AbstractContextManager):
         self.first_seen = {id: (ran, time.monotonic()) for id, (_, ran, _) in threads(pids).items()}
 
     def __exit__(self, *_):
-        for id in self.capped:
-            # Linux keeps the reservation of a thread that leaves the policy while it sleeps, and later caps would be
-            # refused. So the reservation first shrinks to one that rounds to zero.
-            self.chrt(1024, 1_100_000_000, "-p", "0", id)
-            with contextlib.suppress(ProcessLookupError):
-                os.sched_setscheduler(int(id), os.SCHED_OTHER, os.sched_param(0))
+        """Linux keeps the reservation of a thread that leaves the policy while it sleeps, and would refuse later caps.
+
+        So each reservation first shrinks to one that rounds to zero. The processes are stopped meanwhile, because a
+        thread that overran so small a reservation would not run under its next cap.
+        """
+        if not self.capped:
+            return
+        self.send_signal(signal.SIGSTOP)
+        try:
+            wait_for("the stop of capped threads", lambda: all(map(is_stopped, self.capped)))
+            time.sleep(2 * self.PERIOD_NS / 1e9)  # a thread that has used up its cap gets a new period
+            for id in self.capped:
+                self.chrt(1024, 1_100_000_000, "-p", "0", id)
+                with contextlib.suppress(ProcessLookupError):
+                    os.sched_setscheduler(int(id), os.SCHED_OTHER, os.sched_param(0))
+        finally:
+            self.send_signal(signal.SIGCONT)
+
+    def send_signal(self, number):
+        for pid in self.pids:
+            os.kill(pid, number)
 
     @staticmethod
     def chrt(runtime_ns, period_ns, *target):
