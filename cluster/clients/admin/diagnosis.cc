@@ -483,8 +483,7 @@ void find_awaited_followers(const ClusterDescription& cluster, std::vector<Diagn
     if (!found.empty() || directory.awaited_followers.empty()) continue;
     const Nodes followers(directory.awaited_followers.begin(), directory.awaited_followers.end());
     found.push_back(
-        {"Writes to " + nodes_text({directory.node}) + " have been waiting for " + nodes_text(followers) +
-             " for several seconds.",
+        {"Writes to " + nodes_text({directory.node}) + " are waiting for " + nodes_text(followers) + ".",
          "Check the network between them, in both directions. A follower that stays behind leaves the ISR."});
   }
 }

@@ -111,13 +111,15 @@ class DirectoryListing {
   }
 
  private:
-  // A link that may be congested gets more time than ottla.replica.stall.timeout.ms, and commits wait meanwhile.
+  // A link that may be congested gets more time than ottla.replica.stall.timeout.ms, and commits wait meanwhile. A
+  // follower without a stream is named sooner, because clients may have waited behind the same link at the last leader.
   std::span<int32_t> find_awaited_followers() {
     constexpr Duration kRemovalTime = Duration::from_s(1);
-    const Duration usual = IsrTimeouts::of(*services_->settings).stall + kRemovalTime;
+    const Duration stall = IsrTimeouts::of(*services_->settings).stall;
     std::vector<int32_t> awaited;
     for (const auto& [id, follower] : services_->replicas->replication_stats().followers) {
-      if (follower.lag_time > usual && follower.catch_up_size == 0) awaited.push_back(id.value());
+      const bool has_extra_time = follower.lag_time > stall + kRemovalTime && follower.catch_up_size == 0;
+      if (has_extra_time || follower.streamless_lag_time > stall / 2) awaited.push_back(id.value());
     }
     return move_to_arena(awaited);
   }

@@ -49,7 +49,7 @@ void FollowerLag::on_sent(Offset end, ReplicationWindow window, uint64_t count) 
 // Before its first stream the follower has to learn of this leader, and may have to truncate. These messages cross links
 // that this broker does not measure.
 Duration FollowerLag::delay_of(const SendWindow& window, Instant now) const {
-  if (!has_opened_ || window.is_congested(now)) return std::max(window.round_trip() * 2, kRetransmissionDelay);
+  if (awaits_first_stream_ || window.is_congested(now)) return std::max(window.round_trip() * 2, kRetransmissionDelay);
   return std::min(Duration::from_ms(window.in_flight() / kSlowBytesPerMs), kRetransmissionDelay);
 }
 

@@ -34,7 +34,9 @@ class FollowerLag {
   // Its batches up to `end` were sent, and have arrived when the window has received `count` bytes.
   void on_sent(Offset end, ReplicationWindow window, uint64_t count);
   // Its new stream may use a new link, whose windows count from 0.
-  void on_stream_opened() { sent_end_ = {}, last_sent_ = awaited_ = {}, has_opened_ = true; }
+  void on_stream_opened() { sent_end_ = {}, last_sent_ = awaited_ = {}, awaits_first_stream_ = false; }
+  // Its link has closed, so its request for a first stream is no longer on the way.
+  void on_closed() { awaits_first_stream_ = false; }
   // Notes whether it waits for its link. `windows` is null if the link has closed.
   void watch_link(const std::array<SendWindow, kReplicationWindowCount>* windows, bool has_stream, bool has_unsent,
                   Instant now);
@@ -69,7 +71,7 @@ class FollowerLag {
   Position last_sent_;
   Position awaited_;  // it can make progress when it has received this
   bool waits_for_link_ = false;
-  bool has_opened_ = false;  // a stream in this leader epoch
+  bool awaits_first_stream_ = true;  // of this leader epoch
 };
 
 }  // namespace ottla

@@ -182,10 +182,15 @@ bool PartitionLeader::on_progress(BrokerId follower, const ReplicationProgress::
   return true;
 }
 
-void PartitionLeader::close(BrokerId follower) {
-  if (Follower* state = find(follower)) state->stream = {}, state->compared_end.reset();
+bool PartitionLeader::close(BrokerId follower) {
+  Follower* state = find(follower);
+  if (state == nullptr) return false;
+  state->stream = {};
+  state->compared_end.reset();
   dequeue(follower);
+  state->lag.on_closed();
   tail_.drop_below(isr_unsent_start());
+  return known(*state).in_sync && state->lag.is_behind();
 }
 
 void PartitionLeader::end_streams(std::vector<ReplicationEnvelope>& out) const {

@@ -84,8 +84,14 @@ class PartitionLeader {
       return replica.in_sync && replica.ends.synced_end > synced_end;
     });
   }
-  // Calls visit(follower, in_sync, records, time): what it lacks, and for how long it has been behind. A follower that
-  // has not reported in this epoch lacks all records, or if it is in the ISR those above the high watermark.
+  struct Lag {
+    bool in_sync = false;
+    bool has_stream = false;
+    int64_t records = 0;
+    Duration time;  // for which it has been behind
+  };
+  // Calls visit(follower, lag). A follower that has not reported in this epoch lacks all records, or if it is in the
+  // ISR those above the high watermark.
   template <class Visit>
   void for_each_lag(const LocalState& local, Visit visit) const {
     for (size_t i = 0; i < followers_.size(); ++i) {
@@ -93,7 +99,7 @@ class PartitionLeader {
       const Offset end = std::max(replica.ends.log_end, replica.in_sync ? local.high_watermark : local.log_start);
       const int64_t records = std::max<int64_t>(local.ends.log_end - end, 0);
       const Instant since = records == 0 ? local.now : std::min(followers_[i].lag.behind_since(), local.now);
-      visit(followers_[i].id, replica.in_sync, records, local.now - since);
+      visit(followers_[i].id, Lag{replica.in_sync, followers_[i].stream != StreamNumber(), records, local.now - since});
     }
   }
 
@@ -103,7 +109,8 @@ class PartitionLeader {
                                       const ReplicationRequest::Partition& request, const Log& log);
   // The follower reports its end offsets. Returns false if this belongs to an older stream.
   bool on_progress(BrokerId follower, const ReplicationProgress::Partition& progress, const LocalState& local);
-  void close(BrokerId follower);
+  // Returns whether next_deadline() may have to come sooner, because the follower gets no more time for its link.
+  bool close(BrokerId follower);
   // Tells all followers that their streams have ended, because this object is about to be replaced in its epoch.
   void end_streams(std::vector<ReplicationEnvelope>& out) const;
   // Counts the followers that have a stream, and are outside the maximal ISR.

@@ -339,7 +339,7 @@ void Replica::on_response(BrokerId leader, const ReplicationResponse::Partition&
 }
 
 void Replica::on_disconnect(BrokerId broker) {
-  if (as_leader_ != nullptr) as_leader_->close(broker);
+  if (as_leader_ != nullptr && as_leader_->close(broker)) mark_changed();
   if (as_follower_ == nullptr || as_follower_->leader() != broker) return;
   as_follower_->on_disconnect(context_.now);
   mark_changed();

@@ -258,13 +258,15 @@ ReplicationStats ReplicaManager::replication_stats() const {
     stats.under_replicated_count += leader->is_under_replicated() ? 1 : 0;
     stats.under_min_isr_count += leader->has_min_isr() ? 0 : 1;
     if (!replica->ready()) continue;
-    leader->for_each_lag(replica->local_state(), [&](BrokerId id, bool in_sync, int64_t records, Duration time) {
+    leader->for_each_lag(replica->local_state(), [&](BrokerId id, const PartitionLeader::Lag& lag) {
       ReplicationStats::Follower& follower = stats.followers[id];
-      follower.lag_records += records;
-      follower.lag_time = std::max(follower.lag_time, time);
-      if (in_sync || records == 0) return;
+      follower.lag_records += lag.records;
+      follower.lag_time = std::max(follower.lag_time, lag.time);
+      if (lag.in_sync && !lag.has_stream)
+        follower.streamless_lag_time = std::max(follower.streamless_lag_time, lag.time);
+      if (lag.in_sync || lag.records == 0) return;
       const double share =
-          static_cast<double>(records) / static_cast<double>(replica->log_end() - replica->log_start());
+          static_cast<double>(lag.records) / static_cast<double>(replica->log_end() - replica->log_start());
       follower.catch_up_size += static_cast<int64_t>(share * static_cast<double>(replica->log().size()));
     });
   }

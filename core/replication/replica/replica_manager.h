@@ -37,6 +37,8 @@ struct ReplicationStats {
   struct Follower {
     int64_t lag_records = 0;  // summed over all partitions
     Duration lag_time{};      // the longest of all partitions
+    // The same, of the partitions in which it is in the ISR and has no stream.
+    Duration streamless_lag_time{};
     // The bytes that it lacks in partitions where it is outside the ISR, estimated from their average record size.
     int64_t catch_up_size = 0;
   };

@@ -233,6 +233,19 @@ TEST_F(PartitionLeaderTest, gives_a_follower_time_to_open_its_first_stream) {
   }
 }
 
+// An attempt to connect again has windows, too.
+TEST_F(PartitionLeaderTest, waits_for_no_first_stream_once_the_link_has_closed) {
+  open(2, 1, 0);
+  link();
+  for (int second = 1; second <= 3; ++second) {
+    pass_a_second();
+    if (second == 2) {
+      EXPECT_TRUE(leader_.close(BrokerId(3)));
+    }
+    EXPECT_EQ(requested_isr(), second < 3 ? Ids() : (Ids{1, 2})) << second;
+  }
+}
+
 TEST_F(PartitionLeaderTest, keeps_a_follower_that_opens_its_stream_over_a_congested_link) {
   open(2, 1, 0);
   link().on_sent(100'000, now_);

@@ -17,8 +17,8 @@ class ReplicationTrafficTest : public testing::Test {
   explicit ReplicationTrafficTest(const ReplicaWorld::Options& options = {}) : world(1, options) {}
 
   // A topic whose partitions this broker leads, and the other one follows.
-  void create_followed(int32_t partitions, const std::vector<int32_t>& isr) {
-    world.create_topic("t", partitions);
+  void create_followed(int32_t partitions, const std::vector<int32_t>& isr, const Configs& configs = {}) {
+    world.create_topic("t", partitions, configs);
     for (int32_t index = 0; index < partitions; ++index) world.assign("t", index, {1, 2}, isr);
     world.settle();
     follow(partitions);
@@ -73,6 +73,36 @@ class ReplicationTrafficTest : public testing::Test {
 
   ReplicaWorld world;
 };
+
+TEST_F(ReplicationTrafficTest, reports_how_long_commits_have_waited_for_a_follower_without_a_stream) {
+  create_followed(1, {1, 2});
+  ASSERT_TRUE(world.append("t", 0, {"a"}).ok());
+  world.settle();
+  world.pass(Duration::from_s(2));
+  const auto stats = [&] { return world.replicas().replication_stats().followers.at(kOther); };
+  EXPECT_GE(stats().lag_time, Duration::from_s(2));
+  EXPECT_EQ(stats().streamless_lag_time, Duration());
+  world.replicas().peer_closed(kOther);
+  EXPECT_EQ(stats().streamless_lag_time, stats().lag_time);
+}
+
+// The leader's timer is set for the end of the extra time, and its producers send nothing more while they wait.
+TEST_F(ReplicationTrafficTest, a_follower_with_extra_time_leaves_the_isr_when_its_link_closes) {
+  create_followed(1, {1, 2}, {{"ottla.durability", "replicated"}});
+  ASSERT_TRUE(world.append("t", 0, {std::string(512 * limits::kKiB, 'a')}).ok());
+  world.settle();
+  ASSERT_FALSE(sent<ReplicationBatches>().empty());
+  world.pass(Duration::from_s(4));
+  turn();
+  ASSERT_TRUE(world.replicas().take_alter_isr_requests().empty());
+
+  world.replicas().peer_closed(kOther);
+  turn();
+  world.pass(Duration::from_s(3));
+  const std::vector<AlterIsrRequest> requests = world.replicas().take_alter_isr_requests();
+  ASSERT_EQ(requests.size(), 1U);
+  EXPECT_EQ(requests[0].members.size(), 1U);
+}
 
 // It is catching up with a partition when it joins its ISR. The window for others that catch up is full.
 TEST_F(ReplicationTrafficTest, sends_new_records_at_once_to_a_follower_that_has_just_joined) {
