@@ -6,6 +6,7 @@
 #include "cluster/schema/codec.h"
 #include "cluster/server/node/broker_handler.h"
 #include "cluster/server/node/config/data_directory.h"
+#include "cluster/server/node/config/isolated_sync.h"
 #include "cluster/server/node/config/resource_limits.h"
 #include "cluster/server/node/descriptor_budget.h"
 #include "cluster/server/node/membership/address_book.h"
@@ -53,8 +54,9 @@ std::string find_registry_url(const NodeOptions& options, const std::string& adv
 }  // namespace
 
 IoResult<std::unique_ptr<Disk>> open_posix_disk(const std::string& directory) {
-  OTTLA_TRY(std::unique_ptr<Disk> disk, PosixDisk::open_or_create(directory));
-  return disk;
+  OTTLA_TRY(std::unique_ptr<PosixDisk> disk, PosixDisk::open_or_create(directory));
+  isolate_file_system_syncs(*disk);
+  return std::unique_ptr<Disk>(std::move(disk));
 }
 
 Result<std::vector<std::unique_ptr<Disk>>, StartError> open_disks(const SettingValues& node, const OpenDisk& open) {

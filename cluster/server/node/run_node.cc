@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "cluster/server/node/config/resource_limits.h"
+#include "cluster/server/node/heap_trimmer.h"
 #include "cluster/server/node/local/local_nodes.h"
 #include "cluster/server/node/log_line.h"
 #include "cluster/server/node/membership/startup_logger.h"
@@ -112,6 +113,8 @@ class NodeRunner {
       if (console_ != nullptr && faults_) console_->offer(*faults_);
       await_catch_up();
     }
+    std::optional<HeapTrimmer> trimmer;
+    if (supervisor_ == nullptr || !supervisor_->registry_elsewhere()) trimmer.emplace(loop_);  // in the first node
     loop_.run_until([this] { return is_stopping() || failure(); });
     // A node that has failed has already synced what it could, so only the message is left.
     if (failure()) return report_error(supervisor_, failure()->text, kNodeFailed);

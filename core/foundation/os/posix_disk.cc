@@ -78,7 +78,7 @@ struct CloseDirectory {
 }  // namespace
 
 PosixDisk::PosixDisk(FileDescriptor root, std::string name, SyncMode sync_mode)
-    : root_(std::move(root)), name_(std::move(name)), sync_mode_(sync_mode) {}
+    : root_(std::move(root)), name_(std::move(name)), sync_mode_(sync_mode), sync_file_system_(os::sync_file_system) {}
 
 IoResult<std::unique_ptr<PosixDisk>> PosixDisk::open(std::string directory, SyncMode sync_mode) {
   OTTLA_TRY(FileDescriptor root, open_at(AT_FDCWD, directory.c_str(), O_RDONLY | O_DIRECTORY, IoOperation::open));
@@ -185,7 +185,7 @@ IoResult<> PosixDisk::sync_directory(std::string_view path) {
 IoResult<> PosixDisk::sync_all() {
   if (sync_mode_ == SyncMode::disabled) return {};
   const std::lock_guard lock(sync_all_mutex_);
-  if (retry_interrupted([&] { return os::sync_file_system(root_.number()); }) == 0) return {};
+  if (retry_interrupted([&] { return sync_file_system_(root_.number()); }) == 0) return {};
   if (errno == ENOSYS) return Failure(IoError(IoError::unsupported, IoOperation::sync_all));
   ++sync_all_failures_;
   return last_os_failure(IoOperation::sync_all);

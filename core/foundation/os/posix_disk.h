@@ -39,6 +39,8 @@ class PosixDisk final : public Disk {
   IoResult<> sync_directory(std::string_view path) override;
   // One call of syncfs. `unsupported` on macOS, and before Linux 5.8, where syncfs hides errors of the device.
   IoResult<> sync_all() override;
+  // sync_all() then calls this in place of os::sync_file_system(). To be set before the disk is used.
+  void set_sync_file_system(int (*call)(int directory)) { sync_file_system_ = call; }
   [[nodiscard]] uint64_t sync_all_failure_count() const override { return sync_all_failures_.load(); }
   IoResult<DiskSpace> space() override;
   // An flock on the file ".lock", which is created if need be and stays there. The lock belongs to the open file, not
@@ -57,6 +59,7 @@ class PosixDisk final : public Disk {
   FileDescriptor root_;
   std::string name_;
   SyncMode sync_mode_;
+  int (*sync_file_system_)(int directory);
   std::unique_ptr<DirectoryLock> claim_;
   std::atomic<bool> ignores_case_{false};
   std::mutex sync_all_mutex_;  // a call counts its failure before the next one begins

@@ -5,6 +5,7 @@
 #include <sys/resource.h>
 #include <sys/uio.h>
 #include <sys/utsname.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -68,7 +69,9 @@ std::optional<Wakeup> Wakeup::open() {
   return Wakeup(std::move(*ends));
 }
 
+void keep_only_descriptor(int) {}
 void set_up_heap(size_t) {}
+void trim_heap() {}
 
 #else
 
@@ -110,6 +113,13 @@ std::optional<Wakeup> Wakeup::open() {
   return Wakeup({.output = std::move(counter), .input = {}});
 }
 
+// close_range() came with Linux 5.9, and is missing from the headers with which the wheels are built.
+void keep_only_descriptor(int file) {
+  constexpr int kCloseRange = 436;
+  constexpr unsigned kUnshare = 2;
+  if (::syscall(kCloseRange, file + 1, ~0U, kUnshare) == 0 && file > 0) (void)::syscall(kCloseRange, 0, file - 1, 0);
+}
+
 // By default the heap returns large free blocks to the system. The page faults at the next use of such a block take
 // longer than the work on it, so here the heap keeps them. There are few arenas, because each keeps free memory of its
 // own. But loops that share an arena would wait for each other.
@@ -118,6 +128,8 @@ void set_up_heap(size_t loop_count) {
   (void)::mallopt(M_TRIM_THRESHOLD, 16 * 1024 * 1024);
   if (loop_count == 1) (void)::mallopt(M_ARENA_MAX, 2);
 }
+
+void trim_heap() { (void)::malloc_trim(0); }
 
 #endif
 

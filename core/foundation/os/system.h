@@ -46,6 +46,9 @@ struct Pipe {
 };
 std::optional<Pipe> open_pipe();
 
+// Gives this thread a table of descriptors of its own, which has only this one. Does nothing where the system cannot.
+void keep_only_descriptor(int file);
+
 // A descriptor that is readable from set() until clear(). Neither call waits.
 class Wakeup {
  public:
@@ -72,5 +75,7 @@ size_t descriptor_limit();
 void raise_descriptor_limit();
 // Tunes malloc() for a program that runs so many event loops.
 void set_up_heap(size_t loop_count);
+// Returns the free pages of the heap to the system.
+void trim_heap();
 
 }  // namespace ottla::os

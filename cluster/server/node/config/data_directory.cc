@@ -2,6 +2,7 @@
 
 #include <optional>
 
+#include "cluster/server/node/config/isolated_sync.h"
 #include "core/broker/broker.h"
 #include "core/foundation/os/posix_disk.h"
 
@@ -28,6 +29,7 @@ Result<LockedDirectory, StartError> take(std::string name, std::unique_ptr<Posix
   if (!claimed.ok()) return Failure(cannot_use(name, claimed.error()));
   OTTLA_TRY(const Owner owner, Broker::find_meta_properties({disk.get()}));
   if (!fits(owner)) return LockedDirectory();
+  isolate_file_system_syncs(*disk);
   return LockedDirectory{.name = std::move(name), .disk = std::move(disk)};
 }
 
@@ -37,6 +39,7 @@ Result<LockedDirectory, StartError> lock_data_directory(const std::string& name)
   auto disk = PosixDisk::open_or_create(name);
   if (!disk.ok()) return Failure(cannot_use(name, disk.error()));
   if (const IoResult<> claimed = (*disk)->claim(); !claimed.ok()) return Failure(cannot_use(name, claimed.error()));
+  isolate_file_system_syncs(**disk);
   return LockedDirectory{.name = name, .disk = std::move(*disk)};
 }
 
