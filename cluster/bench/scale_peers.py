@@ -20,7 +20,7 @@ from bulk_client import Client
 from peers import PATIENCE_SECONDS, BenchError, reserved_port, wait_for
 
 DESCRIPTORS_MAX = 4096
-FRAME_HEADER = struct.Struct(">10xQ8xI68x")  # of the journal: the salt, and the size of the body
+FRAME_HEADER = struct.Struct(">10xQ8xI84x")  # of the journal: the salt, and the size of the body
 FRAME_ALIGNMENT = 4096
 
 
@@ -75,6 +75,7 @@ class Nodes(peers.Cluster):
         self.client = Client(self.ports.values(), lambda: self.pids)
         self.started = {}  # when each node was last started
         self.peak_mb = 0  # of the processes that have ended
+        self.killed = []  # processes that may not have ended yet
         self.log_positions = collections.Counter()
         self.journals = {id: Journal(self.folder / str(id)) for id in self.ports}
 
@@ -103,8 +104,22 @@ class Nodes(peers.Cluster):
         return time.monotonic() - began
 
     def kill_node(self, id):
+        """Does not wait for the exit, as no client would. A thread that syncs the file system can delay it."""
         self.peak_mb = self.largest_peak_mb()
-        self.kill(id)
+        self.killed.append(self.processes.pop(id))
+        self.killed[-1].kill()
+
+    def await_exits(self):
+        while self.killed:
+            self.killed.pop().wait()
+
+    def spawn(self, *ids):
+        self.await_exits()
+        super().spawn(*ids)
+
+    def __exit__(self, *error):
+        self.await_exits()
+        super().__exit__(*error)
 
     def stop_node(self, id):
         """Returns the seconds from SIGTERM until the process has ended."""

@@ -1,16 +1,20 @@
 """The suite `scale` runs at tiny sizes, and its verdicts follow from its figures. No test here judges a speed."""
 
 import contextlib
+import glob
 import json
+import os
 import socket
 import subprocess
 import sys
 
 import bulk_client
+import measure
 import peers
 import pytest
 import scale_report
 import scale_suite
+from harness import preloads
 from scale_peers import Nodes
 
 COMMITTED = peers.ROOT / "docs/internals/scale"
@@ -126,6 +130,52 @@ def test_growth_is_the_factor_between_the_two_largest_sizes():
 def test_the_committed_report_is_that_of_its_figures():
     results = json.loads((COMMITTED / "results.json").read_text())
     assert (COMMITTED / "report.md").read_text(encoding="utf-8") == scale_report.REPORT.render(results, COMMITTED)
+
+
+def test_the_journal_is_followed_beyond_frames_that_end_near_a_block_boundary(tmp_path):
+    with Nodes(tmp_path, 1) as nodes:
+        first, last = nodes.client.create("two", 2, 1)
+        for size in range(3600, 4096, 8):
+            nodes.client.write([first], bulk_client.batch([bytes(size)]))
+        nodes.client.write([last])
+        assert len(nodes.journals[1].unsynced()) == 2
+
+
+# No signal ends such a sync, and the sockets of a killed node stay open while a thread shares them.
+@pytest.mark.not_sanitized("it preloads a library")
+def test_the_thread_that_syncs_the_file_system_holds_no_other_descriptor(tmp_path):
+    if tuple(map(int, os.uname().release.split(".")[:2])) < (5, 9):
+        pytest.skip("this kernel lacks close_range()")
+    flag, nodes = tmp_path / "hang", Nodes(tmp_path, 1, {"log.flush.offset.checkpoint.interval.ms": 500})
+    before, command = preloads.with_environment(preloads.hanging_syncs(flag)), nodes.command
+    nodes.command = lambda properties: [*before, *command(properties)]
+
+    def has_isolated_thread():
+        nodes.client.write(keys)
+        with contextlib.suppress(FileNotFoundError):  # a thread has ended
+            return any(len(os.listdir(table)) == 1 for table in glob.glob(f"/proc/{nodes.pids[0]}/task/*/fd"))
+
+    with nodes:
+        keys = nodes.client.create("many", 600, 1, "replicated")
+        nodes.client.write(keys)
+        flag.touch()
+        peers.wait_for("a sync of the file system", has_isolated_thread, 0.2, seconds=20)
+
+
+@pytest.mark.slow
+@pytest.mark.not_sanitized("the sanitizer has a heap of its own")
+def test_a_node_returns_the_memory_of_a_burst_when_it_is_quiet(tmp_path):
+    with Nodes(tmp_path, 1) as nodes:
+        keys = nodes.client.create("burst", 100, 1)
+        nodes.client.write(keys)
+        before, began = measure.resident_mb(nodes.pids, "RssAnon"), measure.cpu_seconds(nodes.pids[0])
+        nodes.client.write(keys, bulk_client.batch([bytes(100_000)]), 1, 100)
+        while measure.cpu_seconds(nodes.pids[0]) < began + 1:
+            nodes.client.write(keys, None, 1, 1)
+        grown = measure.resident_mb(nodes.pids, "VmHWM") - measure.resident_mb(nodes.pids, "RssFile") - before
+        peers.wait_for(
+            "the return of memory", lambda: measure.resident_mb(nodes.pids, "RssAnon") < before + grown / 3, seconds=15
+        )
 
 
 def test_a_node_that_is_short_of_descriptors_refuses_nothing(tmp_path, monkeypatch):
