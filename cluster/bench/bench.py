@@ -87,11 +87,11 @@ class Bench:
         print(text, flush=True)
 
     @contextlib.contextmanager
-    def clusters(self, size, tls=False):
+    def clusters(self, size, **options):
         """A running cluster of each broker, and the floor."""
         with contextlib.ExitStack() as stack:
             all = [*self.brokers, Peer("floor", peers.Floor, self.folder)]
-            yield [stack.enter_context(peer.cluster(size, tls=tls)) for peer in all]
+            yield [stack.enter_context(peer.cluster(size, **options)) for peer in all]
 
     def warm_up(self, peer, window, jvm_count=None):
         """Before the first scenario on a new cluster of JVMs. It may take the time for so many, by default for all."""

@@ -475,6 +475,7 @@ void fetch(const Options& options) {
   Connections connections = connect_all(options);
   const auto offset_end = static_cast<int64_t>(options.size_max / options.record_size / connections.size());
   fill(connections, options.in_flight, offset_end);
+  for (Connection& connection : connections) connection.seek(0);
   int64_t record_count = 0;
   int64_t count = 0;
   const double start = await_start();

@@ -7,6 +7,7 @@ import dataclasses
 import functools
 import os
 import pathlib
+import random
 import re
 import subprocess
 import sys
@@ -18,8 +19,19 @@ import confluent_kafka.admin
 import ottla
 import report
 from harness.writers import Ticker, Topic
-from measure import SlowCores, Usage, begin_load, finish_load, recycle_memory, resident_mb, start_load, threads
-from peers import PATIENCE_SECONDS, PROGRAM, BenchError, Floor, java
+from measure import (
+    SlowCores,
+    Usage,
+    begin_load,
+    disk_read_size,
+    finish_load,
+    recycle_memory,
+    resident_mb,
+    start_load,
+    threads,
+    write_back,
+)
+from peers import PATIENCE_SECONDS, PROGRAM, BenchError, Floor, java, wait_for
 
 REPORT = report
 HAS_PEERS = True  # Apache Kafka, or another build
@@ -32,6 +44,10 @@ CONNECTIONS = 9
 NODES = {1: "one node", 3: "three nodes"}
 RDKAFKA = ["acks=all", "linger.ms=5", "queue.buffering.max.kbytes=65536"]
 RDKAFKA_LOAD = "One producer with acks=all and linger.ms=5 sends as fast as it can. Its own work limits the rate, too."
+CLEANER_BACKOFF_MS = 100
+LIVE_LOAD = (
+    "Meanwhile the load of `latency-1` runs on another topic. The latencies are its own, and its CPU counts."
+)
 SUMMARY = [  # the chart of the README
     ("produce-16k-1", "mb_per_second"),
     ("produce-16k-1", "cpu_seconds_per_gb"),
@@ -48,7 +64,7 @@ SUMMARY = [  # the chart of the README
 
 def run(bench):
     for size in filter(functools.partial(is_wanted, bench), NODES):
-        with bench.clusters(size, tls=size == 1) as peers:
+        with bench.clusters(size, tls=size == 1, settings={"log.cleaner.backoff.ms": CLEANER_BACKOFF_MS}) as peers:
             brokers = [peer for peer in peers if peer.is_broker]
             for broker in brokers:
                 if broker.is_jvm:
@@ -72,6 +88,11 @@ def on_clusters(bench, size, peers, brokers):
     if size == 1:
         kafkas_tools(bench, brokers)
     memory_after_load(bench, size, brokers)
+    defaults(bench, size, peers)
+    transactions(bench, size, brokers)
+    if size == 1:
+        backlog(bench, brokers)
+        compaction(bench, brokers)
     if size == 3:
         failover(bench, brokers)
 
@@ -151,6 +172,137 @@ def throughput(bench, size, peers, brokers):
         for codec in ("gzip", "lz4", "zstd"):
             title = f"Produce, {codec} batches"
             scenario(codec, title, compressed, "produce", brokers, batch_size=256 << 10, compression=codec)
+
+
+def defaults(bench, size, peers):
+    for in_flight, requests in ((1, "one request"), (5, "five requests")):
+        options = {"in_flight": in_flight, "batch_size": 16 << 10}
+        synced, unsynced = (
+            load_window(bench, size, "produce", CONNECTIONS, persisted=x, **options) for x in (True, False)
+        )
+        description = (
+            f"Nine connections each keep {requests} in flight: batches of 16 KiB, acks=all. Ottla and the floor "
+            "acknowledge a batch when every replica has synced it to its disk. Kafka does not sync."
+        )
+        bench.measure(
+            f"defaults-{in_flight}x-{size}",
+            "Each broker's default durability",
+            f"Synced against not synced, {requests} in flight, {NODES[size]}",
+            description,
+            ["mb_per_second", "cpu_seconds_per_gb"],
+            peers,
+            lambda peer: (unsynced if peer.is_jvm else synced)(peer),
+        )
+
+
+def transactions(bench, size, brokers):
+    def window(peer):
+        with peer.topic(CONNECTIONS) as topic:
+            load = start_load(topic, "transactions", seconds=2 * bench.effort.seconds)
+            usage = Usage(topic.pids)
+            sample = finish_load(load) | usage.figures()
+        return sample | {
+            "commits_per_second": sample["records"] / sample["seconds"],
+            "cpu_us_per_commit": sample["cpu_seconds"] / sample["records"] * 1e6,
+        }
+
+    description = (
+        "Nine producers each commit one transaction after the other, with the requests of Kafka's Java client 4. A "
+        "transaction writes a record of 1,000 bytes. Its latency counts from that request until the commit is "
+        "confirmed. Neither broker syncs. Every transaction is read back with read_committed. If the markers of the "
+        "last transaction are still under way, Kafka waits for add.partitions.to.txn.retry.backoff.ms, which is 20."
+    )
+    metrics = ["commits_per_second", "cpu_us_per_commit", "p50_ms", "p99_ms"]
+    title = f"Transactions, {NODES[size]}"
+    bench.measure(f"transactions-{size}", "Transactions", title, description, metrics, brokers, window)
+
+
+def beside_live_load(peer, work):
+    """`work()` returns its records, bytes and seconds."""
+    with peer.topic(1) as topic:
+        live = start_load(topic, "latency", seconds=PATIENCE_SECONDS, until_input=True, record_size=100)
+        usage = Usage(topic.pids)
+        begin_load(live)
+        done = work()
+        return with_rates(finish_load(live) | done | usage.figures())
+
+
+def backlog(bench, brokers):
+    size = bench.effort.size_max // 2
+
+    def window(peer):
+        with peer.topic(CONNECTIONS) as topic:
+            load = start_load(topic, "fetch", once=True, size_max=size, batch_size=256 << 10)
+            write_back(peer.segments(topic), evicts=True)
+            recycle_memory(bench.folder, size)
+            before = disk_read_size(topic.pids)
+            sample = beside_live_load(peer, lambda: finish_load(load))
+            return sample | {"from_disk_percent": (disk_read_size(topic.pids) - before) / sample["bytes"] * 100}
+
+    description = (
+        f"Nine connections fetch a backlog of {size >> 20} MiB that is not in the page cache, and check the checksums. "
+        f"The host of a virtual disk may still have it in its memory. {LIVE_LOAD}"
+    )
+    metrics = ["mb_per_second", "cpu_seconds_per_gb", "p50_ms", "p99_ms", "from_disk_percent"]
+    bench.measure(
+        "backlog-1", "Beside live producers", "A cold backlog, one node", description, metrics, brokers, window
+    )
+
+
+def compaction(bench, brokers):
+    count, value = int(1_000_000 * bench.effort.scale), b"x" * 400
+    keys = random.Random(1).choices([b"%08d" % key for key in range(count // 10)], k=count) if brokers else []
+
+    def fill(peer, topic):
+        settings = {"bootstrap.servers": peer.address, "enable.idempotence": True, "queue.buffering.max.messages": 0}
+        with contextlib.closing(confluent_kafka.Producer(settings | {"log_level": 0})) as producer:
+            for key in keys:
+                producer.produce(topic.name, value, key)
+            if producer.flush(PATIENCE_SECONDS) > 0:
+                raise BenchError(f"{peer.name} does not acknowledge")
+
+    def check(peer, topic, active_base):
+        """The active segment is left alone, and the closed one keeps the last record of each of its keys."""
+        last = {key: offset for offset, key in enumerate(keys[:active_base])}
+        settings = {"bootstrap.servers": peer.address, "group.id": "unused", "enable.auto.commit": False}
+        with contextlib.closing(confluent_kafka.Consumer(settings | {"fetch.queue.backoff.ms": 1})) as consumer:
+            consumer.assign([confluent_kafka.TopicPartition(topic.name, 0, 0)])
+            for offset in [*sorted(last.values()), *range(active_base, count)]:
+                record = consumer.poll(PATIENCE_SECONDS)
+                if record is None or (record.offset(), record.key(), record.value()) != (offset, keys[offset], value):
+                    raise BenchError(f"after the compaction, {peer.name} does not go on at offset {offset}")
+
+    def window(peer):
+        with peer.topic(1, config={"segment.bytes": str(count * len(value))}) as topic:
+            fill(peer, topic)
+            closed, active = peer.segments(topic)
+            write_back([closed, active], evicts=False)
+            size = closed.stat().st_size
+
+            def has_shrunk():
+                with contextlib.suppress(FileNotFoundError):  # Kafka renames the old file first
+                    return closed.stat().st_size < size
+
+            def compact():
+                began = time.monotonic()
+                peer.set_config(topic, "cleanup.policy", "compact")
+                wait_for("the compaction", has_shrunk, 0.005)
+                return {"records": count, "bytes": size, "seconds": time.monotonic() - began}
+
+            sample = beside_live_load(peer, compact)
+            check(peer, topic, int(active.stem))
+        return sample
+
+    description = (
+        f"A partition has {count:,} records of {len(value)} bytes with {count // 10:,} random keys, in the page "
+        "cache. The time counts from the change to cleanup.policy=compact until its closed segment is replaced. It "
+        f"includes up to {CLEANER_BACKOFF_MS} ms of log.cleaner.backoff.ms. Every record that is left is checked. "
+        f"{LIVE_LOAD}"
+    )
+    metrics = ["mb_per_second", "cpu_seconds_per_gb", "p50_ms", "p99_ms"]
+    bench.measure(
+        "compaction-1", "Beside live producers", "Compaction, one node", description, metrics, brokers, window
+    )
 
 
 def secure(bench):

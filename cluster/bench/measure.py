@@ -77,6 +77,20 @@ def resident_mb(pids, field="VmRSS"):
     return sum(int(re.search(rf"{field}:\s+(\d+)", status)[1]) for status in statuses) * 1024 / 1e6
 
 
+def disk_read_size(pids):
+    """The bytes that the processes have not found in the page cache."""
+    return sum(int(re.search(r"read_bytes: (\d+)", pathlib.Path(f"/proc/{pid}/io").read_text())[1]) for pid in pids)
+
+
+def write_back(paths, evicts):
+    """Syncs the files. Only then can the kernel drop them from the page cache."""
+    for path in paths:
+        with open(path) as file:
+            os.fdatasync(file)
+            if evicts:
+                os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
 def await_exit(process, seconds):
     """Returns the peak memory in MB, as last seen. That of getrusage() would include the parent's."""
     peak_mb, end = 0, time.monotonic() + seconds

@@ -105,6 +105,8 @@ class Cluster:
             "controller.quorum.voters": voters,
             "min.insync.replicas": min(2, self.size),
             "offsets.topic.replication.factor": self.size,
+            "transaction.state.log.replication.factor": self.size,
+            "transaction.state.log.min.isr": min(2, self.size),
             "share.coordinator.state.topic.replication.factor": self.size,
             "share.coordinator.state.topic.min.isr": min(2, self.size),
             "group.initial.rebalance.delay.ms": 0,
@@ -203,6 +205,16 @@ class Cluster:
         topic.ports = [tls_ports[port] for port in topic.ports]
         return [f"{name}={value}" for name, value in self.tls_client.items()]
 
+    def set_config(self, topic, name, value):
+        kafka = confluent_kafka.admin
+        entry = kafka.ConfigEntry(name, value, incremental_operation=kafka.AlterConfigOpType.SET)
+        resource = kafka.ConfigResource("topic", topic.name, incremental_configs=[entry])
+        self.admin.incremental_alter_configs([resource])[resource].result(PATIENCE_SECONDS)
+
+    def segments(self, topic):
+        """The files of its records, which have the same names with both brokers."""
+        return sorted(self.folder.glob(f"*/{topic.name}-*/*.log"))
+
     def delete_topic(self, name):
         self.admin.delete_topics([name])[name].result(PATIENCE_SECONDS)
         wait_for("a topic's deletion", lambda: not list(self.folder.glob(f"*/{name}-*")))
@@ -292,7 +304,7 @@ class Floor(contextlib.AbstractContextManager):
     is_jvm = False
     is_broker = False
 
-    def __init__(self, name, folder, size, tls=False, all_lead=False):
+    def __init__(self, name, folder, size, all_lead=False, **_):
         self.name, self.folder, self.size = name, folder.parent, size
         self.shape = "all-lead" if all_lead else "one-leader"
 

@@ -166,7 +166,7 @@ def test_starvation_is_seen_in_processes_that_share_a_core():
 @pytest.mark.slow
 def test_a_thread_that_starts_late_is_capped_and_released():
     if not measure.SlowCores.are_allowed():
-        return
+        pytest.skip("this machine cannot cap a thread")
     spin = "import threading\ndef spin():\n while True: pass\ninput()\nthreading.Thread(target=spin).start()"
     with subprocess.Popen([sys.executable, "-c", spin], stdin=subprocess.PIPE) as process:
         try:
