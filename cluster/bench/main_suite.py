@@ -273,7 +273,8 @@ def compaction(bench, brokers):
                     raise BenchError(f"after the compaction, {peer.name} does not go on at offset {offset}")
 
     def window(peer):
-        with peer.topic(1, config={"segment.bytes": str(count * len(value))}) as topic:
+        # Ottla compacts only what it has synced, and would wait some seconds with that.
+        with peer.topic(1, config={"segment.bytes": str(count * len(value)), "flush.messages": str(count)}) as topic:
             fill(peer, topic)
             closed, active = peer.segments(topic)
             write_back([closed, active], evicts=False)
@@ -294,8 +295,8 @@ def compaction(bench, brokers):
         return sample
 
     description = (
-        f"A partition has {count:,} records of {len(value)} bytes with {count // 10:,} random keys, in the page "
-        "cache. The time counts from the change to cleanup.policy=compact until its closed segment is replaced. It "
+        f"A partition has {count:,} records of {len(value)} bytes with {count // 10:,} random keys, synced and "
+        "cached. The time counts from the change to cleanup.policy=compact until its closed segment is replaced. It "
         f"includes up to {CLEANER_BACKOFF_MS} ms of log.cleaner.backoff.ms. Every record that is left is checked. "
         f"{LIVE_LOAD}"
     )
