@@ -47,7 +47,6 @@ Job::Step ColdRead::load_indexes() {
     if (!file.ok()) return fail(file.error());
     input_.file = std::move(*file);
   }
-  checksums_ = ChunkChecksums::of(input_.summary.chunks);
   const int64_t size = input_.summary.size;
   end_ = size;
   phase_ = Phase::chunks;
@@ -70,7 +69,7 @@ Job::Step ColdRead::load_indexes() {
 }
 
 Job::Step ColdRead::check_chunk() {
-  const auto chunk = checksums_->chunk_at(position_);
+  const auto chunk = input_.checksums.chunk_at(position_);
   const std::string path = segment_file_path(input_.directory, input_.summary.base, kLogSuffix);
   if (!chunk.has_value()) return report_damage("no checksum for " + path + " at " + std::to_string(position_));
   buffer_.resize(static_cast<size_t>(chunk->end - chunk->start));

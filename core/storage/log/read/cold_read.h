@@ -31,6 +31,7 @@ class ColdRead final : public Job {
     FilePtr file;  // null: the job opens it
     uint64_t generation = 0;
     SegmentSummary summary;
+    ChunkChecksums checksums;  // to make them from the summary would cost more than a read
     bool has_indexes = false;
     int64_t floor = 0;  // with indexes: where the search for the offset begins
     Offset offset;
@@ -73,7 +74,6 @@ class ColdRead final : public Job {
 
   Input input_;
   Phase phase_ = Phase::indexes;
-  std::optional<ChunkChecksums> checksums_;
   ProducerState producers_;
   std::optional<ProducerReplay> replay_;
   std::optional<SegmentScan> scan_;
