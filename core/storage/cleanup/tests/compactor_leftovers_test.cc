@@ -34,6 +34,29 @@ TEST(CompactorLeftovers, a_replacement_unlinks_its_originals_without_a_delay) {
   compacted.expect_producers_continue();
 }
 
+TEST(CompactorLeftovers, a_job_frees_the_original_whose_name_was_taken) {
+  CompactedLog compacted;
+  write_transactions(compacted);
+  LogWorld& world = compacted.world;
+  world.sync_files();
+  ASSERT_TRUE(compacted.begin_pass(0));
+  const auto available = [&] { return world.disk.space()->available; };
+  while (world.jobs.name_of(0) != "change log") {
+    auto done = world.jobs.step();
+    const int64_t before = available();
+    if (done.has_value() && !world.external_job_handler(done->first, *done->second))
+      world.directory().completed(done->first, std::move(done->second));
+    world.directory().sync();
+    ASSERT_LE(available(), before) << "the event loop has freed a file";
+    ASSERT_GT(world.jobs.count(), 0U);
+  }
+  const int64_t before = available();
+  ASSERT_FALSE(world.jobs.step().has_value());
+  EXPECT_GT(available(), before);
+  world.run_until_idle();
+  EXPECT_EQ(compacted.committed(), after_write_transactions());
+}
+
 TEST(Retention, a_shutdown_unlinks_released_segments_before_their_delay_is_over) {
   LogSettings settings = CompactedLog::settings();
   settings.file_delete_delay = Duration::from_s(90);

@@ -13,13 +13,15 @@ ChangeJob::ChangeJob(Disk& disk, Marks& marks, LogManifest manifest, bool is_rep
 }
 
 // It does not list the directory, because a pass replaces each of thousands of segments.
-ChangeJob::ChangeJob(Disk& disk, Marks& marks, LogManifest manifest, std::vector<Offset> originals)
+ChangeJob::ChangeJob(Disk& disk, Marks& marks, LogManifest manifest, std::vector<Offset> originals, FilePtr overwritten)
     : ChangeJob(disk, marks, std::move(manifest), false) {
   to_unlink_ = std::move(originals);
+  overwritten_ = std::move(overwritten);
   phase_ = Phase::sync_name;
 }
 
 Job::Step ChangeJob::step() {
+  overwritten_.reset();
   const IoResult<Phase> next = advance();
   if (!next.ok()) error_ = next.error();
   phase_ = next.ok() ? *next : Phase::over;

@@ -24,7 +24,8 @@ class ChangeJob final : public Job {
   // `is_repeated`: an earlier process has announced the change.
   ChangeJob(Disk& disk, Marks& marks, LogManifest manifest, bool is_repeated);
   // For a replacement in a running log, which has renamed compaction's file. `originals` are the segments to delete.
-  ChangeJob(Disk& disk, Marks& marks, LogManifest manifest, std::vector<Offset> originals);
+  // `overwritten` is the original that has lost its name to that file, or null. The job closes it.
+  ChangeJob(Disk& disk, Marks& marks, LogManifest manifest, std::vector<Offset> originals, FilePtr overwritten);
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
@@ -42,6 +43,7 @@ class ChangeJob final : public Job {
   const bool is_repeated_;
   Phase phase_ = Phase::list;
   std::vector<Offset> to_unlink_;
+  FilePtr overwritten_;
   std::optional<IoError> error_;
 };
 

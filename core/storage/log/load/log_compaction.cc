@@ -64,6 +64,9 @@ std::unique_ptr<Job> LogCompaction::apply_replacement() {
   const Offset base = next.segment->base();
   OTTLA_ASSERT(manifest.status.intent == Intent::replace && manifest.status.replaced == base, base);
   const std::string path = log_.segments.path_of(*next.segment);
+  // The kernel frees a file's pages and blocks when its last name and descriptor are gone. For a full segment that takes
+  // a tenth of a second, so the job gets the last descriptor.
+  FilePtr overwritten = host_.disk.open(path, Access::read).value_or(nullptr);
   if (const auto renamed = host_.disk.rename(path + std::string(kCleanedSuffix), path); !renamed.ok()) {
     log_.go_offline(describe(renamed.error(), path));
     return nullptr;
@@ -76,7 +79,8 @@ std::unique_ptr<Job> LogCompaction::apply_replacement() {
   end_only.topic_id = manifest.topic_id;
   end_only.status = manifest.status;
   end_only.segments = {manifest.segments.back()};
-  return std::make_unique<ChangeJob>(host_.disk, host_.marks, std::move(end_only), std::move(originals));
+  return std::make_unique<ChangeJob>(host_.disk, host_.marks, std::move(end_only), std::move(originals),
+                                     std::move(overwritten));
 }
 
 Offset LogCompaction::on_replaced() {
