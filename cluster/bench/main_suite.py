@@ -31,7 +31,7 @@ from measure import (
     threads,
     write_back,
 )
-from peers import PATIENCE_SECONDS, PROGRAM, BenchError, Floor, java, wait_for
+from peers import PATIENCE_SECONDS, BenchError, Floor, java, wait_for
 
 REPORT = report
 HAS_PEERS = True  # Apache Kafka, or another build
@@ -45,9 +45,7 @@ NODES = {1: "one node", 3: "three nodes"}
 RDKAFKA = ["acks=all", "linger.ms=5", "queue.buffering.max.kbytes=65536"]
 RDKAFKA_LOAD = "One producer with acks=all and linger.ms=5 sends as fast as it can. Its own work limits the rate, too."
 CLEANER_BACKOFF_MS = 100
-LIVE_LOAD = (
-    "Meanwhile the load of `latency-1` runs on another topic. The latencies are its own, and its CPU counts."
-)
+LIVE_LOAD = "Meanwhile the load of `latency-1` runs on another topic. The latencies are its own, and its CPU counts."
 SUMMARY = [  # the chart of the README
     ("produce-16k-1", "mb_per_second"),
     ("produce-16k-1", "cpu_seconds_per_gb"),
@@ -325,12 +323,6 @@ def secure(bench):
             many_cores(bench, f"cores-{kib}k", kib, [cluster for cluster in clusters if cluster.is_jvm])
 
 
-def no_threads():
-    """A build without network threads refuses 0, and ignores other values."""
-    command = [PROGRAM, "node", "--set", "num.network.threads=0", "--set", "num.partitions=none"]
-    return int("num.network.threads" in subprocess.run(command, capture_output=True, text=True).stderr)
-
-
 def many_cores(bench, name, kib, kafkas, is_secure=True):
     """An emulation of a large machine, on which the busiest threads limit the throughput."""
     percent, seconds = bench.sizes["cap_percent"][0], 4 * bench.effort.seconds
@@ -361,7 +353,7 @@ def many_cores(bench, name, kib, kafkas, is_secure=True):
     metrics = ["mb_per_second", "consumed_percent", "cpu_seconds_per_gb", "loops_seconds_per_gb"]
     metrics += ["busiest_percent", "machine_percent"]
     builds = [(peer, 3) for peer in bench.brokers if peer.name != "Apache Kafka"]
-    builds.append((dataclasses.replace(bench.brokers[0], name=report.NO_THREADS), no_threads()))
+    builds.append((dataclasses.replace(bench.brokers[0], name=report.NO_THREADS), 0))
     with contextlib.ExitStack() as stack:
         folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(dir=bench.folder)))
         clusters = [
