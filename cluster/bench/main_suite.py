@@ -5,6 +5,7 @@ import contextlib
 import copy
 import dataclasses
 import functools
+import math
 import os
 import pathlib
 import random
@@ -331,7 +332,7 @@ def many_cores(bench, name, kib, kafkas, is_secure=True):
     if not SlowCores.are_allowed():
         return bench.note(f"The scenario {name} is skipped: `chrt --deadline` fails. It needs root, and all cores.")
 
-    def window(peer):
+    def window(peer, percent=percent, seconds=seconds):
         with peer.topic(CONNECTIONS) as topic:
             settings = peer.over_tls(topic) if is_secure else []
             load = start_load(topic, "stream", batch_size=kib << 10, in_flight=5, setting=settings)
@@ -361,7 +362,8 @@ def many_cores(bench, name, kib, kafkas, is_secure=True):
             for peer, n in builds
         ]
         among = [*map(stack.enter_context, clusters), *kafkas]
-        bench.measure(name, "Many slow cores, emulated", title, description, metrics, among, window)
+        uncapped = functools.partial(window, percent=math.inf, seconds=seconds / 4)
+        bench.measure(name, "Many slow cores, emulated", title, description, metrics, among, window, uncapped)
 
 
 def latency(bench, size, peers):

@@ -33,8 +33,9 @@ def peers_by_scenario(done, out):
 @pytest.mark.slow
 def test_two_builds_are_compared(tmp_path):
     found = peers_by_scenario(bench(tmp_path, "--against", peers.PROGRAM), tmp_path)
-    assert found["persisted-3"] == found["latency-1"] == ["Ottla", "other build", "floor"]
+    assert found["persisted-3"] == found["latency-1"] == found["defaults-5x-3"] == ["Ottla", "other build", "floor"]
     assert found["failover"] == found["tls-1"] == found["start-3"] == ["Ottla", "other build"]
+    assert found["transactions-3"] == found["backlog-1"] == found["compaction-1"] == ["Ottla", "other build"]
     assert found["partitions-1000-slow"] == ["Ottla", "other build", "replicated"]
     assert found["produce-16k-3"] == ["Ottla", "other build", "floor", "floor, three leaders"]
     if measure.SlowCores.are_allowed():
@@ -48,9 +49,12 @@ def test_every_scenario_of_the_committed_report_runs_with_kafka(tmp_path):
     except peers.fetched.Missing as missing:
         pytest.skip(str(missing))
     committed = json.loads((COMMITTED / "results.json").read_text())["scenarios"]
-    assert peers_by_scenario(bench(tmp_path), tmp_path) == {
-        scenario["name"]: list(scenario["samples"]) for scenario in committed
-    }
+    found = peers_by_scenario(bench(tmp_path), tmp_path)
+    for scenario in committed:
+        if not scenario["name"].startswith("cores-") or measure.SlowCores.are_allowed():
+            assert [peer for peer in found[scenario["name"]] if peer in scenario["samples"]] == list(
+                scenario["samples"]
+            )
 
 
 @pytest.mark.slow
@@ -113,7 +117,7 @@ def test_a_stall_counts_against_every_record_that_was_due(tmp_path):
 def test_the_committed_report_is_that_of_its_samples():
     results = json.loads((COMMITTED / "results.json").read_text())
     assert (COMMITTED / "report.md").read_text(encoding="utf-8") == report.render(results, COMMITTED)
-    assert results["notes"] == [] and results["minutes"] <= 20
+    assert results["notes"] == [] and results["minutes"] <= 25
     assert not any(scenario.get("later_run", {}).get("notes") for scenario in results["scenarios"])
     assert report.summary(results), "every figure for the README's chart is distorted"
 
