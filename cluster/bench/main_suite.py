@@ -364,6 +364,9 @@ def many_cores(bench, name, kib, kafkas, is_secure=True):
         among = [*map(stack.enter_context, clusters), *kafkas]
         uncapped = functools.partial(window, percent=math.inf, seconds=seconds / 4)
         bench.measure(name, "Many slow cores, emulated", title, description, metrics, among, window, uncapped)
+    for figure in report.figures(bench.scenarios[-1], "busiest_percent"):
+        if figure.median > 1.25 * percent:
+            bench.note(f"In {name}, a thread of {figure.peer} has run without its cap. The kernel may have refused it.")
 
 
 def latency(bench, size, peers):

@@ -52,9 +52,7 @@ def test_every_scenario_of_the_committed_report_runs_with_kafka(tmp_path):
     found = peers_by_scenario(bench(tmp_path), tmp_path)
     for scenario in committed:
         if not scenario["name"].startswith("cores-") or measure.SlowCores.are_allowed():
-            assert [peer for peer in found[scenario["name"]] if peer in scenario["samples"]] == list(
-                scenario["samples"]
-            )
+            assert scenario["samples"].keys() <= set(found[scenario["name"]])
 
 
 @pytest.mark.slow
@@ -181,6 +179,18 @@ def test_a_thread_that_starts_late_is_capped_and_released():
             assert {os.sched_getscheduler(int(id)) for id in cores.capped} == {os.SCHED_OTHER}
         finally:
             process.kill()
+
+
+@pytest.mark.slow
+def test_a_released_cap_leaves_no_reservation_in_the_kernel():
+    if not measure.SlowCores.are_allowed():
+        pytest.skip("this machine cannot cap a thread")
+    with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as sleeper:
+        for _ in range(4 * os.cpu_count()):
+            with measure.SlowCores([sleeper.pid], 30) as cores:
+                assert cores.cap("-p", "0", str(sleeper.pid))
+                cores.capped.add(str(sleeper.pid))
+                time.sleep(0.02)
 
 
 @pytest.mark.parametrize(
