@@ -338,6 +338,7 @@ def many_cores(bench, name, kib, kafkas, is_secure=True):
             load = start_load(topic, "stream", batch_size=kib << 10, in_flight=5, setting=settings)
             with SlowCores(topic.pids, percent) as cores:
                 cores.follow(seconds)
+                recycle_memory(bench.folder, bench.effort.size_max)
                 begin_load(load)
                 used = cores.measure(seconds)
                 sample = with_rates(finish_load(load) | used)
