@@ -172,11 +172,12 @@ def test_a_thread_that_starts_late_is_capped_and_released():
     spin = "import threading\ndef spin():\n while True: pass\ninput()\nthreading.Thread(target=spin).start()"
     with subprocess.Popen([sys.executable, "-c", spin], stdin=subprocess.PIPE) as process:
         try:
-            with measure.SlowCores([process.pid], 4) as cores:
-                os.write(process.stdin.fileno(), b"\n")
-                peers.wait_for("the cap", lambda: cores.follow(0.1) or cores.capped - {str(process.pid)})
-                assert cores.measure(0.5)["busiest_percent"] < 8
-            assert {os.sched_getscheduler(int(id)) for id in cores.capped} == {os.SCHED_OTHER}
+            for _ in range(2):  # a released thread also runs under its next cap
+                with measure.SlowCores([process.pid], 4) as cores:
+                    os.write(process.stdin.fileno(), b"\n")
+                    peers.wait_for("the cap", lambda: cores.follow(0.1) or cores.capped - {str(process.pid)})
+                    assert 1 < cores.measure(0.5)["busiest_percent"] < 8
+                assert {os.sched_getscheduler(int(id)) for id in cores.capped} == {os.SCHED_OTHER}
         finally:
             process.kill()
 
