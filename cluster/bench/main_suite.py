@@ -320,7 +320,7 @@ def secure(bench):
                 bench.warm_up(cluster, window, 1)
         title, metrics = "librdkafka, 1,000 B records, three secure nodes", ["mb_per_second", "cpu_seconds_per_gb"]
         bench.measure("secure-3", "Throughput, three nodes", title, description, metrics, clusters, window)
-        for kib in (16, 256):
+        for kib in (16, 256):  # last, because the threads keep their caps
             many_cores(bench, f"cores-{kib}k", kib, [cluster for cluster in clusters if cluster.is_jvm])
 
 
@@ -336,12 +336,12 @@ def many_cores(bench, name, kib, kafkas, is_secure=True):
         with peer.topic(CONNECTIONS) as topic:
             settings = peer.over_tls(topic) if is_secure else []
             load = start_load(topic, "stream", batch_size=kib << 10, in_flight=5, setting=settings)
-            with SlowCores(topic.pids, percent) as cores:
-                cores.follow(seconds)
-                recycle_memory(bench.folder, bench.effort.size_max)
-                begin_load(load)
-                used = cores.measure(seconds)
-                sample = with_rates(finish_load(load) | used)
+            cores = SlowCores(topic.pids, percent)
+            cores.follow(seconds)
+            recycle_memory(bench.folder, bench.effort.size_max)
+            begin_load(load)
+            used = cores.measure(seconds)
+            sample = with_rates(finish_load(load) | used)
         loops = {"loops_seconds_per_gb": sample["main_threads_seconds"] / sample["bytes"] * 1e9}
         return sample if peer.is_jvm else sample | loops
 
@@ -363,8 +363,8 @@ def many_cores(bench, name, kib, kafkas, is_secure=True):
             for peer, n in builds
         ]
         among = [*map(stack.enter_context, clusters), *kafkas]
-        uncapped = functools.partial(window, percent=math.inf, seconds=seconds / 4)
-        bench.measure(name, "Many slow cores, emulated", title, description, metrics, among, window, uncapped)
+        warming = functools.partial(window, percent=math.inf, seconds=seconds / 4)  # it adds no caps
+        bench.measure(name, "Many slow cores, emulated", title, description, metrics, among, window, warming)
     for figure in report.figures(bench.scenarios[-1], "busiest_percent"):
         if figure.median > 1.25 * percent:
             bench.note(f"In {name}, a thread of {figure.peer} has run without its cap. The kernel may have refused it.")

@@ -7,12 +7,11 @@ import os
 import pathlib
 import re
 import shutil
-import signal
 import subprocess
 import tempfile
 import time
 
-from peers import BENCH_PROGRAMS, BenchError, wait_for
+from peers import BENCH_PROGRAMS, BenchError
 
 COMPILING_MAX = 0.1  # cores that the JIT compilers of a warm JVM use
 GAIN_MAX = 1.05  # the rate is steady when the last two windows are not better than all earlier ones by more
@@ -59,12 +58,6 @@ def threads(pids):
         except (FileNotFoundError, ProcessLookupError):
             pass  # the thread has just ended
     return found
-
-
-def is_stopped(thread_id):
-    with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # or it has ended
-        return pathlib.Path(f"/proc/{thread_id}/stat").read_text().rpartition(") ")[2][0] in "TZ"
-    return True
 
 
 def is_compiler(thread_name):
@@ -139,54 +132,37 @@ class Usage:
         }
 
 
-class SlowCores(contextlib.AbstractContextManager):
+class SlowCores:
     """Gives each busy thread of the processes a part of a core, so that a few cores act as many slow ones.
 
     The kernel admits only as many such threads as the cores can serve, and a JVM has a hundred. So a thread gets its
     cap when it has used half of it. `busiest_percent` shows whether that has held back all of them.
+
+    A thread keeps its cap until it ends. Linux leaks the reservation of a thread that leaves the policy while it
+    sleeps, and a thread that returns to the policy may never run again.
     """
 
     PERIOD_NS = 10_000_000
+    SCHED_DEADLINE = 6
+    THREADS_MAX = 8  # for each process, so that one broker leaves reservations to the others
 
     def __init__(self, pids, percent):
-        self.pids, self.percent, self.capped = pids, percent, set()
+        self.pids, self.percent, self.capped_count = pids, percent, 0
         self.first_seen = {id: (ran, time.monotonic()) for id, (_, ran, _) in threads(pids).items()}
-
-    def __exit__(self, *_):
-        """Linux keeps the reservation of a thread that leaves the policy while it sleeps, and would refuse later caps.
-
-        So each reservation first shrinks to one that rounds to zero. The processes are stopped meanwhile, because a
-        thread that overran so small a reservation would not run under its next cap.
-        """
-        if not self.capped:
-            return
-        self.send_signal(signal.SIGSTOP)
-        try:
-            wait_for("the stop of capped threads", lambda: all(map(is_stopped, self.capped)))
-            time.sleep(2 * self.PERIOD_NS / 1e9)  # a thread that has used up its cap gets a new period
-            for id in self.capped:
-                self.chrt(1024, 1_100_000_000, "-p", "0", id)
-                with contextlib.suppress(ProcessLookupError):
-                    os.sched_setscheduler(int(id), os.SCHED_OTHER, os.sched_param(0))
-        finally:
-            self.send_signal(signal.SIGCONT)
-
-    def send_signal(self, number):
-        for pid in self.pids:
-            os.kill(pid, number)
-
-    @staticmethod
-    def chrt(runtime_ns, period_ns, *target):
-        """Returns whether the kernel admits it. A thread that a capped one starts has no cap."""
-        times = ["-T", str(runtime_ns), "-P", str(period_ns), "-D", str(period_ns)]
-        return subprocess.run(["chrt", "--reset-on-fork", "-d", *times, *target], capture_output=True).returncode == 0
-
-    def cap(self, *target):
-        return self.chrt(self.PERIOD_NS * self.percent // 100, self.PERIOD_NS, *target)
 
     @classmethod
     def are_allowed(cls):
         return bool(shutil.which("chrt")) and cls([], 1).cap("0", "true")
+
+    def cap(self, *target):
+        """Returns whether the kernel admits it. A thread that a capped one starts has no cap."""
+        times = ["-T", str(self.PERIOD_NS * self.percent // 100), "-P", str(self.PERIOD_NS), "-D", str(self.PERIOD_NS)]
+        return subprocess.run(["chrt", "--reset-on-fork", "-d", *times, *target], capture_output=True).returncode == 0
+
+    def is_capped(self, id):
+        with contextlib.suppress(ProcessLookupError):
+            return os.sched_getscheduler(int(id)) & ~os.SCHED_RESET_ON_FORK == self.SCHED_DEADLINE
+        return False
 
     def follow(self, seconds):
         """Sleeps, and meanwhile caps the threads that become busy, the busiest first."""
@@ -195,11 +171,12 @@ class SlowCores(contextlib.AbstractContextManager):
             now, shares = time.monotonic(), {}
             for id, (name, ran, _) in threads(self.pids).items():
                 before, since = self.first_seen.setdefault(id, (0, now - seconds / 8))
-                if id not in self.capped and not is_compiler(name):
-                    shares[id] = (ran - before) / (now - since) * 100
-            for id in sorted(shares, key=shares.get, reverse=True):
-                if shares[id] > self.percent / 2 and self.cap("-p", "0", id):
-                    self.capped.add(id)
+                shares[id] = (ran - before) / (now - since) * 100 * (not is_compiler(name))
+            free = sorted((id for id in shares if not self.is_capped(id)), key=shares.get, reverse=True)
+            self.capped_count = len(shares) - len(free)
+            for id in free[: max(0, self.THREADS_MAX * len(self.pids) - self.capped_count)]:
+                if shares[id] > self.percent / 2:
+                    self.cap("-p", "0", id)
 
     def measure(self, seconds):
         """Like follow(), and returns what the processes have used."""
@@ -214,7 +191,7 @@ class SlowCores(contextlib.AbstractContextManager):
         del figures["waiting_threads"]  # a capped thread waits on purpose
         return figures | {
             "main_threads_seconds": sum(ran[str(pid)] for pid in self.pids),
-            "capped_threads": len(self.capped),
+            "capped_threads": self.capped_count,
             "busiest_percent": max(ran.values()) / seconds * 100,
             "machine_percent": (machine_seconds()[0] - busy) / seconds / os.cpu_count() * 100,
         }

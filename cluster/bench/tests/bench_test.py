@@ -166,32 +166,19 @@ def test_starvation_is_seen_in_processes_that_share_a_core():
 
 
 @pytest.mark.slow
-def test_a_thread_that_starts_late_is_capped_and_released():
+def test_a_thread_that_starts_late_is_capped():
     if not measure.SlowCores.are_allowed():
         pytest.skip("this machine cannot cap a thread")
     spin = "import threading\ndef spin():\n while True: pass\ninput()\nthreading.Thread(target=spin).start()"
     with subprocess.Popen([sys.executable, "-c", spin], stdin=subprocess.PIPE) as process:
         try:
-            for _ in range(2):  # a released thread also runs under its next cap
-                with measure.SlowCores([process.pid], 4) as cores:
-                    os.write(process.stdin.fileno(), b"\n")
-                    peers.wait_for("the cap", lambda: cores.follow(0.1) or cores.capped - {str(process.pid)})
-                    assert 1 < cores.measure(0.5)["busiest_percent"] < 8
-                assert {os.sched_getscheduler(int(id)) for id in cores.capped} == {os.SCHED_OTHER}
+            cores = measure.SlowCores([process.pid], 4)
+            os.write(process.stdin.fileno(), b"\n")
+            (late,) = peers.wait_for("the thread", lambda: measure.threads([process.pid]).keys() - {str(process.pid)})
+            peers.wait_for("the cap", lambda: cores.follow(0.1) or cores.is_capped(late))
+            assert 1 < cores.measure(0.5)["busiest_percent"] < 8
         finally:
             process.kill()
-
-
-@pytest.mark.slow
-def test_a_released_cap_leaves_no_reservation_in_the_kernel():
-    if not measure.SlowCores.are_allowed():
-        pytest.skip("this machine cannot cap a thread")
-    with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as sleeper:
-        for _ in range(4 * os.cpu_count()):
-            with measure.SlowCores([sleeper.pid], 30) as cores:
-                assert cores.cap("-p", "0", str(sleeper.pid))
-                cores.capped.add(str(sleeper.pid))
-                time.sleep(0.02)
 
 
 @pytest.mark.parametrize(
