@@ -338,7 +338,7 @@ def many_cores(bench, name, kib, kafkas, is_secure=True):
             load = start_load(topic, "stream", batch_size=kib << 10, in_flight=5, setting=settings)
             cores = SlowCores(topic.pids, percent)
             cores.follow(seconds)
-            recycle_memory(bench.folder, bench.effort.size_max)
+            recycle_memory(bench.folder, bench.effort.size_max // 2)
             begin_load(load)
             used = cores.measure(seconds)
             sample = with_rates(finish_load(load) | used)
