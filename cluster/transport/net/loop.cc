@@ -67,6 +67,7 @@ void Loop::run_until(const std::function<bool()>& done) {
   has_done_handshakes_ = false;
   awake_since_ = monotonic_now();
   while (true) {
+    state_.exchange(State::awake);  // unlike a store, this makes visible what was written before a wake()
     events_.run(kEventsMax);
     take_turns();
     if (done()) return;
@@ -75,7 +76,7 @@ void Loop::run_until(const std::function<bool()>& done) {
     if (std::exchange(has_polled, false) && events_.isRunnable()) continue;
     has_polled = true;
     has_done_handshakes_ = false;
-    if (any_handler_wants_turn() || events_.isRunnable()) {
+    if (any_handler_wants_turn() || events_.isRunnable() || state_.exchange(State::asleep) == State::woken) {
       port_.poll();
     } else {
       arm_timer();

@@ -14,6 +14,8 @@
 #include <kj/async-unix.h>
 #include <signal.h>
 
+#include <atomic>
+#include <cstdint>
 #include <functional>
 #include <mutex>
 #include <vector>
@@ -45,8 +47,11 @@ class Loop {
 
   // Runs until `done` returns true after a round of turns.
   void run_until(const std::function<bool()>& done);
-  // Ends the loop's sleep, so that it polls its handlers again. Any thread may call this.
-  void wake() const { port_.wake(); }
+  // Ends the loop's sleep, so that it polls its handlers again. Any thread may call this. It costs no system call
+  // unless the loop sleeps.
+  void wake() const {
+    if (state_.exchange(State::woken) == State::asleep) port_.wake();
+  }
   // A TLS handshake takes up to milliseconds, and anybody can begin one at every port. So only one handler does
   // handshakes between two polls of the sockets, and the handlers take turns.
   [[nodiscard]] bool may_handshake(const EventHandler& handler);
@@ -80,6 +85,9 @@ class Loop {
   // How many events KJ may run between two turns: a chain of promises that are all ready might never end.
   static constexpr unsigned kEventsMax = 4096;
 
+  // `woken`: wake() was called since the present round began.
+  enum class State : uint8_t { awake, woken, asleep };
+
   void take_turns();
   [[nodiscard]] bool any_handler_wants_turn() const;
   void arm_timer();
@@ -89,6 +97,7 @@ class Loop {
   kj::EventLoop events_;
   kj::WaitScope scope_;
   std::vector<EventHandler*> handlers_;
+  mutable std::atomic<State> state_ = State::awake;
   Duration busy_time_;
   Instant awake_since_;               // as far as busy_time_ does not have it yet
   size_t next_handshaker_ = 0;        // where the search in handlers_ begins
