@@ -37,6 +37,11 @@ LABELS = {
     "loop_percent": "the busier loop's share of both loops' CPU, %",
     "two_loops_mb": "throughput of two nodes, MB/s",
     "one_loop_mb": "throughput of one node, MB/s",
+    "quiet_p50_ms": "median latency of the probe alone, ms",
+    "quiet_p99_ms": "99th percentile of the probe alone, ms",
+    "p50_ms": "median latency beside the load, ms",
+    "p99_ms": "99th percentile beside the load, ms",
+    "mb_per_second": "throughput of the load, MB/s",
     "nodes": "processes",
     "replication_factor": "replication factor",
     "led_failover_s": "from a kill until the partitions that the node led have taken a write, s",
@@ -74,6 +79,8 @@ SECTIONS = [
     ("A million partitions on real processes", None, [SPREAD]),
     ("CPU of replication", "cpu.svg", [list(CPU)]),
     ("Two nodes in one process", None, [[*LOOPS, "two-loops-gzip", "two-loops-tls"]]),
+    ("A CPU limit", None, [["cpu-limit"]]),
+    ("Distant nodes", None, [["distance"]]),
     ("A simulated cluster", "simulation.svg", [["simulation"]]),
 ]
 

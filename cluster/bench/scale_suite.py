@@ -19,6 +19,7 @@ import main_suite
 import measure
 import peers
 import scale_report
+import surroundings
 from peers import PATIENCE_SECONDS, BenchError, wait_for
 from scale_peers import EmbeddedNodes, Machine, Nodes
 from targets import attempt, compare
@@ -35,6 +36,8 @@ SIZES = {
     "brokers": [100],
     "nodes": [100],
     "processes": [30],
+    "cpu_percent": [50, 200],
+    "round_trip_ms": [2, 20, 100],
     "spread": [],  # these two take long, so they run only on request
     "spread_replicated": [],
     "spread_nodes": [10],
@@ -79,6 +82,9 @@ def run(bench):
         attempt(bench, cpu, None, bench, *shape, name=f"cpu-{name}")
     for name, options in LOOP_LOADS.items():
         attempt(bench, two_loops, None, bench, options, name=f"two-loops-{name}")
+    for scenario, key in ((cpu_limit, "cpu_percent"), (distance, "round_trip_ms")):
+        for size in sizes[key]:
+            attempt(bench, scenario, size, bench, size)
     for key, factor in (("spread", 1), ("spread_replicated", 3)):
         for size in sizes[key]:
             attempt(bench, spread, size, bench, size, factor, name=key.replace("_", "-"))
@@ -483,6 +489,43 @@ def two_loops(note, bench, options):
     note(loop_percent=statistics.median(sample["loop_percent"] for sample in samples))
     for key, peer in (("two_loops_mb", two), ("one_loop_mb", one)):
         note(**{key: statistics.median(sample["mb_per_second"] for sample in note.scenario["samples"][peer.name])})
+
+
+def latency_of(bench, peer):
+    with peer.topic(1) as topic:
+        return measure.finish_load(
+            measure.start_load(topic, "latency", seconds=2 * bench.effort.scale, rate=200, record_size=100)
+        )
+
+
+def cpu_limit(note, bench, percent):
+    """One node runs in a cgroup that allows it so many percent of a core in each 100 ms. A probe sends 200 records a
+    second to a consumer: first alone, then beside nine connections that produce 16 KiB batches as fast as they can."""
+    with surroundings.cpu_limit(percent) as before:
+        node = peers.Ottla(peers.PROGRAM, "Ottla", bench.folder / "limited", 1)
+        node.before = before
+        with node, node.topic(main_suite.CONNECTIONS) as topic:
+            note(quiet_p99_ms=latency_of(bench, node)["p99_ms"])
+            load = measure.start_load(topic, "stream", batch_size=16 << 10, in_flight=1)
+            measure.begin_load(load)
+            busy = latency_of(bench, node)
+            done = measure.finish_load(load)
+    note(p50_ms=busy["p50_ms"], p99_ms=busy["p99_ms"], mb_per_second=done["bytes"] / done["seconds"] / 1e6)
+
+
+def distance(note, bench, round_trip_ms):
+    """Relays add so many milliseconds to each round trip between three nodes. A probe sends 200 records a second to a
+    consumer. Afterwards, nine connections each keep 16 batches of 256 KiB in flight, and each node leads a third of
+    them. The relays share the cores with the nodes. They end each TCP connection, so TCP's own windows have no effect."""
+    with surroundings.DistantNodes(bench.folder, round_trip_ms / 1e3) as nodes:
+        note(quiet_p50_ms=latency_of(bench, nodes)["p50_ms"])
+        with nodes.topic(main_suite.CONNECTIONS) as topic:
+            load = measure.start_load(topic, "stream", batch_size=256 << 10, in_flight=16)
+            time.sleep(2 * bench.effort.scale)  # a leader's window grows to its limit
+            measure.begin_load(load)
+            time.sleep(2 * bench.effort.scale)
+            done = measure.finish_load(load)
+    note(mb_per_second=done["bytes"] / done["seconds"] / 1e6)
 
 
 def simulation(note, size, brokers):

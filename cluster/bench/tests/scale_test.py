@@ -20,6 +20,7 @@ from scale_peers import Nodes
 COMMITTED = peers.ROOT / "docs/internals/scale"
 SIZES = (
     "partitions=12 checkpoint_ms=500 batches=10 producers=50 nodes=4 processes=4 spread_replicated=30 spread_nodes=4"
+    " round_trip_ms=20"
 )
 
 
@@ -40,8 +41,18 @@ def test_the_scenarios_with_real_nodes_run_and_lose_nothing(tmp_path):
     for name in ("kill-in-checkpoint-12", "stop-12", "zstd-10", "embedded-4", "processes-4", "spread-replicated-30"):
         assert (found[name]["figures"]["lost"], found[name]["figures"]["refused"]) == (0, 0)
     assert found["checkpoints-12"]["figures"]["wait_persisted_ms"] > 0
+    assert found["distance-20"]["figures"]["quiet_p50_ms"] >= 20
     assert found["cpu-record-3"]["figures"]["ratio"] > 0
     assert "**missing**" not in (tmp_path / "report.md").read_text()
+
+
+@pytest.mark.slow
+def test_a_node_runs_under_a_cpu_limit(tmp_path):
+    done = scale(tmp_path, "cpu-limit", "cpu_percent=50")
+    if "a CPU limit needs root" in done.stdout:
+        pytest.skip("this machine cannot make a cgroup")
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert scenarios_in(tmp_path)["cpu-limit-50"]["figures"]["mb_per_second"] > 0
 
 
 @pytest.mark.slow

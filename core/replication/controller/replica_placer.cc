@@ -207,7 +207,7 @@ ApiError check_assignment(const Operation& operation, std::span<const BrokerId> 
     if (broker == nullptr)
       return refuse("The manual partition assignment includes broker " + id + ", but no such broker is registered.");
     if (broker->directories.empty()) {
-      return refuse("The assignment names node " + id + ", which is only a controller and keeps no partitions.");
+      return refuse("The assignment names node " + id + ", which is only a controller, or is still joining.");
     }
     if (at > 0 && sorted[at] == sorted[at - 1]) {
       return refuse("The assignment names broker " + id + " more than once for a partition.");
