@@ -359,7 +359,9 @@ def many_cores(bench, name, kib, kafkas, is_secure=True):
     with contextlib.ExitStack() as stack:
         folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(dir=bench.folder)))
         clusters = [
-            dataclasses.replace(peer, folder=folder).cluster(3, secure=is_secure, settings={"num.network.threads": n})
+            dataclasses.replace(peer, folder=folder).cluster(
+                3, secure=is_secure, settings={"num.network.threads": n, "ottla.network.threads.eager": "true"}
+            )
             for peer, n in builds
         ]
         among = [*map(stack.enter_context, clusters), *kafkas]

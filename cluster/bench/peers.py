@@ -257,7 +257,7 @@ class Ottla(Cluster):
     def broker_count(self, id):
         if not self.is_secure:
             return super().broker_count(id)
-        if not os.path.exists(self.tls_client["ssl.ca.location"]):
+        if " listens at " not in (self.folder / f"{id}.log").read_text():  # librdkafka also sees nodes that still join
             return 0
         time.sleep(0.05)
         return len(self.admin.list_topics(timeout=PATIENCE_SECONDS).brokers)

@@ -516,7 +516,7 @@ def cpu_limit(note, bench, percent):
 def distance(note, bench, round_trip_ms):
     """Relays add so many milliseconds to each round trip between three nodes. A probe sends 200 records a second to a
     consumer. Afterwards, nine connections each keep 16 batches of 256 KiB in flight, and each node leads a third of
-    them. The relays share the cores with the nodes. They end each TCP connection, so TCP's own windows have no effect."""
+    them. The relays share the cores with the nodes. TCP's own windows have no effect through them."""
     with surroundings.DistantNodes(bench.folder, round_trip_ms / 1e3) as nodes:
         note(quiet_p50_ms=latency_of(bench, nodes)["p50_ms"])
         with nodes.topic(main_suite.CONNECTIONS) as topic:

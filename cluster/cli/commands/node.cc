@@ -3,7 +3,7 @@
 //   ottla node                                                   at 127.0.0.1:9092, with its data in ./ottla-data
 //   ottla node --join localhost:9093                             joins the cluster of the node at this address
 //   ottla node --secure --name kafka.example                     with TLS, SASL and ACLs
-//   ottla node --nodes 8                                         eight nodes for eight cores, each with its own loop
+//   ottla node --nodes 8                                         eight nodes for a large machine, each with its own loop
 //   ottla node --dev 3                                           three nodes at the ports 9092, 9093 and 9094
 //   ottla node --test --nodes 3                                  a temporary cluster for the tests of the parent process
 //   ottla node --config server.properties                        with a file of Kafka's settings

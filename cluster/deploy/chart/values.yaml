@@ -29,7 +29,8 @@ external:
   annotations: {}  # of each Service; {host} stands for the host of its address
   allowPlaintext: false
 
-# A node handles requests on one core. Its memory limit includes the page cache that it uses.
+# A node handles requests on one core, and busy TLS connections on up to three more.
+# Its memory limit includes the page cache that it uses.
 # Half of the limit is the default of ottla.memory.budget.bytes.
 # If you request more memory than the limit, raise the limit too. Otherwise Kubernetes refuses the pods.
 resources:
