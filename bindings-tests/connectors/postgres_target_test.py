@@ -8,6 +8,7 @@ import threading
 import uuid
 
 import ottla
+import psycopg
 import pytest
 from harness.waiting import eventually
 from ottla.connectors.postgres import target
@@ -194,6 +195,22 @@ def test_a_change_of_the_table_in_the_middle_of_a_step_alters_and_loses_no_row(k
     kafka.sql("INSERT INTO s VALUES (2.25)")
     sink.wait()
     assert db("SELECT price FROM s") == [(1.5,), (2.25,)]
+
+
+@pytest.mark.parametrize("isolation", ["read committed", "serializable"])
+def test_a_sink_sees_the_tables_that_another_task_creates_while_it_waits(kafka, db, isolation):
+    [(name,)] = db("SELECT current_database()")
+    db(f"ALTER DATABASE {name} SET default_transaction_isolation = '{isolation}'")
+    kafka.sql("CREATE STREAM s (id BIGINT); INSERT INTO s VALUES (1)")
+    with psycopg.connect(db.url) as other:
+        other.execute(target._LOCK, [['"public"."_ottla_offsets"']])
+        sink = kafka.sink("s", db.url)
+        eventually(lambda: db("SELECT 1 FROM pg_locks WHERE locktype = 'advisory' AND NOT granted"))
+        other.execute("CREATE TABLE s (id bigint)")
+        columns = "target regclass, source text, next_offset bigint, PRIMARY KEY (target, source)"
+        other.execute(f"CREATE TABLE _ottla_offsets ({columns})")
+    sink.wait()
+    assert db("SELECT id FROM s") == [(1,)]
 
 
 def test_a_target_that_refuses_every_row_pauses_the_sink(kafka, db):

@@ -26,7 +26,12 @@ MERGES = True
 
 _OFFSETS = "_ottla_offsets"  # a table in the schema of each target
 _OWN = "Written by an Ottla sink."  # the comment of a table that we have created, and so may widen
-_SETTINGS = {"idle_in_transaction_session_timeout": "30s", "lock_timeout": "30s", "row_security": "off"}
+_SETTINGS = {
+    "default_transaction_isolation": "read committed",  # a step must see what was committed while it waited for a lock
+    "idle_in_transaction_session_timeout": "30s",
+    "lock_timeout": "30s",
+    "row_security": "off",
+}
 _NAME_SIZE_MAX = 63  # Postgres cuts a longer name
 _REFUSED_MAX = 10_000  # rows in a step
 _PIECE_SIZE = 1 << 20
@@ -47,6 +52,9 @@ _TYPES = {  # the names are those of format_type(). Of several DuckDB types, the
     "TIME": "time without time zone",
     "TIMESTAMP WITH TIME ZONE": "timestamp with time zone",
 }
+_OID = """
+    SELECT max(pg_class.oid) FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
+    WHERE nspname = %s AND relname = %s"""
 _COLUMNS = """
     SELECT attname, format_type(coalesce(nullif(typbasetype, 0), atttypid), greatest(atttypmod, typtypmod))
     FROM pg_attribute JOIN pg_type ON pg_type.oid = atttypid WHERE attrelid = %s AND attnum > 0 AND NOT attisdropped"""
@@ -130,19 +138,20 @@ class _Table:
                 "another target with the option table"
             )
 
-    def _oid(self, table: str) -> int | None:
-        [(oid,)] = self._db.execute("SELECT to_regclass(%s)::oid", [table])
+    def _oid(self, name: str) -> int | None:
+        """to_regclass() would answer from a cache, which misses a table that was created while we waited for _LOCK."""
+        [(oid,)] = self._db.execute(_OID, [self._schema, name])
         return oid  # type: ignore[no-any-return]
 
     def offsets(self) -> dict[str, int]:
         """The offsets name their table by its oid, so they follow a renamed table and end with a dropped one."""
-        if self._oid(self._offsets) is None or (oid := self._oid(self._table)) is None:
+        if self._oid(_OFFSETS) is None or (oid := self._oid(self._name)) is None:
             return {}
         return dict(self._db.execute(f"SELECT source, next_offset FROM {self._offsets} WHERE target::oid = {oid}"))
 
     def changes(self, columns: Sequence[Column]) -> list[str]:
         """The statements that make the table hold these columns. Raises Paused if only its owner can do that."""
-        table, oid = self._table, self._oid(self._table)
+        table, oid = self._table, self._oid(self._name)
         for name in (self._name, *(name for name, _ in columns)):
             if len(name.encode()) > _NAME_SIZE_MAX:
                 raise Paused(f"Postgres would cut the name {name} after {_NAME_SIZE_MAX} bytes; rename it in a query")
@@ -187,7 +196,7 @@ class _Table:
             raise Paused(f"the sink cannot create its tables in schema {self._schema}; run: {remedy}")
 
     def _check_constraints(self, oid: int) -> None:
-        if self._oid(self._offsets) is None:
+        if self._oid(_OFFSETS) is None:
             self._check_privilege()
         if self._db.execute("SELECT FROM pg_class WHERE oid = %s AND relpersistence = 'u'", [oid]).rowcount:
             raise Paused(f"a crash would empty table {self._table}; run: ALTER TABLE {self._table} SET LOGGED")
@@ -229,10 +238,10 @@ class _Table:
         if not self._columns:  # a zombie that was stopped in the middle of a COPY would keep its locks forever
             db.execute(_END_HOLDERS, [names])
         db.execute(_LOCK, [names])
-        if columns != self._columns or self._oid(self._table) is None:
-            if self._oid(self._offsets) is None or self.changes(columns):
+        if columns != self._columns or self._oid(self._name) is None:
+            if self._oid(_OFFSETS) is None or self.changes(columns):
                 db.execute(_LOCK, [[self._offsets]])  # two tasks may want to create the same table
-                if self._oid(self._offsets) is None:
+                if self._oid(_OFFSETS) is None:
                     db.execute(
                         f"CREATE TABLE {self._offsets} "
                         "(target regclass, source text, next_offset bigint NOT NULL, PRIMARY KEY (target, source))"
