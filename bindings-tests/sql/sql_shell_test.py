@@ -13,6 +13,7 @@ import sys
 import time
 
 import pytest
+from harness.waiting import eventually
 
 pytestmark = pytest.mark.thorough
 
@@ -308,6 +309,7 @@ def test_the_prompt_warns_of_all_dead_letters_and_a_script_of_those_that_it_miss
     orders.send({"customer": "cy", "amount": "much"}).result()
     with pytest.warns(RuntimeWarning, match=(told := "query spent: its result is missing 1 bad record")):
         kafka.sql(SPENT).wait()
+    eventually(lambda: told in run("--bootstrap", servers, "FROM spent")[2])  # other processes see the status later
     with terminal(servers) as shell:
         assert [told in shell.type("SELECT 1;\n") for _ in range(2)] == [True, False]
     assert [told in run("--bootstrap", servers, text)[2] for text in ("SELECT 1", "FROM spent")] == [False, True]

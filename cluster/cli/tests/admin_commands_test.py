@@ -230,8 +230,6 @@ def test_config_errors(ottla):
         for setting in ("ssl.key.password:secret", "ssl.key.password:c2VjcmV0cw==", "ssl.key.password a=b"):
             assert ottla(*command, setting, code=1) == "ottla: ssl.key.password: expects name=value\n"
     assert "topic known: INVALID_CONFIG: " in ottla("config", "set", "topic", "known", "retention.ms=soon", code=1)
-    moved = "listeners=PLAINTEXT://127.0.0.1:1"
-    assert "listeners: it can only be changed by a restart" in ottla("config", "set", "node", "1", moved, code=1)
     assert 'there is no node "first"' in ottla("config", "show", "node", "first", code=1)
     assert "node 77 does not respond" in ottla("config", "show", "node", "77", code=1)
     done = run("config", "show", "topics", "known")

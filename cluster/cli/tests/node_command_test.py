@@ -61,6 +61,11 @@ def test_a_file_of_settings(tmp_path):
     assert "num.io.threads has no effect" in log
 
 
+def test_refuses_new_listeners_while_it_runs(node):
+    done = node().run("config", "set", "node", "1", "listeners=PLAINTEXT://127.0.0.1:1")
+    assert done.returncode == 1 and "listeners: it can only be changed by a restart" in done.stderr
+
+
 def test_refuses_wrong_settings(tmp_path):
     done = misused("--set", "listenerz=x", "--set", "num.partitions=0")
     assert done.returncode == 2 and done.stdout == ""
