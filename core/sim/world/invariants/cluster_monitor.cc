@@ -260,9 +260,13 @@ bool ClusterMonitor::has_last_complete_replica(size_t node, bool stays_readable)
       const bool recovers = lost_.contains(name) && lost_.at(name).contains(other);
       return other != id && !is_damaged(name, other) && !(stays_readable && recovers);
     };
+    const auto is_other_and_damaged = [&](BrokerId other) { return other != id && is_damaged(name, other); };
+    const auto intact_count = std::ranges::count_if(partition.isr(), is_other_and_intact) +
+                              std::ranges::count_if(partition.elr(), is_other_and_intact);
+    // A lost and a damaged replica together make an ISR of two, so the intact one could leave it without joining the ELR.
+    const bool fills_isr = !stays_readable && std::ranges::any_of(partition.isr(), is_other_and_damaged);
     found |= partition.on_disk && partition.replicas().size() > 1 && partition.has_replica(id) &&
-             std::ranges::none_of(partition.isr(), is_other_and_intact) &&
-             std::ranges::none_of(partition.elr(), is_other_and_intact);
+             (intact_count == 0 || fills_isr);
   });
   return found;
 }

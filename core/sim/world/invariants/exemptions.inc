@@ -53,7 +53,7 @@ OTTLA_EXEMPTION(response_during_failed_sync, "A connection ends if a sync fails 
 OTTLA_EXEMPTION(kill_after_bit_flip, "A process is killed if a bit flips while it is busy, or in the page that it appends to",
                 "It sends pages without copying them, so it cannot notice a flip after its check")
 OTTLA_EXEMPTION(last_replica_spared, "A disk is not lost and does not fail while it has the last replica of a partition "
-                "that is known to be complete",
+                "that is known to be complete. Nor is it lost while another replica in the ISR is damaged",
                 "Only an operator could give the partition a leader again")
 OTTLA_EXEMPTION(events_of_last_turn, "The events of a turn in which the power went are not checked",
                 "A real process would have ended there, but the simulated one goes on without its disk")
