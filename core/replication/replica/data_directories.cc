@@ -49,8 +49,18 @@ Failure<DirectoryError> fail(const Disk& disk, const IoError& cause, std::string
 TopicPartition metadata_partition() { return {std::string(kMetadataTopic), PartitionIndex(0)}; }
 
 // A node creates no partition before it has the metadata.
-bool has_lost_metadata_log(LogDirectory& logs) {
-  return logs.find(metadata_partition()) == nullptr && (logs.has_lost_metadata_log || logs.partition_count() > 0);
+bool has_lost_metadata_log(std::span<const OpenDirectory> directories) {
+  LogDirectory& first = *directories.front().logs;
+  const auto has_logs = [](const OpenDirectory& each) { return each.logs->partition_count() > 0; };
+  return first.find(metadata_partition()) == nullptr &&
+         (first.has_lost_metadata_log || std::ranges::any_of(directories, has_logs));
+}
+
+bool has_partition_folder(Disk* disk) {
+  const auto entries = disk->list("");
+  return entries.ok() && std::ranges::any_of(*entries, [](const DirectoryEntry& entry) {
+           return entry.is_directory && parse_partition_directory(entry.name).has_value();
+         });
 }
 
 Result<std::optional<MetaProperties>, DirectoryError> read(Disk& disk) {
@@ -77,16 +87,17 @@ Result<std::optional<MetaProperties>, DirectoryError> read(Disk& disk) {
   return std::optional<MetaProperties>();
 }
 
-// The data directory other than `from` that has the folder of this log. An empty log may not have written its topic id.
+// The data directory other than `from` that has the folder of this log. An empty log may not have written its topic
+// id. A power cut may have torn the file of a new one, which only its next load repairs.
 std::optional<size_t> find_moved_folder(std::span<Disk* const> disks, size_t from, const LogManifest& log) {
   const std::string folder = log.partition.text();
   for (size_t index = 0; index < disks.size(); ++index) {
     if (index == from || !disks[index]->status(folder).ok()) continue;
     const auto bytes = read_whole_file(*disks[index], folder + "/" + std::string(kPartitionMetadataFile),
                                        limits::kPartitionMetadataSizeMax);
-    if (log.topic_id.is_zero() || (!bytes.ok() && log.end() == Offset(0))) return index;
-    if (!bytes.ok()) continue;
-    if (const auto id = decode_partition_metadata(*bytes); id.ok() && *id == log.topic_id) return index;
+    const auto id = decode_partition_metadata(bytes.ok() ? bytes->view() : BytesView());
+    const bool may_lack_id = log.end() == Offset(0) || log.status.is_new;
+    if (log.topic_id.is_zero() || (id.ok() ? *id == log.topic_id : may_lack_id)) return index;
   }
   return std::nullopt;
 }
@@ -245,7 +256,10 @@ Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirector
     Disk& disk = *options.disks[index];
     LogDirectoryOptions logs = options.logs;
     logs.first_number = first_log_number(index);
-    logs.is_elsewhere = [disks = options.disks, index](const LogManifest& log) {
+    logs.other_directories.have_logs = [disks = options.disks] {
+      return std::ranges::any_of(disks, has_partition_folder);
+    };
+    logs.other_directories.have_folder = [disks = options.disks, index](const LogManifest& log) {
       return find_moved_folder(disks, index, log).has_value();
     };
     auto started = LogDirectory::start(disk, jobs, sink, marks, entropy, std::move(logs), now);
@@ -261,7 +275,7 @@ Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirector
   }
   OTTLA_TRY_DONE(adopt_moved_folders(options.disks, open.directories, sink));
   if (known[0].has_value()) open.voter = known[0]->voter;
-  if (has_lost_first || (known[0].has_value() && has_lost_metadata_log(*open.directories[0].logs))) {
+  if (has_lost_first || (known[0].has_value() && has_lost_metadata_log(open.directories))) {
     if (options.is_alone) {
       return refuse(*options.disks[0], "the metadata log is missing, and no other node has it. Put " +
                                            metadata_partition().text() +

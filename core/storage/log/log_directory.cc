@@ -75,7 +75,7 @@ IoResult<> LogDirectory::recover(Instant now) {
   next_sync_ = now + options_.checkpoint_interval;
   next_expiry_ = now + options_.expiry_interval;
   producers_walked_at_ = now;
-  OTTLA_TRY(RecoveredDirectory found, recover_directory(*this, options_.sync_all_above, options_.is_elsewhere));
+  OTTLA_TRY(RecoveredDirectory found, recover_directory(*this, options_.sync_all_above, options_.other_directories));
   moved_logs_ = std::move(found.moved);
   sync_all_failures = disk.sync_all_failure_count();
   for (LogManifest& manifest : found.logs)

@@ -25,6 +25,7 @@
 #include "core/foundation/io/job.h"
 #include "core/storage/log/directory/checkpointer.h"
 #include "core/storage/log/directory/detached_folders.h"
+#include "core/storage/log/directory/directory_recovery.h"
 #include "core/storage/log/directory/log_table.h"
 #include "core/storage/log/directory/seal_queue.h"
 #include "core/storage/log/load/load_queue.h"
@@ -54,8 +55,7 @@ struct LogDirectoryOptions {
   // A persisted log with more new bytes in a round syncs its own files, and the journal takes no copy.
   int64_t copy_size_max = 128 * limits::kKiB;
   LogNumber first_number{1};  // each directory of a broker has a range of its own
-  // Whether another data directory of the node has the folder of this log, which is missing here.
-  std::function<bool(const LogManifest&)> is_elsewhere = nullptr;
+  OtherDirectories other_directories{};
   // A log uses these settings until it gets those of its topic.
   LogSettingsPtr settings = std::make_shared<const LogSettings>();
 };

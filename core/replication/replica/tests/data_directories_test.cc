@@ -35,6 +35,24 @@ class DataDirectories : public testing::Test {
     return {};
   }
   void close() { opened_ = OpenDirectories(); }
+  // Creates an empty log that the journal knows.
+  void create(size_t index, std::string_view topic) {
+    LogDirectory& logs = *opened_.directories.at(index).logs;
+    const TopicId id{{1}};
+    ASSERT_TRUE(logs.create({std::string(topic), PartitionIndex(0)}, id, std::make_shared<const LogSettings>()).ok());
+    const uint64_t frame = logs.journal.next_frame();
+    logs.sync_due();
+    while (!logs.journal.is_durable(frame)) {
+      ASSERT_GT(jobs_.count(), 0U);
+      if (auto done = jobs_.step()) logs.completed(done->first, std::move(done->second));
+    }
+    jobs_.drop_all();
+  }
+  void remove_folder(size_t index, const std::string& folder) {
+    const auto entries = disk(index).list(folder);
+    for (const DirectoryEntry& entry : *entries) ASSERT_TRUE(disk(index).unlink(folder + "/" + entry.name).ok());
+    ASSERT_TRUE(disk(index).remove_directory(folder).ok());
+  }
   void write(size_t index, std::string_view path, std::string_view text) {
     ASSERT_TRUE(replace_file(disk(index), path, BytesView::of(text)).ok());
   }
@@ -153,6 +171,22 @@ TEST_F(DataDirectories, must_have_the_metadata_log_in_the_first) {
   EXPECT_EQ(open({0, 1}), "");
   close();
   EXPECT_THAT(open({1, 0}), HasSubstr("has the metadata log"));
+}
+
+// With its old id, the node could vote twice in one epoch.
+TEST_F(DataDirectories, give_a_new_voter_id_if_the_metadata_log_is_gone_and_only_another_one_has_partitions) {
+  for (const bool is_in_journal : {false, true}) {
+    close();
+    disks_.clear();
+    ASSERT_EQ(open({0, 1}), "");
+    if (is_in_journal) create(0, kMetadataTopic);
+    create(1, "orders");
+    const Uuid voter = opened_.voter;
+    close();
+    if (is_in_journal) remove_folder(0, "__cluster_metadata-0");
+    ASSERT_EQ(open({0, 1}), "");
+    EXPECT_NE(opened_.voter, voter) << is_in_journal;
+  }
 }
 
 // The power fails at any point of the first start. The next start succeeds, and the cluster's id never changes once a

@@ -16,8 +16,7 @@ namespace {
 
 class DirectoryRecovery {
  public:
-  DirectoryRecovery(LogHost& host, std::function<bool(const LogManifest&)> is_elsewhere)
-      : host_(host), is_elsewhere_(std::move(is_elsewhere)) {}
+  DirectoryRecovery(LogHost& host, const OtherDirectories& others) : host_(host), others_(others) {}
 
   IoResult<RecoveredDirectory> run(size_t sync_all_above) {
     OTTLA_TRY(entries_, disk_.list(""));
@@ -129,11 +128,12 @@ class DirectoryRecovery {
       }
     }
     // The metadata log does not wait for the journal to learn that its folder is durable. But it is older than any other.
-    const bool has_other_logs = !found_.logs.empty() || !unknown.empty() || known_.size() > 1;
+    const bool has_logs_here = !found_.logs.empty() || !unknown.empty() || known_.size() > 1;
+    const auto has_other_logs = [&] { return has_logs_here || (others_.have_logs && others_.have_logs()); };
     for (auto& [partition, log] : known_) {
       // After a crash a log stays new until it is loaded. But a clean shutdown has made its folder durable.
       const bool may_lack_folder = log.manifest.status.is_new && !host_.started_clean;
-      if (may_lack_folder && (partition.topic != kMetadataTopic || !has_other_logs)) {
+      if (may_lack_folder && (partition.topic != kMetadataTopic || !has_other_logs())) {
         host_.marks.hit(Mark::new_directory_created);
         OTTLA_TRY_DONE(add_with_new_folder(log));
       } else if (was_renamed(log.manifest)) {
@@ -141,7 +141,7 @@ class DirectoryRecovery {
       } else if (partition.topic == kMetadataTopic) {
         host_.has_lost_metadata_log = true;
         host_.journal.append_removal(log.manifest);
-      } else if (is_elsewhere_ && is_elsewhere_(log.manifest)) {
+      } else if (others_.have_folder && others_.have_folder(log.manifest)) {
         found_.moved.push_back(std::move(log.manifest));
       } else {
         report_event(host_.sink, NodeEvent::folder_missing, {{"partition", partition.text()}});
@@ -233,7 +233,7 @@ class DirectoryRecovery {
   }
 
   LogHost& host_;
-  const std::function<bool(const LogManifest&)> is_elsewhere_;
+  const OtherDirectories& others_;
   Disk& disk_ = host_.disk;
   std::vector<DirectoryEntry> entries_;
   std::map<TopicPartition, RecoveredLog> known_;  // until their directories are found
@@ -243,9 +243,8 @@ class DirectoryRecovery {
 
 }  // namespace
 
-IoResult<RecoveredDirectory> recover_directory(LogHost& host, size_t sync_all_above,
-                                               const std::function<bool(const LogManifest&)>& is_elsewhere) {
-  return DirectoryRecovery(host, is_elsewhere).run(sync_all_above);
+IoResult<RecoveredDirectory> recover_directory(LogHost& host, size_t sync_all_above, const OtherDirectories& others) {
+  return DirectoryRecovery(host, others).run(sync_all_above);
 }
 
 }  // namespace ottla

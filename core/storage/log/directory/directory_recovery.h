@@ -28,10 +28,15 @@ struct RecoveredDirectory {
   std::vector<DirectoryEntry> others;  // all entries but the partition directories
 };
 
+// What the node's other data directories have. Recovery asks only when a folder is missing.
+struct OtherDirectories {
+  std::function<bool(const LogManifest&)> have_folder = nullptr;
+  std::function<bool()> have_logs = nullptr;
+};
+
 // Opens the host's journal and sets `started_clean`. From here on a crash counts as an unclean shutdown. With copies for
 // `sync_all_above` logs or more, it syncs the whole disk instead of each file. Fails with `unsupported`, and changes
 // nothing, if the directory has kOldCheckpointFile.
-IoResult<RecoveredDirectory> recover_directory(LogHost& host, size_t sync_all_above,
-                                               const std::function<bool(const LogManifest&)>& is_elsewhere);
+IoResult<RecoveredDirectory> recover_directory(LogHost& host, size_t sync_all_above, const OtherDirectories& others);
 
 }  // namespace ottla
