@@ -49,10 +49,12 @@ def test_every_scenario_of_the_committed_report_runs_with_kafka(tmp_path):
     except peers.fetched.Missing as missing:
         pytest.skip(str(missing))
     committed = json.loads((COMMITTED / "results.json").read_text())["scenarios"]
-    found = peers_by_scenario(bench(tmp_path), tmp_path)
-    for scenario in committed:
-        if not scenario["name"].startswith("cores-") or measure.SlowCores.are_allowed():
-            assert scenario["samples"].keys() <= set(found[scenario["name"]])
+    can_cap = measure.SlowCores.are_allowed()
+    assert peers_by_scenario(bench(tmp_path), tmp_path) == {
+        scenario["name"]: list(scenario["samples"])
+        for scenario in committed
+        if can_cap or not scenario["name"].startswith("cores-")
+    }
 
 
 @pytest.mark.slow
@@ -115,7 +117,7 @@ def test_a_stall_counts_against_every_record_that_was_due(tmp_path):
 def test_the_committed_report_is_that_of_its_samples():
     results = json.loads((COMMITTED / "results.json").read_text())
     assert (COMMITTED / "report.md").read_text(encoding="utf-8") == report.render(results, COMMITTED)
-    assert results["notes"] == [] and results["minutes"] <= 25
+    assert results["notes"] == [] and results["minutes"] <= 20
     assert not any(scenario.get("later_run", {}).get("notes") for scenario in results["scenarios"])
     assert report.summary(results), "every figure for the README's chart is distorted"
 
