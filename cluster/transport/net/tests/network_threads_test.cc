@@ -160,7 +160,7 @@ TEST_F(NetworkThreadsTest, are_as_many_as_the_setting_of_the_listener_allows) {
   for (size_t i = 0; i < EchoHost::kOffloadedMax + 2; ++i)
     EXPECT_TRUE(echoes(clients.emplace_back(host_->port(1)), "x"));
   EXPECT_EQ(host_->offloaded_counts().size(), NetworkThreads::kThreadsMax);
-  EXPECT_EQ(offloaded_count(), EchoHost::kOffloadedMax) << "the memory has room for no more buffers";
+  EXPECT_EQ(offloaded_count(), EchoHost::kOffloadedMax) << "no more buffers fit into the budget";
 }
 
 TEST_F(NetworkThreadsTest, leave_a_connection_on_the_loop_if_no_thread_can_start) {
