@@ -24,6 +24,7 @@
 
 #include "cluster/bench/io.h"
 #include "core/foundation/base/crc32c.h"
+#include "core/foundation/base/endian.h"
 #include "core/protocol/record/batch_patch.h"
 #include "core/protocol/record/batch_view.h"
 #include "core/protocol/wire/messages/00_produce.h"
@@ -56,6 +57,16 @@ struct Parts {
     size = 0;
   }
 };
+
+// Whether these bytes begin a request that load.cc does not send. The client of a server that had our port earlier may
+// still be trying to reach it.
+bool is_foreign(BytesView bytes) {
+  if (bytes.size() < wire::kFramePrefixSize + 4) return false;
+  const auto key = load_be<int16_t>(bytes.data() + wire::kFramePrefixSize);
+  const auto version = load_be<int16_t>(bytes.data() + wire::kFramePrefixSize + 2);
+  return !(key == wire::ProduceRequest::kApi.key && version == kProduceVersion) &&
+         !(key == wire::FetchRequest::kApi.key && version == kFetchVersion);
+}
 
 [[noreturn]] void follow(int leader, bool persisted) {
   const int file = open_log();
@@ -160,7 +171,7 @@ class Leader {
       return;
     }
     Client& client = clients_[socket];
-    if (!client.reader.receive(socket)) {
+    if (!client.reader.receive(socket) || is_foreign(client.reader.rest())) {
       std::erase_if(uncommitted_, [&](const Batch& batch) { return batch.socket == socket; });
       clients_.erase(socket);
       close(socket);

@@ -75,8 +75,11 @@ class FrameReader {
     return true;
   }
 
+  // What is received and not yet returned by next().
+  [[nodiscard]] BytesView rest() const { return {buffer_.data() + begin_, end_ - begin_}; }
+
   std::optional<BytesView> next() {
-    const BytesView rest(buffer_.data() + begin_, end_ - begin_);
+    const BytesView rest = this->rest();
     const auto size = wire::frame_size(rest, buffer_.size() / 2 - wire::kFramePrefixSize);
     if (!size) fail("a frame is too large: " + size.error().text());
     if (!*size || rest.size() < wire::kFramePrefixSize + **size) return std::nullopt;

@@ -3,6 +3,8 @@
 import json
 import os
 import signal
+import socket
+import struct
 import subprocess
 import sys
 import threading
@@ -104,6 +106,15 @@ def test_a_window_fails_when_the_broker_refuses_its_batches(tmp_path):
     with peers.Ottla(peers.PROGRAM, "Ottla", tmp_path / "node", 1) as node, node.topic(1) as topic:
         with pytest.raises(peers.BenchError, match="Produce has failed with error 10"):  # MESSAGE_TOO_LARGE
             measure.start_load(topic, "produce", batch_size=1500 << 10)
+
+
+@pytest.mark.parametrize("greeting", [struct.pack(">ihhih", 10, 18, 0, 1, -1), b"GET / HTTP/1.1\r\n\r\n"])
+def test_the_floor_closes_a_foreign_connection_and_goes_on(greeting, tmp_path):
+    with peers.Floor("floor", tmp_path / "floor", 1).topic(1) as topic:
+        with socket.create_connection(("127.0.0.1", topic.ports[0]), timeout=60) as foreign:
+            foreign.sendall(greeting)
+            assert foreign.recv(1) == b""
+        assert measure.finish_load(measure.start_load(topic, "produce", requests_max=1))["requests"] == 1
 
 
 def test_a_stall_counts_against_every_record_that_was_due(tmp_path):
