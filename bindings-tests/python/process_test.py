@@ -1,9 +1,10 @@
 """Tests that a cluster leaves its process as it was, and what happens to a cluster when its process ends."""
 
 import gc
-import os
+import json
 import pickle
-import resource
+import sys
+import textwrap
 import warnings
 import weakref
 
@@ -139,35 +140,50 @@ def test_a_cluster_cannot_be_pickled():
 # --- leaks
 
 
-def counted():
-    return {"threads": len(os.listdir("/proc/self/task")), "descriptors": len(os.listdir("/proc/self/fd"))}
+MEASURED = """
+import gc, json, os, resource, sys
+sys.path[:] = {path!r}
+import ottla, pytest
+from helpers import responds
 
-
-def resident_kib():
+def used_after(count):
+    for _ in range(count):
+        cycle()
+    gc.collect()
     with open("/proc/self/statm") as file:
-        return int(file.read().split()[1]) * resource.getpagesize() // 1024
+        resident_kib = int(file.read().split()[1]) * resource.getpagesize() // 1024
+    return len(os.listdir("/proc/self/task")), len(os.listdir("/proc/self/fd")), resident_kib
+
+{cycle}
+print(json.dumps([used_after({warming_cycles}), used_after({cycles})]))
+"""
+
+
+def growth(script, cycle, warming_cycles):
+    """How many threads, descriptors and KiB of memory a process gains in CYCLES calls of `cycle`, which is source text.
+
+    It has a process of its own, because the clients of earlier tests may still open and close connections in this one.
+    """
+    text = MEASURED.format(path=sys.path, cycle=textwrap.dedent(cycle), warming_cycles=warming_cycles, cycles=CYCLES)
+    before, after = json.loads(script(text).line())
+    return [end - start for start, end in zip(before, after, strict=True)]
 
 
 @pytest.mark.not_sanitized("it measures resident memory, and the sanitizer keeps what was freed")
 @pytest.mark.slow
 @pytest.mark.linux("it reads /proc")
-def test_many_clusters_leave_the_process_as_it_was(temporary):
+def test_many_clusters_leave_the_process_as_it_was(script, temporary):
+    cycle = """
     def cycle():
         with ottla.Cluster(log=lambda level, line: None) as cluster:
             assert responds(cluster.bootstrap_servers)
         with pytest.raises(ottla.SettingError):
             ottla.Cluster(num_partitions=0)
-
-    for _ in range(20):
-        cycle()
-    gc.collect()
-    before, resident = counted(), resident_kib()
-    for _ in range(CYCLES):
-        cycle()
-    gc.collect()
-    assert counted() == before
+    """
+    threads, descriptors, resident_kib = growth(script, cycle, 20)
+    assert (threads, descriptors) == (0, 0)
     assert list(temporary.iterdir()) == []
-    assert resident_kib() - resident < 2 * CYCLES + 2048, "KiB a cycle"
+    assert resident_kib < 2 * CYCLES + 2048, "KiB a cycle"
 
 
 @pytest.mark.not_sanitized("it measures resident memory, and the sanitizer keeps what was freed")
@@ -177,19 +193,13 @@ def test_a_thousand_connections_leave_the_process_as_it_was(script):
     servers = script(
         "import ottla\nwith ottla.Cluster() as cluster:\n    print(cluster.bootstrap_servers)\n    input()"
     ).line()
-
+    cycle = f"""
     def cycle():
-        with ottla.connect(servers, retry_backoff_ms=1) as kafka:
+        with ottla.connect({servers!r}, retry_backoff_ms=1) as kafka:
             some = kafka.topic("some")
             stored = some.send(b"x").result()
             assert [record.value for record in some.read(start=stored.offset)] == [b"x"]
-
-    for _ in range(50):
-        cycle()
-    gc.collect()
-    before, resident = counted(), resident_kib()
-    for _ in range(1000):
-        cycle()
-    gc.collect()
-    assert counted() == before
-    assert resident_kib() - resident < 1024
+    """
+    threads, descriptors, resident_kib = growth(script, cycle, 50)
+    assert (threads, descriptors) == (0, 0)
+    assert resident_kib < 1024
