@@ -86,7 +86,7 @@ class FakeNode:
 
     def __init__(self, responses):
         self.responses = responses
-        self.requests = []
+        self.requests = []  # without the client's refreshes of its list of brokers, whose number depends on timing
         self.frames = {}  # of the last request of each API
         self.socket = socket.create_server(("127.0.0.1", 0))
         self.address = f"127.0.0.1:{self.socket.getsockname()[1]}"
@@ -113,7 +113,9 @@ class FakeNode:
                 connection.sendall(encode("ApiVersions", version, correlation, body))
                 continue
             api = VERSIONS[key][0]
-            self.requests.append(api)
+            is_refresh = api == "Metadata" and frame[10 + frame[9] :].startswith(b"\0\1")  # it names no topic
+            if not is_refresh:
+                self.requests.append(api)
             self.frames[api] = frame
             if api in self.responses:
                 with contextlib.suppress(ConnectionError):  # a command may end before its last response

@@ -8,7 +8,6 @@ import random
 import re
 import struct
 import subprocess
-import time
 
 import pytest
 from fake_node import FakeNode, cluster_state, replica
@@ -112,15 +111,12 @@ def million():
 @pytest.mark.slow
 def test_a_million_partitions_with_problems_fit_on_a_page(million, command, summary, first_problem):
     million.requests.clear()
-    started = time.monotonic()
     output = on_terminal(*command, "--bootstrap-server", million.address)
     assert summary in output and first_problem in output
     assert "--all to see the rest" in " ".join(output.split())
     assert ("cannot be reached from this machine" in " ".join(output.split())) == (command == ["cluster"])
     assert output.count("\n! ") == 2 + (command == ["cluster"]) and len(output.splitlines()) < 50
-    # While a node takes long to respond, the client also refreshes its own metadata every second.
-    refreshes = min(million.requests.count("Metadata") - 1, time.monotonic() - started)
-    assert len(million.requests) - refreshes < 10
+    assert million.requests.count("Metadata") == 1 and len(million.requests) < 10
 
 
 def test_a_script_gets_every_topic(million):
