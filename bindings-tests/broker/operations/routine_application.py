@@ -10,6 +10,7 @@ import itertools
 import threading
 import time
 
+from harness.cli import ottla
 from harness.waiting import eventually
 
 # librdkafka leaves the retries of admin requests to its caller. Kafka declares these errors as retriable.
@@ -48,10 +49,17 @@ class Application:
         self.stops_writing.set()
         for each in self.writers:
             each.result()
-        eventually(lambda: self.check() and len(self.received) == self.sent, "all records arrive")
+        eventually(lambda: self.check() and len(self.received) == self.sent, self.describe_missing)
         self.close()
         self.check()
         return f"librdkafka: {self.sent} records, {dict(self.counts)}"
+
+    def describe_missing(self):
+        """Tells a consumer that has stalled, whose group has lag, from records that are lost."""
+        missing = sorted(set(range(self.sent)) - self.received)
+        at = ("--bootstrap-server", self.settings["bootstrap.servers"])
+        groups = "".join(ottla("group", "describe", group, *at).stdout for group in ("c-in", "c-out"))
+        return f"{len(missing)} of {self.sent} records are missing: {missing[:20]}; {dict(self.counts)}\n{groups}"
 
     def close(self):
         self.stops_writing.set(), self.stops_reading.set()
