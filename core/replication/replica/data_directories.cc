@@ -56,11 +56,12 @@ bool has_lost_metadata_log(std::span<const OpenDirectory> directories) {
          (first.has_lost_metadata_log || std::ranges::any_of(directories, has_logs));
 }
 
-bool has_partition_folder(Disk* disk) {
+// A wrong "no" would let the node keep its voter id without its votes.
+bool may_have_partition_folder(Disk* disk) {
   const auto entries = disk->list("");
-  return entries.ok() && std::ranges::any_of(*entries, [](const DirectoryEntry& entry) {
-           return entry.is_directory && parse_partition_directory(entry.name).has_value();
-         });
+  return !entries.ok() || std::ranges::any_of(*entries, [](const DirectoryEntry& entry) {
+    return entry.is_directory && parse_partition_directory(entry.name).has_value();
+  });
 }
 
 Result<std::optional<MetaProperties>, DirectoryError> read(Disk& disk) {
@@ -257,7 +258,7 @@ Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirector
     LogDirectoryOptions logs = options.logs;
     logs.first_number = first_log_number(index);
     logs.other_directories.have_logs = [disks = options.disks] {
-      return std::ranges::any_of(disks, has_partition_folder);
+      return std::ranges::any_of(disks, may_have_partition_folder);
     };
     logs.other_directories.have_folder = [disks = options.disks, index](const LogManifest& log) {
       return find_moved_folder(disks, index, log).has_value();

@@ -98,12 +98,12 @@ class DirectoryRecovery {
 
   IoResult<> find_logs(bool was_stopped) {
     std::map<TopicPartition, LogManifest> unknown;
-    size_t doubted_count = 0;
+    const auto doubted_count =
+        static_cast<size_t>(std::ranges::count_if(known_, [](const auto& each) { return each.second.is_in_doubt; }));
     const auto add_known = [&](RecoveredLog& log) {
       LogStatus& status = log.manifest.status;
       status.is_closed &= host_.started_clean && !log.is_in_doubt && !log.manifest.needs_import();
       if (log.is_in_doubt) {
-        ++doubted_count;
         status.may_lack_records |= !was_stopped;
         if (log.manifest.needs_import()) host_.marks.hit(Mark::manifest_lost);
         host_.journal.append_manifest(RecordKind::manifest, log.manifest, Urgency::now);
