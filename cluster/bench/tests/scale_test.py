@@ -175,13 +175,14 @@ def test_the_thread_that_syncs_the_file_system_holds_no_other_descriptor(tmp_pat
 
 @pytest.mark.slow
 @pytest.mark.not_sanitized("the sanitizer has a heap of its own")
-def test_a_node_returns_the_memory_of_a_burst_when_it_is_quiet(tmp_path):
+@pytest.mark.parametrize("busy_seconds", [0, 1])
+def test_a_node_returns_the_memory_of_a_burst_when_it_is_quiet(tmp_path, busy_seconds):
     with Nodes(tmp_path, 1) as nodes:
         keys = nodes.client.create("burst", 100, 1)
         nodes.client.write(keys)
         before, began = measure.resident_mb(nodes.pids, "RssAnon"), measure.cpu_seconds(nodes.pids[0])
         nodes.client.write(keys, bulk_client.batch([bytes(100_000)]), 1, 100)
-        while measure.cpu_seconds(nodes.pids[0]) < began + 1:
+        while measure.cpu_seconds(nodes.pids[0]) < began + busy_seconds:
             nodes.client.write(keys, None, 1, 1)
         grown = measure.resident_mb(nodes.pids, "VmHWM") - measure.resident_mb(nodes.pids, "RssFile") - before
         peers.wait_for(

@@ -1,4 +1,4 @@
-// Returns free memory to the system when a busy process has become quiet.
+// Returns free memory to the system while the process is quiet.
 //
 // The program's heap keeps free blocks, because a page fault costs more than the work on the page (os::set_up_heap()).
 // And malloc() returns none that lies below a block in use. So the memory of a burst would stay resident.
@@ -24,7 +24,6 @@ class HeapTrimmer final : public EventHandler {
   Loop& loop_;
   Instant next_check_;
   Duration cpu_time_;  // of the process, at the last check
-  bool was_busy_ = false;
 };
 
 }  // namespace ottla
