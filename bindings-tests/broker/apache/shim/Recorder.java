@@ -12,6 +12,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.TimeoutException;
 import org.junit.platform.engine.TestExecutionResult;
 import org.junit.platform.engine.support.descriptor.ClassSource;
 import org.junit.platform.engine.support.descriptor.MethodSource;
@@ -65,6 +66,9 @@ public final class Recorder implements TestExecutionListener {
         for (Throwable cause = error; cause != null; cause = cause.getCause()) {
             problems.add(cause.getClass().getSimpleName() + ": " + cause.getMessage());
         }
+        if (error instanceof TimeoutException) {  // JUnit attaches the exception with which the interrupted test ended
+            for (Throwable interrupt : error.getSuppressed()) problems.add("in " + methodsOfKafka(interrupt));
+        }
         try {
             List<String> crashes = Node.finishTest(sharesCluster, details);
             String verdict = outcome.getStatus() == TestExecutionResult.Status.ABORTED ? "skipped"
@@ -73,6 +77,11 @@ public final class Recorder implements TestExecutionListener {
         } catch (IOException broken) {
             throw new UncheckedIOException(broken);
         }
+    }
+
+    private static List<String> methodsOfKafka(Throwable error) {
+        return Arrays.stream(error.getStackTrace()).filter(frame -> frame.getClassName().contains("kafka."))
+            .map(StackTraceElement::getMethodName).toList();
     }
 
     private Result resultOf(TestIdentifier test, String verdict, String message, List<String> crashes) {
