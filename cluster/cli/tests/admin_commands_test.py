@@ -212,6 +212,17 @@ def test_settings_of_nodes(ottla):
     )
 
 
+def test_settings_of_a_listener_are_shown(ottla):
+    name = "listener.name.other.num.network.threads"
+    ottla("config", "set", "node", "1", f"{name}=0")
+    eventually(
+        lambda: (
+            {"node": "1", "name": name, "value": "0", "source": "node"}
+            in objects(ottla("config", "show", "node", "1", "--json"))
+        )
+    )
+
+
 def test_settings_of_groups(ottla):
     ottla("config", "set", "group", "g", "consumer.session.timeout.ms=50000")
     eventually(lambda: "50000" in ottla("config", "show", "group", "g"))

@@ -5,7 +5,8 @@
 // ran. Each setting comes with its value and where that was set, and on request with every place where it could be set
 // and with its description. Sensitive settings have no value. A resource that is named twice is answered once.
 //
-// Listener-prefixed settings are not listed. broker_loggers.h explains the loggers.
+// A setting with a listener's prefix is listed if it is set. broker_loggers.h explains the loggers.
+#include <map>
 #include <span>
 #include <vector>
 
@@ -81,20 +82,25 @@ class ConfigDescriber {
   // The settings that were asked for, by their place in the table.
   class Filter {
    public:
-    Filter(const Request::Resource& resource, SettingScope scope, wire::Arena& arena) : scope_(scope) {
-      if (resource.configuration_keys.or_empty().empty()) return;
+    Filter(const Request::Resource& resource, SettingScope scope, wire::Arena& arena)
+        : scope_(scope), keys_(resource.configuration_keys.or_empty()) {
+      if (keys_.empty()) return;
       wanted_ = arena.array<bool>(all_settings().size());
-      for (const wire::String key : *resource.configuration_keys) {
+      for (const wire::String key : keys_) {
         if (const Setting* setting = find_setting(scope, key)) wanted_[place(*setting)] = true;
       }
     }
     [[nodiscard]] bool takes(const Setting& setting) const {
       return setting.in(scope_) && (wanted_.empty() || wanted_[place(setting)]);
     }
+    [[nodiscard]] bool takes(const std::string& name) const {
+      return keys_.empty() || std::ranges::count(keys_, wire::String(std::string_view(name))) > 0;
+    }
 
    private:
     static size_t place(const Setting& setting) { return static_cast<size_t>(&setting - all_settings().data()); }
     SettingScope scope_;
+    wire::Array<wire::String> keys_;
     std::span<bool> wanted_;
   };
 
@@ -163,7 +169,9 @@ class ConfigDescriber {
   void describe_all(const SettingValues& values, SettingScope scope, const Request::Resource& resource,
                     Response::Resource& result, const TopicImage* topic = nullptr) {
     const Filter filter(resource, scope, arena_);
-    size_t count = 0;
+    const ListenerValues of_listeners =
+        scope == SettingScope::node ? listener_values(values, filter) : ListenerValues();
+    size_t count = of_listeners.size();
     for (const Setting& setting : all_settings()) count += filter.takes(setting) ? 1 : 0;
     const auto configs = arena_.array<Response::Config>(count);
     count = 0;
@@ -175,16 +183,34 @@ class ConfigDescriber {
       Response::Config& config = configs[count++];
       fill_config(setting, description.value, description.source, config);
       config.read_only = description.read_only;
+      if (request_.include_synonyms) fill_synonyms(setting, values.synonyms(setting), config);
+    }
+    for (const auto& [name, own] : of_listeners) {
+      const Setting& setting = *parse_setting_name(scope, name).value().setting;
+      Response::Config& config = configs[count++];
+      fill_config(setting, own.front().value, own.front().source, config);
+      config.name = arena_.copy(name);
+      config.read_only = values.describe(setting).read_only;
       if (!request_.include_synonyms) continue;
-      const std::vector<SettingSynonym> found = values.synonyms(setting);
-      const auto synonyms = arena_.array<Response::Synonym>(found.size());
-      for (size_t i = 0; i < synonyms.size(); ++i) {
-        const SettingSynonym& synonym = found[i];
-        synonyms[i] = {arena_.copy(synonym.name), shown(setting, synonym.value), static_cast<int8_t>(synonym.source)};
-      }
-      config.synonyms = synonyms;
+      std::vector<SettingSynonym> synonyms = values.synonyms(setting);
+      synonyms.insert(synonyms.begin(), own.begin(), own.end());
+      fill_synonyms(setting, synonyms, config);
     }
     result.configs = configs.first(count);
+  }
+
+  // The values of each name that has a listener's prefix. The one that applies is first.
+  using ListenerValues = std::map<std::string, std::vector<SettingSynonym>>;
+  static ListenerValues listener_values(const SettingValues& node, const Filter& filter) {
+    ListenerValues found;
+    for (const ConfigSource source :
+         {ConfigSource::dynamic_broker, ConfigSource::dynamic_default_broker, ConfigSource::static_broker}) {
+      for (const auto& [name, value] : node.values_from(source)) {
+        if (find_setting(SettingScope::node, name) != nullptr || !filter.takes(name)) continue;
+        found[name].push_back({name, value, source});
+      }
+    }
+    return found;
   }
 
   // Lists only the values that were set for all brokers.
@@ -196,14 +222,14 @@ class ConfigDescriber {
     const auto configs = arena_.array<Response::Config>(set->size());
     size_t count = 0;
     for (const auto& [name, value] : *set) {
-      const Setting* setting = find_setting(kScope, name);
-      if (setting == nullptr || !filter.takes(*setting)) continue;
+      const auto parsed = parse_setting_name(kScope, name);
+      if (!parsed.ok() || !filter.takes(name)) continue;
+      const Setting& setting = *parsed.value().setting;
       Response::Config& config = configs[count++];
-      fill_config(*setting, setting->is_sensitive() ? std::nullopt : std::optional(value),
-                  ConfigSource::dynamic_default_broker, config);
-      if (!request_.include_synonyms) continue;
-      config.synonyms = arena_.array<Response::Synonym>(1);
-      const_cast<Response::Synonym&>(config.synonyms[0]) = {config.name, config.value, config.config_source};
+      fill_config(setting, value, ConfigSource::dynamic_default_broker, config);
+      config.name = arena_.copy(name);
+      if (request_.include_synonyms)
+        fill_synonyms(setting, {{name, value, ConfigSource::dynamic_default_broker}}, config);
     }
     result.configs = configs.first(count);
   }
@@ -224,9 +250,17 @@ class ConfigDescriber {
     }
   }
 
-  // A URL may have a secret in its query, or before its host.
+  void fill_synonyms(const Setting& setting, const std::vector<SettingSynonym>& found, Response::Config& config) {
+    const auto synonyms = arena_.array<Response::Synonym>(found.size());
+    for (size_t i = 0; i < synonyms.size(); ++i) {
+      synonyms[i] = {arena_.copy(found[i].name), shown(setting, found[i].value), static_cast<int8_t>(found[i].source)};
+    }
+    config.synonyms = synonyms;
+  }
+
+  // Hides secrets. A URL may have one in its query, or before its host.
   wire::Nullable<wire::String> shown(const Setting& setting, const std::optional<std::string>& value) {
-    if (!value) return wire::null;
+    if (!value || setting.is_sensitive()) return wire::null;
     if (!setting.name.ends_with(".url")) return arena_.copy(*value);
     std::string url = *value;
     if (const size_t query = url.find_first_of("?#"); query != url.npos) url.replace(query + 1, url.npos, "[hidden]");

@@ -169,6 +169,34 @@ TEST(DescribeConfigs, lists_settings_of_all_brokers_under_the_empty_name) {
   EXPECT_EQ(response.configs[0].synonyms[0].value->view(), "4000");
 }
 
+TEST(DescribeConfigs, lists_the_settings_of_listeners_and_hides_their_secrets) {
+  constexpr const char* kThreads = "listener.name.ssl.num.network.threads";
+  constexpr const char* kPassword = "listener.name.ssl.ssl.key.password";
+  Handlers broker;
+  EXPECT_TRUE(broker.settings.set(kThreads, "2", ConfigSource::static_broker).ok());
+  EXPECT_TRUE(broker.settings.set(kThreads, "0", ConfigSource::dynamic_broker).ok());
+  EXPECT_TRUE(broker.settings.set(kPassword, "hunter", ConfigSource::static_broker).ok());
+  Describe describe(broker);
+  describe.synonyms = true;
+
+  const auto& all = describe(kBroker, "1");
+  EXPECT_EQ(text_of(find(all, "num.network.threads")), "num.network.threads=3 (5)");
+  ASSERT_EQ(text_of(find(all, kThreads)), std::string(kThreads) + "=0 (2)");
+  std::vector<std::string> values;
+  for (const auto& synonym : find(all, kThreads)->synonyms) values.emplace_back(synonym.value->view());
+  EXPECT_THAT(values, testing::ElementsAre("0", "2", "3"));
+  ASSERT_EQ(text_of(find(all, kPassword)), std::string(kPassword) + "=null (4)");
+  EXPECT_TRUE(find(all, kPassword)->is_sensitive);
+  for (const auto& synonym : find(all, kPassword)->synonyms) EXPECT_TRUE(synonym.value.is_null());
+
+  const auto& one = describe(kBroker, "1", {kThreads});
+  ASSERT_EQ(one.configs.size(), 1U);
+  EXPECT_EQ(one.configs[0].name.view(), kThreads);
+
+  broker.set_config(ConfigResource::Type::broker, "", kThreads, "1");
+  EXPECT_EQ(text_of(find(describe(kBroker, ""), kThreads)), std::string(kThreads) + "=1 (3)");
+}
+
 TEST(DescribeConfigs, describes_groups_and_client_metrics) {
   Handlers broker;
   broker.set_config(ConfigResource::Type::group, "g", "consumer.session.timeout.ms", "50000");
