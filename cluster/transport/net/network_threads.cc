@@ -135,8 +135,8 @@ void NetworkThreads::offload(uint64_t id, uint64_t load, Instant now) {
 
 size_t NetworkThreads::threads_max(std::string_view listener) const {
   const auto wanted = static_cast<size_t>(settings_.get(settings::kNumNetworkThreads, listener));
-  const bool is_configured = settings_.source(settings::kNumNetworkThreads.name) != ConfigSource::default_config ||
-                             wanted != static_cast<size_t>(settings_.get(settings::kNumNetworkThreads));
+  const bool is_configured =
+      settings_.source(settings::kNumNetworkThreads.name, listener) != ConfigSource::default_config;
   return std::min(wanted, is_configured || is_eager_ ? kThreadsMax : resources_.spare_cores);
 }
 

@@ -170,8 +170,8 @@ std::optional<SettingValues::ResolvedValue> SettingValues::resolve(const Setting
   return resolve_default(setting);
 }
 
-ConfigSource SettingValues::source(std::string_view name) const {
-  const std::optional<ResolvedValue> found = resolve(row_of(scope_, name), {});
+ConfigSource SettingValues::source(std::string_view name, std::string_view listener) const {
+  const std::optional<ResolvedValue> found = resolve(row_of(scope_, name), listener);
   return found ? found->source : ConfigSource::default_config;
 }
 

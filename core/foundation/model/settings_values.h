@@ -92,7 +92,7 @@ class SettingValues {
   [[nodiscard]] std::map<std::string, std::string, std::less<>> values_from(ConfigSource source) const;
 
   // The source of the value that applies.
-  [[nodiscard]] ConfigSource source(std::string_view name) const;
+  [[nodiscard]] ConfigSource source(std::string_view name, std::string_view listener = {}) const;
   [[nodiscard]] SettingDescription describe(const Setting& setting) const;
   // All values of the setting, the default included; the one that applies is first.
   [[nodiscard]] std::vector<SettingSynonym> synonyms(const Setting& setting) const;

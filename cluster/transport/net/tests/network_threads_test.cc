@@ -163,6 +163,20 @@ TEST_F(NetworkThreadsTest, are_as_many_as_the_setting_of_the_listener_allows) {
   EXPECT_EQ(offloaded_count(), EchoHost::kOffloadedMax) << "no more buffers fit into the budget";
 }
 
+TEST_F(NetworkThreadsTest, exceed_the_spare_cores_if_a_listener_sets_the_default_value) {
+  static_assert(EchoHost::kSpareCores < 3);
+  start({{"listener.name.listener0.num.network.threads", "3"}});
+  std::list<TlsTestClient> clients;
+  for (int i = 0; i < 3; ++i) clients.emplace_back(host_->port());
+  EXPECT_TRUE(eventually([&] {
+    offload_after([&] {
+      for (TlsTestClient& client : clients) send_sample(client, 65'536);
+    });
+    return offloaded_count() == clients.size();
+  }));
+  EXPECT_THAT(host_->offloaded_counts(), ElementsAre(1, 1, 1));
+}
+
 TEST_F(NetworkThreadsTest, leave_a_connection_on_the_loop_if_no_thread_can_start) {
   start({{"num.network.threads", "1"}});
   TlsTestClient client(host_->port());
