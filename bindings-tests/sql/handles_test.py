@@ -210,3 +210,17 @@ def test_a_push_query_keeps_the_values_that_arrow_cannot_hold(kafka):
     kafka.sql(ORDERS)
     select = f"SELECT '101'::BIT AS a, [TIMETZ '12:00:00+02'] AS b, {2**128 - 1}::UHUGEINT AS c FROM orders"
     assert list(kafka.sql(f"{select} EMIT CHANGES LIMIT 3")) == list(kafka.sql(select))
+
+
+def test_queries_close_their_sockets_without_the_garbage_collector():
+    program = f"""
+import gc, os, ottla
+gc.disable()
+for _ in range(3):
+    with ottla.Cluster() as kafka:
+        kafka.sql({ORDERS!r})
+        kafka.sql("CREATE TABLE sums AS {SUMS}").wait()
+    print(len(os.listdir("/dev/fd")))
+"""
+    first, *later = python(program).split()
+    assert later == [first, first]
