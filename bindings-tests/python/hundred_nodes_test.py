@@ -9,10 +9,11 @@ SECONDS = 120
 
 
 def test_a_hundred_nodes_survive_the_loss_of_a_tenth():
+    # So many nodes get ports that clients of other tests still try. These clients would create a topic of a usual name.
     with ottla.Cluster(nodes=100) as cluster:
-        cluster.create_topic("orders", partitions=100, replication_factor=3)
+        cluster.create_topic("on-a-hundred-nodes", partitions=100, replication_factor=3)
         cluster.wait(SECONDS)
-        topic = cluster.topic("orders")
+        topic = cluster.topic("on-a-hundred-nodes")
         replica_sets = [set(partition.isr) for partition in topic.partitions()]
         sent = []
 
