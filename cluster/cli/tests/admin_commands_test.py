@@ -214,10 +214,10 @@ def test_settings_of_nodes(ottla):
 
 def test_settings_of_a_listener_are_shown(ottla):
     name = "listener.name.other.num.network.threads"
-    ottla("config", "set", "node", "1", f"{name}=0")
+    ottla("config", "set", "node", "1", f"{name}=2")
     eventually(
         lambda: (
-            {"node": "1", "name": name, "value": "0", "source": "node"}
+            {"node": "1", "name": name, "value": "2", "source": "node"}
             in objects(ottla("config", "show", "node", "1", "--json"))
         )
     )
