@@ -9,7 +9,7 @@ SECONDS = 120
 
 
 def test_a_hundred_nodes_survive_the_loss_of_a_tenth():
-    # So many nodes get ports that clients of other tests still try. These clients would create a topic of a usual name.
+    # A node may reuse a port that a client of another test still connects to. That client could auto-create "orders".
     with ottla.Cluster(nodes=100) as cluster:
         cluster.create_topic("on-a-hundred-nodes", partitions=100, replication_factor=3)
         cluster.wait(SECONDS)
