@@ -250,7 +250,7 @@ def node_words(folder, *words):
 def test_a_node_has_its_console_on_loopback_and_only_dev_has_faults(tmp_path):
     for name, words in {"one": [], "dev": ["--dev", 3], "threads": ["--nodes", 2]}.items():
         (tmp_path / name).mkdir()
-        listeners = f"listeners=PLAINTEXT://127.0.0.1:{reserved_port()},CONTROLLER://127.0.0.1:{reserved_port()}"
+        listeners = f"listeners=PLAINTEXT://127.0.0.1:{(port := reserved_port(4))},CONTROLLER://127.0.0.1:{port + 1}"
         with running(
             *node_words(tmp_path / name, *words, *["--set", listeners] * (name == "threads")), folder=tmp_path
         ) as process:

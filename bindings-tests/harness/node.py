@@ -27,14 +27,19 @@ READY = re.compile(
 PORT_LOCKS = collections.deque(maxlen=100)
 
 
-def reserved_port():
-    """A free port below the ephemeral range, so that a node that restarts finds it free again."""
+def reserved_port(count=1):
+    """The first of `count` free ports below the ephemeral range, so that a node that restarts finds them free again.
+
+    The name of a Unix socket locks each port, so that no other test on this machine chooses it while nothing listens
+    there. The C++ tests take the same locks, in node_process_testing.cc.
+    """
     while True:
-        port = random.randrange(10_000, 30_000)
-        with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
-            # Until its node listens there, this name keeps all tests on this machine from choosing the port again.
-            PORT_LOCKS.append(socket.create_server(f"\0ottla-test-port-{port}", family=socket.AF_UNIX))
-            return port
+        first = random.randrange(10_000, 30_000 - count)
+        with contextlib.suppress(OSError):
+            for port in range(first, first + count):
+                PORT_LOCKS.append(socket.create_server(f"\0ottla-test-port-{port}", family=socket.AF_UNIX))
+                socket.create_server(("127.0.0.1", port)).close()
+            return first
 
 
 def get(url, context=None, headers=None):

@@ -6,6 +6,7 @@ import socket
 
 import ottla
 import pytest
+from harness.node import reserved_port
 from helpers import is_free, responds
 
 
@@ -158,14 +159,9 @@ def test_nodes_have_subdirectories_in_a_path(tmp_path):
 
 
 def test_the_next_nodes_listen_at_the_next_ports():
-    for port in range(20_000, 30_000, 7):
-        try:
-            with ottla.Cluster(nodes=3, listeners=f"PLAINTEXT://127.0.0.1:{port}") as cluster:
-                assert cluster.bootstrap_servers == ",".join(f"127.0.0.1:{port + node}" for node in range(3))
-                return
-        except ottla.InUseError:
-            pass
-    raise AssertionError("there are no three free ports in a row")
+    port = reserved_port(3)
+    with ottla.Cluster(nodes=3, listeners=f"PLAINTEXT://127.0.0.1:{port}") as cluster:
+        assert cluster.bootstrap_servers == ",".join(f"127.0.0.1:{port + node}" for node in range(3))
 
 
 @pytest.mark.parametrize("nodes", [-1, 0, 101])

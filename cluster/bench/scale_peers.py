@@ -6,7 +6,6 @@ import os
 import pathlib
 import re
 import resource
-import socket
 import struct
 import subprocess
 import sys
@@ -205,16 +204,6 @@ class EmbeddedNodes(Nodes):
         self.read_line()
 
 
-def free_ports(count):
-    """The first of so many consecutive ports."""
-    while True:
-        first = reserved_port()
-        with contextlib.suppress(OSError), contextlib.ExitStack() as stack:
-            for port in range(first, first + count):
-                stack.enter_context(socket.create_server(("127.0.0.1", port)))
-            return first
-
-
 class Machine(peers.Cluster):
     """One process with so many event loops. Its topics have one replica."""
 
@@ -222,7 +211,7 @@ class Machine(peers.Cluster):
 
     def __init__(self, name, folder, loop_count):
         super().__init__(name, folder / f"loops-{loop_count}", 1)
-        self.loop_count, self.ports = loop_count, {1: free_ports(3 * loop_count)}
+        self.loop_count, self.ports = loop_count, {1: reserved_port(3 * loop_count)}
         self.tls_ports = {1: self.ports[1] + 2}
         self.client = Client(self.ports.values(), lambda: self.pids)
 

@@ -4,7 +4,6 @@ import contextlib
 import json
 import os
 import re
-import socket
 import subprocess
 
 import pytest
@@ -134,10 +133,7 @@ def test_references_are_resolved_in_the_file_and_in_arguments_and_never_in_reque
 
 
 def test_port_names_the_port_for_clients_and_the_next_one_for_nodes(start):
-    while True:
-        port = reserved_port()
-        with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port + 1)):
-            break
+    port = reserved_port(2)
     with start("--port", str(port)) as (_, address, _):
         assert address == f"127.0.0.1:{port}"
         with start("--port", "0", "--data", "second", "--join", f"127.0.0.1:{port + 1}") as (line, _, _):

@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 from harness.cli import OTTLA
-from harness.node import READY
+from harness.node import READY, reserved_port
 from harness.raw_client import RawClient, batch
 from harness.waiting import eventually
 
@@ -159,17 +159,11 @@ def test_a_node_with_a_duplicate_id_names_the_other_node(shell):
     )
 
 
-def free_port():
-    with socket.socket() as it:
-        it.bind(("127.0.0.1", 0))
-        return it.getsockname()[1]
-
-
 @pytest.mark.parametrize(
     "voters", ["controller.quorum.bootstrap.servers=localhost:{}", "controller.quorum.voters=1@localhost:{}"]
 )
 def test_kafkas_files_for_separate_roles(shell, voters):
-    port = free_port()
+    port = reserved_port()
     both = f"{voters.format(port)}\ncontroller.listener.names=CONTROLLER\ninter.broker.listener.name=PLAINTEXT\n"
     (shell.folder / "controller.properties").write_text(
         f"process.roles=controller\nnode.id=1\nlisteners=CONTROLLER://localhost:{port}\n"
@@ -196,7 +190,7 @@ def test_kafkas_files_for_separate_roles(shell, voters):
 
 def test_a_file_that_names_other_voters_harms_nobody(shell):
     first_node = shell.start(*FREE_PORT)
-    port, own = ready(first_node)[1], free_port()
+    port, own = ready(first_node)[1], reserved_port()
     voters = f"controller.quorum.voters=1@localhost:{port},9@localhost:{own}"
     listeners = f"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{own}"
     other = shell.start("--set", "node.id=9", "--set", voters, "--set", listeners, "--set", "log.dirs=nine")

@@ -68,17 +68,6 @@ def machine(tmp_path):
         each.kill()
 
 
-def consecutive_ports(count):
-    while True:
-        first = reserved_port()
-        try:
-            for port in range(first, first + count):
-                socket.create_server(("127.0.0.1", port)).close()
-        except OSError:
-            continue
-        return first
-
-
 def describe(*at):
     return json.loads(output_of("cluster", "--json", *at))
 
@@ -189,7 +178,7 @@ def test_a_machine_with_the_only_voter_hands_all_its_partitions_over(machine):
 
 
 def test_machines_bootstrap_a_cluster_together(machine):
-    ports = {id: consecutive_ports(4) for id in (10, 20, 30)}
+    ports = {id: reserved_port(4) for id in (10, 20, 30)}
     quorum = "controller.quorum.voters=" + ",".join(f"{id}@127.0.0.1:{port + 1}" for id, port in ports.items())
     machines = [
         machine(
@@ -220,7 +209,7 @@ def test_machines_bootstrap_a_cluster_together(machine):
 
 def test_one_invitation_admits_all_nodes_of_a_machine(machine, tmp_path):
     def listeners():
-        return "--set", f"listeners=SASL_SSL://127.0.0.1:{consecutive_ports(6)}"
+        return "--set", f"listeners=SASL_SSL://127.0.0.1:{reserved_port(6)}"
 
     alpha = machine("alpha", 2, *listeners()).start("--secure")
     config = alpha.data / "node-1/ottla.secure/admin.properties"
@@ -245,7 +234,7 @@ def test_one_invitation_admits_all_nodes_of_a_machine(machine, tmp_path):
 
 
 def test_the_process_ends_when_one_of_its_nodes_fails(machine):
-    port = consecutive_ports(3)
+    port = reserved_port(3)
     alpha = machine("alpha", 2, "--set", f"listeners=PLAINTEXT://127.0.0.1:{port}")
     with socket.create_server(("127.0.0.1", port + 2)):
         errors = alpha.refused()

@@ -2,35 +2,57 @@
 
 #include <gtest/gtest.h>
 #include <signal.h>
+#include <sys/socket.h>
+#include <sys/un.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
+#include <cerrno>
+#include <cstddef>
 #include <cstdio>
 #include <cstdlib>
 #include <fstream>
 
 #include "cluster/server/faults/control.h"
 #include "cluster/transport/net/socket.h"
+#include "cluster/transport/net/socket_calls.h"
 #include "core/foundation/base/assert.h"
 #include "core/foundation/base/tests/sanitizer_testing.h"
 
 namespace ottla {
+namespace {
 
-uint16_t stable_port() {
+// False if another test has the port's lock. This process keeps the lock until it ends.
+bool lock_port(uint16_t port) {
+  static std::vector<FileDescriptor> locks;
+  const std::string name = '\0' + ("ottla-test-port-" + std::to_string(port));
+  sockaddr_un address{};
+  address.sun_family = AF_UNIX;
+  const auto size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + name.copy(address.sun_path, name.size()));
+  FileDescriptor lock = os::open_socket(AF_UNIX, SOCK_STREAM);
+  // Any other error means that the system has no abstract names.
+  if (::bind(lock.number(), reinterpret_cast<const sockaddr*>(&address), size) != 0) return errno != EADDRINUSE;
+  locks.push_back(std::move(lock));
+  return true;
+}
+
+}  // namespace
+
+uint16_t reserved_port() {
   constexpr unsigned kFirst = 10'000;
   constexpr unsigned kCount = 20'000;
   static unsigned next = static_cast<unsigned>(::getpid()) * 31;
   for (unsigned tried = 0; tried < kCount; ++tried) {
     const auto port = static_cast<uint16_t>(kFirst + next++ % kCount);
-    if (listen_at("127.0.0.1", port, {}).ok()) return port;
+    if (lock_port(port) && listen_at("127.0.0.1", port, {}).ok()) return port;
   }
   return 0;
 }
 
 NodeProcess::NodeProcess(std::string directory, std::vector<std::string> settings, OpenDisk open_disk)
     : directory_(std::move(directory)), settings_(std::move(settings)), open_disk_(std::move(open_disk)) {
-  settings_.insert(settings_.begin(), {"listeners=PLAINTEXT://127.0.0.1:" + std::to_string(stable_port()),
+  settings_.insert(settings_.begin(), {"listeners=PLAINTEXT://127.0.0.1:" + std::to_string(reserved_port()),
                                        "log.dirs=" + directory_, "ottla.log.level=error"});
 }
 

@@ -12,8 +12,9 @@
 
 namespace ottla {
 
-// A port below the range for outgoing connections, so that it is still free when a killed node restarts.
-uint16_t stable_port();
+// A port below the range for outgoing connections, so that it is still free when a killed node restarts. It is locked
+// against other tests, in the same way as by reserved_port() in bindings-tests/harness/node.py.
+uint16_t reserved_port();
 
 class NodeProcess {
  public:

@@ -10,7 +10,7 @@ namespace {
 
 TEST(ProductionNode, refuses_faults) {
   const TemporaryDirectory directory;
-  const uint16_t port = stable_port();
+  const uint16_t port = reserved_port();
   NodeProcess node(directory / "data", {"ottla.console.listener=127.0.0.1:" + std::to_string(port)});
   ASSERT_TRUE(node.start());
   HttpClient console({.url = {.host = "127.0.0.1", .port = port}});

@@ -20,14 +20,14 @@ class ThreeNodes : public SeveralNodes {
     uint16_t ports[kNodes];
     std::string others = know_ids ? "controller.quorum.voters=" : "controller.quorum.bootstrap.servers=";
     for (size_t i = 0; i < kNodes; ++i) {
-      ports[i] = stable_port();
+      ports[i] = reserved_port();
       others += (i == 0 ? "" : ",") + (know_ids ? std::to_string(i + 1) + "@" : std::string()) +
                 "127.0.0.1:" + std::to_string(ports[i]);
     }
     for (size_t i = 0; i < kNodes; ++i) {
       std::vector<std::string> settings = {"node.id=" + std::to_string(i + 1), "process.roles=broker,controller",
                                            others, "controller.listener.names=CONTROLLER",
-                                           "listeners=PLAINTEXT://127.0.0.1:" + std::to_string(stable_port()) +
+                                           "listeners=PLAINTEXT://127.0.0.1:" + std::to_string(reserved_port()) +
                                                ",CONTROLLER://127.0.0.1:" + std::to_string(ports[i])};
       settings.insert(settings.end(), more.begin(), more.end());
       nodes_.push_back(std::make_unique<NodeProcess>(directory_ / std::to_string(i + 1), settings));
