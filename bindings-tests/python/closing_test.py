@@ -2,6 +2,8 @@
 
 import asyncio
 import queue
+import subprocess
+import sys
 import threading
 
 import ottla
@@ -128,3 +130,25 @@ def test_a_listener_that_raises_does_not_end_the_close_of_a_connection(servers, 
         consumer.subscribe(name, on_revoked=lambda _: 1 / 0)
         assert consumer.poll(SECONDS)
     assert "ZeroDivisionError" in caplog.text and not kafka.group(name).members()
+
+
+def test_closed_consumers_that_are_still_referenced_keep_no_descriptors():
+    """Otherwise their client would go on connecting to the cluster's port, where another cluster may listen later."""
+    program = """
+import gc, os, ottla
+gc.disable()
+kept = []
+for _ in range(3):
+    with ottla.Cluster() as kafka:
+        topic = kafka.topic("t")
+        topic.send_many([b"tea"])
+        with topic.consume("a") as records, topic.queue("b") as jobs, kafka.consumer("c") as consumer:
+            consumer.subscribe("t")
+            assert next(iter(records)) and next(iter(jobs)) and consumer.poll(30)
+        kept += records, jobs, consumer, topic.consume("closed-by-its-connection")
+    print(len(os.listdir("/dev/fd")))
+"""
+    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=120)
+    assert done.returncode == 0, done.stderr
+    first, *later = done.stdout.split()
+    assert later == [first, first]

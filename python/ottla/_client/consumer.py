@@ -59,7 +59,7 @@ class BaseConsumer:
     """A consumer belongs to the thread that reads, and leaves its group at the end of the `with` block."""
 
     _factory = "consume()"
-    _native: Any
+    _handle: Any
 
     def __init__(self, connection: BaseConnection, group: str | None) -> None:
         self._connection = connection
@@ -70,6 +70,12 @@ class BaseConsumer:
         self._stopped = False
         self._is_polling = False  # the current records are not the caller's yet
         self._thread: int | None = None
+
+    @property
+    def _native(self) -> Any:
+        if (handle := self._handle) is None:
+            raise self._closed_error()
+        return handle
 
     def _closed_error(self) -> ClosedError:
         text = f"{self._name}: this member has left the group because it or its connection was closed"
@@ -86,7 +92,7 @@ class BaseConsumer:
             raise Error(ErrorCode.INVALID_STATE, text)
 
     def _open(self, native: Readable) -> None:
-        self._native = native
+        self._handle = native
         self._connection._add_member(self)
 
     async def _poll(self, poll: Callable[[int], T], deadline: float) -> T | None:
@@ -108,15 +114,21 @@ class BaseConsumer:
         """Any thread may call this. It ends a wait for records."""
         if self._closed:
             return
+        close = self._native.close
         self._closed = self._stopped = True
         try:
             await self._prepare_close()
         except BaseException as error:
             # An error of the commit must not hide this one.
             limit = timeout if isinstance(error, Exception) and not self._connection._closed else _INTERRUPTED_CLOSE_S
-            await self._connection._run(self._native.close, timeout=limit)
+            await self._connection._run(close, timeout=limit)
             raise
-        await self._connection._result(self._native.close, timeout=timeout)
+        await self._connection._result(close, timeout=timeout)
+        self._drop_handle()  # not earlier, because that would cancel the commit
+
+    def _drop_handle(self) -> None:
+        """The handle keeps the client's thread and sockets. A call on another thread has its own reference to it."""
+        self._handle = None
 
     def _on_flush_error(self, failed: list[Report]) -> None:
         """Called on any thread when a blocking flush raises these failures. No other flush will raise them."""
@@ -754,6 +766,10 @@ class Consumption(BaseConsumer, Generic[K, V]):
 
     async def _prepare_close(self) -> None:
         await self._ack_processed()
+
+    def _drop_handle(self) -> None:
+        super()._drop_handle()
+        self._next_record = lambda: None
 
     # --- For a transaction, which commits the offsets of all unacknowledged records (transactions.py)
 

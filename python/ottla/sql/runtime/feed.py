@@ -223,7 +223,7 @@ class Feed:
             self._codecs = {source.relation.name: formats.Codec(self._link, source.relation) for source in plan.sources}
             # Each consumer has its sources by topic. Two sources of one topic need two positions, so two consumers.
             self._consumers: list[tuple[Any, dict[str, str]]] = []
-            stack.callback(self._consumers.clear)  # a closed consumer still keeps its client's thread and sockets
+            stack.callback(self._consumers.clear)  # a consumer whose close has failed keeps its client's sockets
             for name, topic in self.topics.items():
                 if all(topic in names for _, names in self._consumers):
                     self._consumers.append((stack.enter_context(self._link.consumer(auto_ack=False)), {}))
