@@ -103,23 +103,27 @@ def test_a_target_with_offsets_gets_each_row_and_dead_letter_once(kafka, moment)
     assert (status.records_in, status.records_out, status.bad, status.lag) == (3, 2, 1, 0)
 
 
-def test_a_zombie_cannot_pause_the_sink_of_its_successor(kafka, other):
-    stalled, woken, ended = threading.Event(), threading.Event(), threading.Event()
+def test_a_zombie_cannot_pause_the_sink_of_its_successor(kafka, other, monkeypatch):
+    stalled, woken = threading.Event(), threading.Event()
 
     def zombie(rows):
-        stalled.set()
-        woken.wait()
-        ended.set()
-        raise ValueError("only the zombie fails")
+        if not stalled.is_set():
+            stalled.set()
+            woken.wait()
+            raise ValueError("only the zombie fails")
 
     send(kafka, [1])
     kafka.sink("orders", zombie, name="s")
     assert stalled.wait(60)
-    successor = other.sink("orders", len, name="s")
-    successor.wait()
-    woken.set()
-    assert ended.wait(60)
-    eventually(lambda: not kafka._sql_session().context.local._running)
+    worker = kafka._sql_session().context.local
+    [running] = worker._running.values()
+    with monkeypatch.context() as patch:
+        patch.setattr(worker, "_reconcile", lambda: None)  # or it would see the successor, and stop the task in time
+        successor = other.sink("orders", len, name="s")
+        successor.wait()
+        woken.set()
+        eventually(lambda: not running.is_alive)
+    eventually(lambda: not worker._running)
     assert successor.status().state == "running"
 
 
