@@ -24,7 +24,7 @@ PROGRAM = pathlib.Path(
 READY = re.compile(
     r"ottla \S+: (?:node (\d+)|\d+ nodes?) listens? at \w+://[\d.]+:(\d+).*, data in (.*), ready after \d+ ms\n"
 )
-PORT_LOCKS = collections.deque(maxlen=100)
+PORT_LOCKS = collections.deque(maxlen=100)  # an older port stays taken only while its node listens there
 
 
 def reserved_port(count=1):
