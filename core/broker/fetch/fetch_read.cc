@@ -38,7 +38,8 @@ bool needs_leadership_check(Replica& replica, FetchPartition& item) {
 
 // KIP-595's check: whether the epoch of the reader's last record ended earlier here, or is not known here.
 bool diverges(const FetchPartition& item, const Log& log, FetchRead& read, const FetchLimits& limits) {
-  if (item.last_fetched == kNoLeaderEpoch) return false;
+  // A follower whose records were all deleted has no epoch to compare. The check is made when its next batch arrives.
+  if (item.last_fetched == kNoLeaderEpoch || log.epochs().empty()) return false;
   const EpochEnd end = log.segments.epoch_end(item.last_fetched);
   if (end.epoch == kNoLeaderEpoch || end.end_offset < Offset(0)) {
     refuse(read, ErrorCode::offset_out_of_range, limits);
@@ -87,8 +88,9 @@ void read_records(Services& services, Log& log, FetchPartition& item, Offset end
   if (!found.ok()) return refuse(read, error_code(found.error()), limits);
   if (found->needs_cold_read) {
     // The cold read has ended and the records are still not there: the disk cannot read them. But if a parked fetch has
-    // found them since, their segment has only dropped its indexes again.
-    if ((waited && item.totals.size == 0) || !services.cold_reads->start(log, request)) {
+    // found them since, their segment has only dropped its indexes again. The fetch may have had no space for them.
+    const bool were_found = item.totals.readable && !item.totals.cold;
+    if ((waited && !were_found) || !services.cold_reads->start(log, request)) {
       item.cold_started = false;
       return refuse(read, ErrorCode::kafka_storage_error, limits);
     }

@@ -194,6 +194,27 @@ TEST_F(Fetch, reports_a_disk_that_does_not_give_the_records) {
   EXPECT_LE(host.disk().faults().hit_count(), 3U) << "the read was repeated";
 }
 
+TEST_F(Fetch, does_not_blame_the_disk_for_records_that_it_had_no_space_for) {
+  host.create_topic("rolled", 2, {{"segment.bytes", "1048576"}});
+  produce("small", 0, "rolled");
+  for (int i = 0; i < 2; ++i) produce(std::string(600'000, 'x'), 1, "rolled");
+  host.stop();
+  host.start();
+  producer = host.connect();
+  client = host.connect();
+  MultiPartitionFetch both("rolled", {{0, 0}, {1, 0}});
+  both.partitions[1].partition_max_bytes = 100;
+  MultiPartitionFetch first("rolled", {{0, 0}, {1, 2}});
+  fetch(first.request);  // Both logs are loaded, and the small record is in memory.
+  both.request.min_bytes = 1'000;
+  both.request.max_wait_ms = 300'000;
+  host.send(client, both.request, 12);
+  host.pass(Duration::from_s(130));  // The closed segment drops the indexes that the cold read has brought.
+  ASSERT_FALSE(host.has_response(client));
+  produce("wakes the fetch", 1, "rolled");
+  EXPECT_FALSE(host.has_response(client));
+}
+
 TEST_F(Fetch, is_dropped_when_its_client_goes) {
   SinglePartitionFetch single("t", 0, 0);
   single.request.max_wait_ms = INT32_MAX;

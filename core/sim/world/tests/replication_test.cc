@@ -6,6 +6,7 @@
 #include "core/broker/runtime/metrics.h"
 #include "core/protocol/record/batch_builder.h"
 #include "core/protocol/wire/messages/00_produce.h"
+#include "core/protocol/wire/messages/01_fetch.h"
 #include "core/protocol/wire/messages/22_init_producer_id.h"
 #include "core/protocol/wire/messages/24_add_partitions_to_txn.h"
 #include "core/protocol/wire/messages/44_incremental_alter_configs.h"
@@ -240,6 +241,41 @@ TEST_F(ThreeReplicas, serve_readers_in_their_rack) {
     ASSERT_TRUE(machine(near).start());
     check();
   }
+}
+
+// The follower forgets the epoch of the deleted records when it opens a new stream.
+TEST_F(ThreeReplicas, let_a_reader_wait_on_a_follower_whose_records_were_all_deleted) {
+  begin(1);
+  check();
+  const BrokerId follower = world_->id_of((leader() + 1) % 3);
+  const Offset end = invariants_->observed_end_offset(kPartition);
+  SimClient& client = world_->add_client();
+  std::optional<ErrorCode> result;
+  client.client().admin().delete_records(kPartition, end, Duration::from_s(10),
+                                         [&](const OffsetOutcome& outcome) { result = outcome.error; });
+  client.wakeup();
+  ASSERT_TRUE(until([&] { return result.has_value(); }));
+  ASSERT_EQ(std::exchange(result, std::nullopt), ErrorCode::none);
+  world_->links().drop(partition().leader, follower);
+  world_->run(Duration::from_s(1));
+
+  client.call<wire::FetchRequest, wire::FetchResponse>(
+      Duration::from_s(10),
+      [&](wire::FetchRequest& request, wire::Arena& arena) {
+        const auto partitions = arena.array<wire::FetchRequest::Partition>(1);
+        partitions[0].fetch_offset = end.value();
+        partitions[0].last_fetched_epoch = partition().leader_epoch.value();
+        const auto topics = arena.array<wire::FetchRequest::Topic>(1);
+        topics[0].topic = "t";
+        topics[0].partitions = partitions;
+        request.topics = topics;
+      },
+      [&](ErrorCode error, const wire::FetchResponse& response) {
+        result = error != ErrorCode::none ? error : error_from_wire(response.responses[0].partitions[0].error_code);
+      },
+      12, follower);
+  ASSERT_TRUE(until([&] { return result.has_value(); }));
+  EXPECT_EQ(result, ErrorCode::none);
 }
 
 // The last member of the ISR comes back with an empty disk.
