@@ -282,7 +282,10 @@ void FaultInjector::kill(size_t node) {
   }
   world_.machine(node).kill();
   invariants_.process_was_killed(partitions_on(node));
-  if (monitor_.has_offline_logs(node)) record_losses(node);
+  if (monitor_.has_offline_logs(node)) {
+    drop_responses(node);
+    record_losses(node);
+  }
   state.was_killed = true;
   restart(node);
 }
@@ -292,7 +295,11 @@ void FaultInjector::cut_power(size_t node) {
   record_losses(node);
 }
 
-// Connections end too. Responses in flight might acknowledge what the disk does not have.
+// A response in flight may acknowledge what the node has just lost. The checkers would take it for a later one.
+void FaultInjector::drop_responses(size_t node) {
+  for (SimClient& client : world_.clients()) client.drop_connections_to(world_.machine(node));
+}
+
 void FaultInjector::reboot(size_t node) {
   Machine& state = machines_[node];
   ++state.power_cuts;
@@ -300,7 +307,7 @@ void FaultInjector::reboot(size_t node) {
   world_.machine(node).cut_power();
   state.io_errors_at_boot = io_error_count(node);
   state.io_errors_handled = 0;
-  for (SimClient& client : world_.clients()) client.drop_connections_to(world_.machine(node));
+  drop_responses(node);
   restart(node);
 }
 
@@ -625,7 +632,7 @@ void FaultInjector::flip_bits() {
   }
   for (const auto& [node, is_unnoticeable] : victims) {
     // A response may wait in the broker behind another one, with a slice of the file that was checked before the flip.
-    for (SimClient& client : world_.clients()) client.drop_connections_to(world_.machine(node));
+    drop_responses(node);
     if (is_unnoticeable && invariants_.exempt(Exemption::kill_after_bit_flip)) kill(node);
   }
 }
@@ -657,6 +664,7 @@ bool FaultInjector::recover_quorum_by_force() {
       world_.replace_disks(node, plan.id);
       machines_[node].io_errors_at_boot = 0;
     } else {
+      drop_responses(node);
       record_losses(node);  // the recovery has taken it out of the ISRs, however few are left
       done = follow_quorum_recovery(world_.machine(node).disk(), plan.id);
     }

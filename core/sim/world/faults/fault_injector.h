@@ -78,6 +78,7 @@ class FaultInjector {
   void kill(size_t node);
   void cut_power(size_t node);
   void reboot(size_t node);
+  void drop_responses(size_t node);
   void cut_power_during_io(size_t node);
   bool stop_process(size_t node);
   void on_stopped(size_t node);
