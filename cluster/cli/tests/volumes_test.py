@@ -140,6 +140,26 @@ def test_backups_continue_a_cluster_with_new_topics_but_not_its_second_founding(
         assert "1 topic, 100 offsets" in nodes.run("backup", archive)
 
 
+def test_a_wipe_that_spares_meta_properties_founds_another_cluster(tmp_path):
+    archive = tmp_path / "archive"
+    with founded_by_the_first(tmp_path, 1) as nodes:
+        write_numbers(nodes)
+        nodes.run("backup", archive)
+        before, first = files(archive), nodes[1]
+        first.stop()
+        for entry in [*first.a.iterdir(), *first.b.iterdir()]:
+            if entry.name != "meta.properties":
+                shutil.rmtree(entry) if entry.is_dir() else entry.unlink()
+        first.start().await_ready()
+        nodes.run("topic", "create", "t")
+        refused = nodes.run("backup", archive, "--keep", "1h", "--anew", ".*", check=False)
+        assert refused.returncode == 1 and "this is another cluster with the same id" in words(refused.stderr)
+        assert files(archive) == before
+        first.stop()
+        first.start().await_ready()
+        assert "t" in nodes.run("topic", "list").split()
+
+
 def move_folders(source, target):
     moved = [folder.rename(target / folder.name) for folder in list(source.glob("t-*"))]
     assert moved

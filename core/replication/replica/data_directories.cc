@@ -300,6 +300,9 @@ Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirector
   open.formatted = true;
   open.recovery = options.recovery;
   open.founding = options.founding;
+  // A lone node without any log begins a new metadata log, even if a wipe has spared meta.properties. Its former peers
+  // and its backups must not take the new cluster for the old one.
+  const bool founds_cluster = options.is_alone && std::ranges::none_of(options.disks, may_have_partition_folder);
   for (size_t index = 0; index < options.disks.size(); ++index) {
     const Disk& disk = *options.disks[index];
     OTTLA_TRY(known.emplace_back(), read(*options.disks[index]));
@@ -317,7 +320,7 @@ Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirector
     if (cluster_id.has_value() && *cluster_id != found.cluster_id) {
       return refuse(disk, "belongs to cluster " + found.cluster_id + ", not to " + *cluster_id);
     }
-    if (found.founding != open.founding) {
+    if (found.founding != open.founding && !founds_cluster) {
       return refuse(disk, "belongs to a different cluster than the directories before it, although both have the id " +
                               found.cluster_id);
     }
@@ -333,6 +336,7 @@ Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirector
   if (has_lost_first && options.is_alone)
     return Failure(DirectoryError{lost_first_directory_text(options.disks), std::nullopt});
   open.cluster_id = cluster_id.has_value() ? *cluster_id : Uuid::random(entropy).text();
+  if (founds_cluster && !open.formatted && !open.founding.is_zero()) open.founding = Uuid::random(entropy);
 
   for (size_t index = 0; index < options.disks.size(); ++index) {
     Disk& disk = *options.disks[index];
@@ -373,7 +377,9 @@ Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirector
     id = known[index].has_value() ? known[index]->directory : Uuid::random(entropy);
     // A recovery changes only the first directory. The others need its id if that one is replaced later.
     const Uuid voter = index == 0 ? open.voter : Uuid();
-    if (known[index].has_value() && known[index]->recovery == open.recovery && known[index]->voter == voter) continue;
+    if (known[index].has_value() && known[index]->recovery == open.recovery && known[index]->voter == voter &&
+        known[index]->founding == open.founding)
+      continue;
     BytesBuffer bytes;
     encode_meta_properties({.cluster_id = open.cluster_id,
                             .node = options.node,
@@ -385,7 +391,7 @@ Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirector
                            bytes);
     const auto written = replace_file(*options.disks[index], kMetaPropertiesFile, bytes.view());
     if (written.ok()) continue;
-    if (index == 0 || !known[index].has_value() || written.error() != IoError::no_space)
+    if (index == 0 || !known[index].has_value() || founds_cluster || written.error() != IoError::no_space)
       return fail(*options.disks[index], written.error(), kMetaPropertiesFile);
     sink.warn("a full data directory gets the id of the quorum's recovery at a later start",
               {{"directory", options.disks[index]->name()}});
