@@ -367,7 +367,8 @@ FetchRead FetchOperation::read_partition(FetchPartition& item, FetchLimits& limi
   const FetchTotals before = std::exchange(item.totals, {.size = read.records.size,
                                                          .cold = read.cold || read.loading,
                                                          .readable = read.response.error_code == 0 || read.loading,
-                                                         .unconfirmed = read.unconfirmed});
+                                                         .unconfirmed = read.unconfirmed,
+                                                         .refused = read.refused});
   accumulated_bytes_ += item.totals.size - before.size;
   cold_count_ += int64_t{item.totals.cold} - int64_t{before.cold};
   readable_count_ += int64_t{item.totals.readable} - int64_t{before.readable};

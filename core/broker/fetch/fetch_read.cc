@@ -87,10 +87,10 @@ void read_records(Services& services, Log& log, FetchPartition& item, Offset end
   auto found = log.reader.read(request);
   if (!found.ok()) return refuse(read, error_code(found.error()), limits);
   if (found->needs_cold_read) {
-    // The cold read has ended and the records are still not there: the disk cannot read them. But if a parked fetch has
-    // found them since, their segment has only dropped its indexes again. The fetch may have had no space for them.
-    const bool were_found = item.totals.readable && !item.totals.cold;
-    if ((waited && !were_found) || !services.cold_reads->start(log, request)) {
+    // The disk cannot read the records if they are still not there right after their cold read. At any later time, their
+    // segment may only have dropped its indexes again.
+    const bool has_failed = waited && (item.totals.cold || item.totals.refused);
+    if (has_failed || !services.cold_reads->start(log, request)) {
       item.cold_started = false;
       return refuse(read, ErrorCode::kafka_storage_error, limits);
     }

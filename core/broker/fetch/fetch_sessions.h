@@ -38,6 +38,7 @@ struct FetchTotals {
   bool cold = false;         // the records are being read from the disk, or the log is being loaded
   bool readable = false;     // records may come
   bool unconfirmed = false;  // as FetchRead::unconfirmed
+  bool refused = false;      // as FetchRead::refused
 };
 
 // What a client wants of one partition, and what it last received about it.

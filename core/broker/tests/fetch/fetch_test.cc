@@ -215,6 +215,25 @@ TEST_F(Fetch, does_not_blame_the_disk_for_records_that_it_had_no_space_for) {
   EXPECT_FALSE(host.has_response(client));
 }
 
+TEST_F(Fetch, does_not_blame_the_disk_when_a_session_returns_long_after_a_cold_read) {
+  host.create_topic("rolled", 2, {{"segment.bytes", "1048576"}});
+  produce("small", 0, "rolled");
+  for (int i = 0; i < 2; ++i) produce(std::string(600'000, 'x'), 1, "rolled");
+  host.stop();
+  host.start();
+  client = host.connect();
+  fetch(MultiPartitionFetch("rolled", {{0, 0}, {1, 2}}).request);
+  MultiPartitionFetch both("rolled", {{0, 0}, {1, 0}});
+  both.request.session_epoch = 0;
+  MultiPartitionFetch next("rolled", {{0, 1}});
+  next.request.session_id = fetch(both.request).session_id;
+  next.request.session_epoch = 1;
+  host.pass(Duration::from_s(130));
+  const auto& response = only(fetch(next.request));
+  EXPECT_EQ(response.error_code, 0);
+  EXPECT_THAT(records_of(response), SizeIs(1));
+}
+
 TEST_F(Fetch, is_dropped_when_its_client_goes) {
   SinglePartitionFetch single("t", 0, 0);
   single.request.max_wait_ms = INT32_MAX;
