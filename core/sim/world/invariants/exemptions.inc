@@ -74,16 +74,14 @@ OTTLA_EXEMPTION(two_owners_after_session,
                 "A partition has two owners, if the session of one may have ended. Heartbeats do not count at a replaced "
                 "coordinator, or below the minimum ISR",
                 "A member learns late that it was removed. Its commits must still be refused")
-OTTLA_EXEMPTION(static_member_fenced, "A static member of the classic protocol is fenced",
-                "Its newest id is written only with the generation, so a new coordinator may lack it, as in Kafka's "
+OTTLA_EXEMPTION(static_member_fenced, "A static member of the classic protocol is fenced before its id has got an assignment",
+                "An id from a rebalance is written only with the assignment, so a new coordinator may lack it, as in Kafka's "
                 "`GroupMetadataManager.updateStaticMemberThenRebalanceOrCompleteJoin`")
 OTTLA_EXEMPTION(member_epoch_reused, "A late commit is accepted, if the member has got that epoch again",
                 "Epochs restart when an empty group changes its protocol, as in Kafka's "
                 "`GroupMetadataManager.maybeDeleteEmptyClassicGroup` and `maybeDeleteEmptyConsumerGroup`")
 OTTLA_EXEMPTION(fenced_by_predecessor, "The delayed InitProducerId of a crashed producer fences its successor",
                 "No coordinator can tell it from the request of a newer process")
-OTTLA_EXEMPTION(zombie_request_repeated, "A zombie's EndTxn of version 2 succeeds",
-                "It looks like a retry and changes nothing, as in Kafka's `TransactionCoordinator.endTransaction`")
 
 // --- Schemas
 OTTLA_EXEMPTION(registry_unavailable, "The registry answers with a status of 500 or above, or not at all",

@@ -39,7 +39,7 @@ void ClassicMember::on_error(const char* what, ErrorCode error) {
       return;
     case ErrorCode::illegal_generation: return reset_and_rejoin(true);
     case ErrorCode::unknown_member_id: return reset_and_rejoin(false);
-    case ErrorCode::fenced_instance_id: return on_instance_fenced();
+    case ErrorCode::fenced_instance_id: return on_instance_fenced(!id_.empty() && id_ == assigned_id_);
     default: return on_fatal_error(what, error);
   }
 }
@@ -87,7 +87,7 @@ void ClassicMember::on_join_response(ErrorCode error, const wire::JoinGroupRespo
     case ErrorCode::none: break;
     case ErrorCode::member_id_required: id_ = response.member_id.view(); return;
     case ErrorCode::unknown_member_id: return reset_and_rejoin(false);
-    case ErrorCode::fenced_instance_id: return on_instance_fenced();
+    case ErrorCode::fenced_instance_id: return on_instance_fenced(!id_.empty() && id_ == assigned_id_);
     default: return on_fatal_error("JoinGroup", error);
   }
   id_ = response.member_id.view();
@@ -138,6 +138,7 @@ void ClassicMember::on_sync_response(ErrorCode error, const wire::SyncGroupRespo
   if (error != ErrorCode::none) return on_error("SyncGroup", error);
   extend_session(wire::SyncGroupRequest::kApi.key, sent);
   confirm();
+  assigned_id_ = id_;
   assignment_ = decode_assignment(response.assignment.view().text());
   step_ = Step::member;
   next_ = now() + kHeartbeatInterval;

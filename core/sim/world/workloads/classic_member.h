@@ -38,8 +38,9 @@ class ClassicMember final : public GroupMember {
   PartitionSet assignment_;                          // from the last SyncGroup response
   int32_t assignment_generation_ = -1;               // the generation of that assignment
   std::map<std::string, PartitionSet> assignments_;  // what it assigns to all members, if it is the leader
-  std::optional<MemberIdentity> confirmed_;          // at the last assignment
-  bool has_leader_ = true;                           // its group had one when it last joined
+  std::string assigned_id_;
+  std::optional<MemberIdentity> confirmed_;  // at the last assignment
+  bool has_leader_ = true;                   // its group had one when it last joined
 };
 
 }  // namespace ottla::sim

@@ -62,8 +62,8 @@ bool GroupMember::should_retry(ErrorCode error) {
 // A static member got a new id while others were still joining, and then the coordinator lost its in-memory state.
 // The last record of the group has the old id, so the new one is fenced, as in Kafka. The process ends, as a
 // client's would.
-void GroupMember::on_instance_fenced() {
-  if (!options_.instance) return on_fatal_error("request", ErrorCode::fenced_instance_id);
+void GroupMember::on_instance_fenced(bool is_id_stored) {
+  if (!options_.instance || is_id_stored) return on_fatal_error("request", ErrorCode::fenced_instance_id);
   invariants_.exempt(Exemption::static_member_fenced);
   crash();
 }

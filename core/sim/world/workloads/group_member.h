@@ -78,7 +78,7 @@ class GroupMember {
   // Whether to send the request again: nobody knows what became of it, or the broker is not ready for it.
   [[nodiscard]] bool should_retry(ErrorCode error);
   void on_fatal_error(const char* what, ErrorCode error);
-  void on_instance_fenced();
+  void on_instance_fenced(bool is_id_stored);
 
   const Options options_;
   SimClient& client_;

@@ -333,21 +333,20 @@ constexpr uint32_t kZombieProducerBase = 1000;  // added to a producer's number 
 }  // namespace
 
 template <class Request, class Response>
-void RawTransactionalProducer::send_as_zombie(const char* what, TransactionRequestFields fields, wire::Version highest,
-                                              bool may_succeed) {
+void RawTransactionalProducer::send_as_zombie(const char* what, TransactionRequestFields fields,
+                                              wire::Version highest) {
   const std::string text = id_ + " as " + std::to_string(fields.producer.producer.value()) + " of epoch " +
                            std::to_string(fields.producer.epoch.value()) + " came too late with " + what;
   ClientTarget to = fields.target<Request>();
   zombie_.call<Request, Response>(
       Duration::from_s(10),
       [fields = std::move(fields)](Request& request, wire::Arena& arena) { fields.fill(request, arena); },
-      [this, text, may_succeed](ErrorCode error, const Response& response) {
+      [this, text](ErrorCode error, const Response& response) {
         if (error != ErrorCode::none) return;  // the request or its response was lost
         ++zombie_responses_;
         const ErrorCode refusal = error_of(response);
         if (is_retriable(refusal)) zombie_.client().admin().refresh_metadata();
-        if (refusal == ErrorCode::none && !(may_succeed && invariants_.exempt(Exemption::zombie_request_repeated)))
-          invariants_.report_violation(text + ", and it was done");
+        if (refusal == ErrorCode::none) invariants_.report_violation(text + ", and it was done");
       },
       highest, std::move(to));
 }
@@ -369,10 +368,8 @@ void RawTransactionalProducer::send_zombie_request() {
       return send_as_zombie<wire::TxnOffsetCommitRequest, wire::TxnOffsetCommitResponse>(
           "TxnOffsetCommit", std::move(fields), versions.commit_offsets);
     case 2:
-      // With v2 a repeated EndTxn gets the response of the first, and ends nothing.
       fields.commit = prng_.chance(1, 2);
-      return send_as_zombie<wire::EndTxnRequest, wire::EndTxnResponse>("EndTxn", std::move(fields), versions.end,
-                                                                       options_.v2);
+      return send_as_zombie<wire::EndTxnRequest, wire::EndTxnResponse>("EndTxn", std::move(fields), versions.end);
     default:
       fields.batch = batch_of(identity, fields.partition, 1 + prng_.below(3), kZombieProducerBase + options_.number,
                               [&](size_t, RecordNumber number) { transactions_.record_zombie_write(number); });

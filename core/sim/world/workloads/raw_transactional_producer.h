@@ -110,8 +110,7 @@ class RawTransactionalProducer {
   // --- Zombie requests
   void send_zombie_request();
   template <class Request, class Response>
-  void send_as_zombie(const char* what, TransactionRequestFields fields, wire::Version highest,
-                      bool may_succeed = false);
+  void send_as_zombie(const char* what, TransactionRequestFields fields, wire::Version highest);
 
   World& world_;
   Invariants& invariants_;

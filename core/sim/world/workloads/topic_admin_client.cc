@@ -13,6 +13,7 @@ constexpr size_t kTopicsMax = 8;
 
 TopicAdminClient::TopicAdminClient(World& world, Invariants& invariants, uint32_t number)
     : invariants_(invariants),
+      may_be_fenced_(world.machine_count() > 1),
       name_("topics-" + std::to_string(number)),
       prng_(world.prng().fork()),
       client_(world.add_client(name_, {world.addresses()[number % world.broker_count()]})),
@@ -46,7 +47,9 @@ void TopicAdminClient::on_response(ErrorCode error) {
   in_flight_ = false;
   // Nothing has happened, so it retries. Without a live broker no topic can be created.
   if (error == ErrorCode::not_controller) return;
-  if (error == ErrorCode::invalid_replication_factor && invariants_.exempt(Exemption::too_few_brokers)) return;
+  if (may_be_fenced_ && error == ErrorCode::invalid_replication_factor &&
+      invariants_.exempt(Exemption::too_few_brokers))
+    return;
   const Operation operation = std::exchange(operation_, Operation::none);
   if ((error == ErrorCode::request_timed_out || is_local(error)) &&
       invariants_.exempt(Exemption::admin_outcome_unknown))

@@ -30,6 +30,7 @@ class TopicAdminClient {
   void look_up();
 
   Invariants& invariants_;
+  const bool may_be_fenced_;
   std::string name_;
   Prng prng_;
   SimClient& client_;
