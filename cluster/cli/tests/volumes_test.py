@@ -140,16 +140,19 @@ def test_backups_continue_a_cluster_with_new_topics_but_not_its_second_founding(
         assert "1 topic, 100 offsets" in nodes.run("backup", archive)
 
 
-def test_a_wipe_that_spares_meta_properties_founds_another_cluster(tmp_path):
+@pytest.mark.parametrize("spares_folders", [False, True])
+def test_a_wipe_that_spares_meta_properties_founds_another_cluster(tmp_path, spares_folders):
     archive = tmp_path / "archive"
     with founded_by_the_first(tmp_path, 1) as nodes:
         write_numbers(nodes)
         nodes.run("backup", archive)
         before, first = files(archive), nodes[1]
         first.stop()
-        for entry in [*first.a.iterdir(), *first.b.iterdir()]:
-            if entry.name != "meta.properties":
-                shutil.rmtree(entry) if entry.is_dir() else entry.unlink()
+        for entry in sorted([*first.a.rglob("*"), *first.b.rglob("*")], reverse=True):
+            if entry.is_file() and entry.name != "meta.properties":
+                entry.unlink()
+            elif entry.is_dir() and not spares_folders:
+                entry.rmdir()
         first.start().await_ready()
         nodes.run("topic", "create", "t")
         refused = nodes.run("backup", archive, "--keep", "1h", "--anew", ".*", check=False)

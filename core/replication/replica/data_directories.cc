@@ -12,6 +12,7 @@
 #include "core/foundation/model/topic_name.h"
 #include "core/replication/replica/folder_copies.h"
 #include "core/storage/log/files/checkpoints.h"
+#include "core/storage/log/journal/journal_recovery.h"
 
 namespace ottla {
 
@@ -63,6 +64,17 @@ bool may_have_partition_folder(Disk* disk) {
   return !entries.ok() || std::ranges::any_of(*entries, [](const DirectoryEntry& entry) {
     return entry.is_directory && parse_partition_directory(entry.name).has_value();
   });
+}
+
+// A wipe may have spared meta.properties and the folders.
+bool has_no_logs(Disk* disk) {
+  const auto entries = disk->list("");
+  const auto has_files = [disk](const DirectoryEntry& entry) {
+    if (!entry.is_directory || !parse_partition_directory(entry.name).has_value()) return false;
+    const auto files = disk->list(entry.name);
+    return !files.ok() || !files->empty();
+  };
+  return entries.ok() && find_journal_files(*entries).empty() && std::ranges::none_of(*entries, has_files);
 }
 
 Result<std::optional<MetaProperties>, DirectoryError> read(Disk& disk) {
@@ -302,7 +314,7 @@ Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirector
   open.founding = options.founding;
   // A lone node without any log begins a new metadata log, even if a wipe has spared meta.properties. Its former peers
   // and its backups must not take the new cluster for the old one.
-  const bool founds_cluster = options.is_alone && std::ranges::none_of(options.disks, may_have_partition_folder);
+  const bool founds_cluster = options.is_alone && std::ranges::all_of(options.disks, has_no_logs);
   for (size_t index = 0; index < options.disks.size(); ++index) {
     const Disk& disk = *options.disks[index];
     OTTLA_TRY(known.emplace_back(), read(*options.disks[index]));
@@ -397,7 +409,9 @@ Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirector
               {{"directory", options.disks[index]->name()}});
   }
   // Only now may the journal forget the lost log. It has to before the next one is created, or that would look damaged.
-  if (LogDirectory& first = *open.directories[0].logs; first.has_lost_metadata_log) {
+  // A founder needs its journal before another node learns the founding id, or a power cut would look like a wipe.
+  if (LogDirectory& first = *open.directories[0].logs;
+      first.has_lost_metadata_log || (founds_cluster && !open.founding.is_zero())) {
     if (const auto written = first.journal.write_frame_now(); !written.ok())
       return fail(first.disk, written.error(), "");
   }

@@ -11,7 +11,6 @@
 #include "cluster/clients/mirror/schemas.h"
 #include "cluster/clients/mirror/tests/two_clusters_testing.h"
 #include "core/foundation/io/whole_file.h"
-#include "core/foundation/model/topic_name.h"
 #include "core/replication/replica/data_directories.h"
 
 namespace ottla::mirror {
@@ -161,8 +160,10 @@ class CopyRules : public testing::Test {
     ASSERT_TRUE(clusters.run_until([&] { return !machine.running(); }, Duration::from_s(10)));
     if (loses_disks) {
       clusters.source.replace_disks(0);
-      // Without any log, the node would draw its own founding id.
-      ASSERT_TRUE(machine.disk().make_directory(std::string(kMetadataTopic) + "-0").ok());
+      // Without a journal, the node would draw its own founding id.
+      ASSERT_TRUE(machine.start());
+      machine.stop(Duration());
+      ASSERT_TRUE(clusters.run_until([&] { return !machine.running(); }, Duration::from_s(10)));
     }
     const std::vector<Disk*> disks{&machine.disk()};
     const auto found = find_meta_properties(disks);

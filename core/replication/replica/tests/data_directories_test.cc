@@ -26,6 +26,8 @@ class DataDirectories : public testing::Test {
     for (const size_t index : indexes) options.disks.push_back(&disk(index));
     options.node = BrokerId(node);
     options.cluster_id = std::move(cluster_id);
+    options.founding = founding_;
+    options.is_alone = !founding_.is_zero();
     auto opened = open_data_directories(options, jobs_, lines_, marks_, entropy_, Instant());
     if (!opened.ok()) {
       cause_ = opened.error().cause;
@@ -66,6 +68,7 @@ class DataDirectories : public testing::Test {
   sim::SimLog lines_;
   Marks marks_;
   sim::SeededEntropy entropy_{5};
+  Uuid founding_{};
   OpenDirectories opened_;
   std::optional<IoError> cause_;
 };
@@ -87,6 +90,26 @@ TEST_F(DataDirectories, empty_ones_become_a_new_cluster_and_keep_their_ids) {
   ASSERT_EQ(open({1, 0}), "");
   EXPECT_EQ(opened_.directories[0].id, ids[1]);
   EXPECT_EQ(opened_.directories[1].id, ids[0]);
+}
+
+TEST_F(DataDirectories, of_a_lone_node_keep_their_founding_id_in_a_power_cut_but_not_in_a_wipe) {
+  founding_ = Uuid{{7}};
+  ASSERT_EQ(open({0, 1}), "");
+  close();
+  disk(0).crash();
+  ASSERT_EQ(open({0, 1}), "");
+  EXPECT_EQ(opened_.founding, founding_);
+  close();
+  for (const size_t index : {0U, 1U}) {
+    const auto entries = disk(index).list("");
+    for (const DirectoryEntry& entry : *entries)
+      ASSERT_TRUE(entry.name == kMetaPropertiesFile || disk(index).unlink(entry.name).ok());
+  }
+  ASSERT_EQ(open({0, 1}), "");
+  const Uuid second = opened_.founding;
+  EXPECT_NE(second, founding_);
+  ASSERT_EQ(open({0, 1}), "");
+  EXPECT_EQ(opened_.founding, second);
 }
 
 TEST_F(DataDirectories, a_full_one_gets_the_id_of_a_recovery_at_a_later_start) {
