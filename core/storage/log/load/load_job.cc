@@ -178,7 +178,17 @@ LoadResult<> LoadJob::find_files() {
     const bool exists = std::ranges::binary_search(files_.segments, segment.base);
     return Failure(Damage{path + (exists ? " is shorter than it was" : " is missing")});
   }
+  if (has_lost_earlier_producers())
+    return Failure(Damage{directory_.path(plan_.front().base, kSnapshotSuffix) + " is missing"});
   return {};
+}
+
+// The journal's copies may have brought back all batches of a deleted folder. They cannot bring back the producers of
+// the batches before those, and a follower asks its leader for them only if its log is empty.
+bool LoadJob::has_lost_earlier_producers() const {
+  const LogStatus& status = known_.status;
+  return is_recovery() && status.may_lack_records && !status.is_new && known_.end() > status.log_start &&
+         plan_.front().snapshot_crc != 0 && files_.snapshots.empty() && !side_file_.has_value();
 }
 
 IoResult<> LoadJob::choose_reads() {

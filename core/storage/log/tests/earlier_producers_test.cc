@@ -71,6 +71,25 @@ TEST(EarlierProducers, outlast_the_release_of_their_segments_and_a_crash) {
   }
 }
 
+TEST(EarlierProducers, count_as_damaged_if_the_journal_has_only_the_batches_of_a_deleted_folder) {
+  LogSettings settings;
+  settings.persisted = true;
+  LogWorld world(1, settings);
+  Log& log = fill_window(world);
+  ASSERT_TRUE(log.segments.raise_log_start(kStart).ok());
+  log.segments.release_below_log_start(world.now);
+  world.run_until_idle();
+  world.append(log, {"b"});
+  world.run_until_idle();
+  ASSERT_FALSE(log.manifest().copies.empty());
+  const auto files = world.disk.list("t-0");
+  for (const DirectoryEntry& file : *files) ASSERT_TRUE(world.disk.unlink("t-0/" + file.name).ok());
+  ASSERT_TRUE(world.disk.remove_directory("t-0").ok());
+  world.kill();
+  EXPECT_EQ(world.load().state(), LogState::quarantined);
+  EXPECT_EQ(world.lines.count_of("00000000000000000005.snapshot is missing"), 1U) << world.lines.text();
+}
+
 TEST(EarlierProducers, do_not_keep_retention_from_freeing_a_full_disk) {
   LogWorld world(1);
   Log& log = fill_window(world);
