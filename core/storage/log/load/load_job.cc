@@ -79,6 +79,8 @@ LoadJob::Next LoadJob::prepare() {
     OTTLA_TRY_DONE(std::exchange(input_.closed, {}).sync(directory_.disk));
     return Phase::prepare;
   }
+  if (has_lost_earlier_producers())
+    return Failure(Damage{directory_.path(known_.segments.front().base, kSnapshotSuffix) + " is missing"});
   if (is_recovery() || known_.status.is_new) {
     const bool is_synced = input_.is_synced || !(known_.status.is_new || known_.needs_import());
     OTTLA_TRY(known_.topic_id, identify_topic(directory_, known_.topic_id, is_synced));
@@ -178,8 +180,6 @@ LoadResult<> LoadJob::find_files() {
     const bool exists = std::ranges::binary_search(files_.segments, segment.base);
     return Failure(Damage{path + (exists ? " is shorter than it was" : " is missing")});
   }
-  if (has_lost_earlier_producers())
-    return Failure(Damage{directory_.path(plan_.front().base, kSnapshotSuffix) + " is missing"});
   return {};
 }
 
@@ -187,8 +187,10 @@ LoadResult<> LoadJob::find_files() {
 // the batches before those, and a follower asks its leader for them only if its log is empty.
 bool LoadJob::has_lost_earlier_producers() const {
   const LogStatus& status = known_.status;
-  return is_recovery() && status.may_lack_records && !status.is_new && known_.end() > status.log_start &&
-         plan_.front().snapshot_crc != 0 && files_.snapshots.empty() && !side_file_.has_value();
+  if (!is_recovery() || !status.may_lack_records || status.is_new || known_.needs_import()) return false;
+  if (known_.end() <= status.log_start || known_.segments.front().snapshot_crc == 0) return false;
+  const auto found = directory_.disk.status(directory_.name + "/" + std::string(kPartitionMetadataFile));
+  return !found.ok() && found.error() == IoError::not_found;
 }
 
 IoResult<> LoadJob::choose_reads() {
