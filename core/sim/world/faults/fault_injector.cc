@@ -97,6 +97,12 @@ void FaultInjector::before_turn(size_t node) {
 void FaultInjector::after_turn(size_t node, bool is_new_quorum_epoch) {
   SimMachine& machine = world_.machine(node);
   if (machine.jobs().running_count() == 0) note_handled_errors(node);
+  // A node acknowledges and serves records from its page cache until it notices that their disk has failed.
+  const uint64_t disk_failures = monitor_.event_counts()[NodeEvent::disk_failed];
+  if (std::exchange(noticed_disk_failures_, disk_failures) != disk_failures && machines_[node].has_failed_disk) {
+    drop_responses(node);
+    record_losses(node);
+  }
   const BrokerId leader = monitor_.take_new_leader();
   const bool has_both_roles = world_.broker_count() == machines_.size();
   if (machines_[node].has_lost_files && has_both_roles && machine.ready() && !machine.broker().quorum().is_voter)

@@ -128,6 +128,7 @@ class FaultInjector {
   size_t losses_in_turn_ = 0;         // that are still to come
   uint64_t lone_recovery_count_ = 0;  // of quorum recoveries after which all other nodes got empty disks
   uint64_t restored_metadata_count_ = 0;
+  uint64_t noticed_disk_failures_ = 0;
   Instant calm_until_;
   bool has_wrong_clock_ = false;
 };
