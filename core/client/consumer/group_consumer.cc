@@ -243,6 +243,11 @@ bool GroupConsumer::is_assignment_valid() const {
   return times_fenced_at_delivery_ == times_fenced_ && !(has_lost_current_ && advance_count_ > 1);
 }
 
+bool GroupConsumer::has_current() const {
+  return std::ranges::any_of(partitions_,
+                             [this](const auto& entry) { return first_current(entry.second).has_value(); });
+}
+
 bool GroupConsumer::has_processed() const {
   return has_lost_processed_ || std::ranges::any_of(partitions_, [this](const auto& entry) {
            return !entry.second.unacked.empty() && first_current(entry.second) != entry.second.unacked.committable();

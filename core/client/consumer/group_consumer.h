@@ -115,7 +115,9 @@ class GroupConsumer {
   void ack(const TopicPartition& partition, Offset offset);
   // The caller has processed the current records.
   void advance();
-  [[nodiscard]] bool has_processed() const;  // that are not acknowledged
+  // Whether there are such records that are not acknowledged.
+  [[nodiscard]] bool has_current() const;
+  [[nodiscard]] bool has_processed() const;
   void ack_processed();
   // Delivers the unacknowledged records again: the current ones, or also the processed ones. Unless they are many, they
   // need no other fetch, and come in the same order.

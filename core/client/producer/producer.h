@@ -11,7 +11,8 @@
 // muted until nothing is in flight. A producer that is not idempotent has one batch in flight, and a retry may store it
 // twice.
 //
-// After the errors `transport` and `timed_out` nobody knows whether the record was stored.
+// A record that has failed is known not to be stored only if it was never sent, or if a broker has refused each attempt
+// before the append. The error does not tell, because it is only the last one; Delivery::may_be_stored does.
 //
 // A producer with a transactional id takes records only in a transaction:
 //
@@ -45,7 +46,10 @@ struct Delivery {
   ErrorCode error = ErrorCode::none;
   PartitionIndex partition{-1};
   Offset offset{-1};  // -1 without an error: the record is stored, but the broker does not know its offset any more
-  std::shared_ptr<const std::string> reason{};  // what the broker has said about an invalid record, or about its batch
+  // Of a failure: what the broker has said about the record or its batch. If `error` only says that the producer gave
+  // up, this names the last error before that.
+  std::shared_ptr<const std::string> reason{};
+  bool may_be_stored = false;  // the record has failed, but an attempt to send it can have reached a log
 };
 
 struct ProducerOptions {

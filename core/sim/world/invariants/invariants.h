@@ -7,6 +7,7 @@
 //   * a consumer gets only records that were written to that partition, with unaltered value, key and timestamp;
 //   * a record that was read or acknowledged at an offset stays there: no other record comes to that offset, and the
 //     same record comes to no other one;
+//   * a record that its producer calls not stored is never read;
 //   * the records of each producer are in the order of writing;
 //   * a client puts all records with the same key into the same partition of a topic, so they are in that order, too;
 //   * in the end every acknowledged record is there, and the offsets have no gap.
@@ -114,6 +115,8 @@ class Invariants {
     Status status = Status::in_flight;
     Offset offset{-1};
     bool is_deleted_early = false;  // its acknowledgement named an offset that was deleted by then
+    bool was_observed = false;
+    bool is_called_not_stored = false;  // by its producer
   };
   struct Partition {
     TopicPartition name;
