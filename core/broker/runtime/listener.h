@@ -13,6 +13,7 @@
 
 namespace ottla {
 
+struct JaasUsers;
 class TokenValidator;
 
 using ListenerId = StrongId<struct ListenerIdTag, uint32_t>;
@@ -27,6 +28,7 @@ struct BrokerListener {
   std::optional<Duration> session_max{};           // connections.max.reauth.ms
   // ssl.principal.mapping.rules: the user of a certificate's subject, or nothing if no rule matches. Null: the subject.
   std::function<std::optional<std::string>(const std::string& subject)> map_subject{};
+  std::shared_ptr<const JaasUsers> jaas_users{};  // for PLAIN; null: the settings name none
 };
 
 }  // namespace ottla

@@ -98,6 +98,8 @@ inline constexpr size_t kQuotaBucketsMax = 100'000;         // of a node; furthe
 inline constexpr size_t kPendingAuthenticationsMax = 1000;  // connections that have not authenticated yet
 inline constexpr size_t kUnauthenticatedRequestsMax = 16;   // of a connection; more responses would not fit its socket
 inline constexpr size_t kPasswordSizeMax = 4 * kKiB;
+inline constexpr size_t kJaasUsersMax = 1000;          // of a listener; the start hashes each password for milliseconds
+inline constexpr size_t kClientFileAddressesMax = 5;   // nodes that a generated client configuration file lists
 inline constexpr size_t kCachedPasswordsMax = 10'000;  // users whose next PLAIN authentication is fast
 inline constexpr size_t kScramMessageSizeMax =
     2 * kKiB;  // the server keeps copies of the first; real ones have 100 bytes

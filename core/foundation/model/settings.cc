@@ -200,6 +200,19 @@ std::string setting_warning(const Setting& setting, std::string_view name) {
   OTTLA_UNREACHABLE("a kind of support without a warning");
 }
 
+std::optional<std::string> clamp_setting(const Setting& setting, std::string_view value) {
+  if (!setting.is_clamped) return std::nullopt;
+  if (is_integer(setting.type))
+    return read_integer(value) > setting.maximum ? std::optional(std::to_string(setting.maximum)) : std::nullopt;
+  if (!is_valid(setting, value) || are_all_one_of(setting, value, setting.allowed)) return std::nullopt;
+  std::string kept;
+  SettingList list(value);
+  while (const auto part = list.next()) {
+    if (is_one_of(*part, setting.allowed, setting.ignore_case)) kept.append(kept.empty() ? "" : ",").append(*part);
+  }
+  return kept.empty() ? std::nullopt : std::optional(std::move(kept));
+}
+
 std::string_view scope_name(SettingScope scope) {
   switch (scope) {
     case SettingScope::node: return "node";

@@ -114,6 +114,9 @@ struct Setting {
   // Node settings that hold the lowest and the highest value that may be set here; empty: no such limit.
   std::string_view lower_limit = {};
   std::string_view upper_limit = {};
+  // A node that starts with a number above `maximum`, or with list items that are not `allowed`, uses the part that
+  // it supports, and warns.
+  bool is_clamped = false;
   bool per_listener = false;  // can also be set as listener.name.<listener>.<name>
   bool is_internal = false;   // described only where it is set, as in Kafka
 
@@ -160,6 +163,10 @@ Result<void, SettingError> check_setting(const Setting& setting, std::string_vie
 // A warning for the person who set a setting that does nothing: "num.io.threads has no effect: ...". Empty for
 // supported settings.
 std::string setting_warning(const Setting& setting, std::string_view name);
+
+// The value to use instead of one that asks a clamped setting for too much. Nothing if `value` needs no change, or
+// would still be invalid.
+std::optional<std::string> clamp_setting(const Setting& setting, std::string_view value);
 
 // Walks over the elements of a list value, without the blanks around them. An empty value has no elements.
 class SettingList {

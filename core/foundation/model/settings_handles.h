@@ -144,6 +144,8 @@ inline constexpr IntegerSetting kReplicaLagTimeMaxMs{SettingScope::node, "replic
 inline constexpr TextSetting kReplicaSelectorClass{SettingScope::node, "replica.selector.class"};
 inline constexpr IntegerSetting kConnectionsMaxReauthMs{SettingScope::node, "connections.max.reauth.ms"};
 inline constexpr ListSetting kSaslEnabledMechanisms{SettingScope::node, "sasl.enabled.mechanisms"};
+inline constexpr TextSetting kListenerJaasConfig{SettingScope::node, "sasl.jaas.config"};
+inline constexpr TextSetting kJaasFile{SettingScope::node, "ottla.jaas.file"};
 inline constexpr IntegerSetting kSaslServerMaxReceiveSize{SettingScope::node, "sasl.server.max.receive.size"};
 inline constexpr BooleanSetting kSecure{SettingScope::node, "ottla.secure"};
 inline constexpr ListSetting kSslCipherSuites{SettingScope::node, "ssl.cipher.suites"};

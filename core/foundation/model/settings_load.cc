@@ -251,15 +251,25 @@ bool is_loopback(std::string_view host) {
          std::all_of(host.begin(), host.end(), [](char c) { return c == '.' || (c >= '0' && c <= '9'); });
 }
 
+Result<std::string, SettingError> set_static(SettingValues& values, std::string_view name, std::string_view value) {
+  OTTLA_TRY(const SettingName parsed, parse_setting_name(values.scope(), name));
+  const std::optional<std::string> clamped = clamp_setting(*parsed.setting, value);
+  OTTLA_TRY_DONE(values.set(name, clamped ? *clamped : value, ConfigSource::static_broker));
+  if (!clamped) return setting_warning(*parsed.setting, name);
+  const std::string_view why = parsed.setting->allowed_reason;
+  return std::string(name) + " is reduced to " + *clamped + ": " +
+         std::string(why.empty() ? "a node supports no more" : why);
+}
+
 SettingReport load_settings(SettingValues& values, const std::vector<Property>& properties) {
   SettingReport report;
   for (const Property& property : properties) {
     const std::string where = "line " + std::to_string(property.line) + ": ";
-    const auto set = values.set(property.name, property.value, ConfigSource::static_broker);
+    const auto set = set_static(values, property.name, property.value);
     if (!set) {
       report.errors.push_back({set.error().code, where + set.error().text});
-    } else if (const std::string warning = setting_warning(**set, property.name); !warning.empty()) {
-      report.warnings.push_back(where + warning);
+    } else if (!set->empty()) {
+      report.warnings.push_back(where + *set);
     }
   }
   return report;

@@ -17,6 +17,9 @@ struct SettingReport {
   [[nodiscard]] bool ok() const { return errors.empty(); }
 };
 
+// Sets a value with which a node starts, clamped if its row says so. Returns a warning for the user, or an empty text.
+Result<std::string, SettingError> set_static(SettingValues& values, std::string_view name, std::string_view value);
+
 // Sets every property, with the source `static_broker`. A line that fails is reported with its number; the other lines
 // apply.
 SettingReport load_settings(SettingValues& values, const std::vector<Property>& properties);
@@ -25,6 +28,7 @@ SettingReport load_settings(SettingValues& values, const std::vector<Property>& 
 //   - a required setting is missing, or node.id and broker.id differ;
 //   - a listener has no protocol, or one that is not built, or two listeners have the same name;
 //   - a listener is open to the network without encryption, and ottla.insecure.listeners does not allow that;
+//   - a setting asks nodes to protect their links as Kafka's do, and ottla.insecure.listeners does not waive that;
 //   - the node's roles do not fit its listeners, or the nodes with which it is to bootstrap a cluster or to join one.
 std::vector<SettingError> check_node_settings(const SettingValues& node);
 

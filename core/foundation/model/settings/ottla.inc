@@ -62,6 +62,9 @@ node("ottla.initial.version", int32, nullptr,
 node("ottla.insecure.listeners", boolean, "false",
      "Allows listeners without TLS or authentication on addresses other than loopback. Anyone who can reach them can "
      "read and write. It also allows a token issuer's keys to be fetched over plain HTTP."),
+node("ottla.jaas.file", string, nullptr,
+     "A JAAS file. Its section <listener>.KafkaServer, or else KafkaServer, has the PLAIN users of a listener without "
+     "sasl.jaas.config. It is read at the start. -Djava.security.auth.login.config in KAFKA_OPTS sets it."),
 node("ottla.join", list, "",
      "Nodes of a running cluster, each as host:port. This node joins that cluster, and never bootstraps one.")
     .follows(setting_validators::kEndpoints),

@@ -129,6 +129,11 @@ struct Row : Setting {
     r.lower_limit = lowest_allowed, r.upper_limit = highest_allowed;
     return r;
   }
+  constexpr Row clamped() const {
+    Row r = *this;
+    r.is_clamped = true;
+    return r;
+  }
   constexpr Row any_listener() const {
     Row r = *this;
     r.per_listener = true;

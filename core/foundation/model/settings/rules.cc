@@ -102,6 +102,12 @@ std::optional<ParsedListener> read_listener(std::string_view text) {
   return ParsedListener{text.substr(0, slashes), endpoint->host, endpoint->port};
 }
 
+std::optional<ParsedListener> read_broker_address(std::string_view text) {
+  std::optional<ParsedListener> address = read_listener(text);
+  if (const auto endpoint = read_endpoint(text)) address = ParsedListener{{}, endpoint->host, endpoint->port};
+  return address && !address->host.empty() && address->port != 0 ? address : std::nullopt;
+}
+
 std::optional<ParsedVoter> read_voter(std::string_view text) {
   const size_t at = text.find('@');
   if (at == std::string_view::npos) return std::nullopt;
@@ -131,6 +137,10 @@ bool are_endpoints(std::string_view value) {
     const auto endpoint = read_endpoint(part);
     return endpoint && !endpoint->host.empty() && endpoint->port != 0;
   });
+}
+
+bool are_broker_addresses(std::string_view value) {
+  return each(value, [](std::string_view part) { return read_broker_address(part).has_value(); });
 }
 
 bool is_endpoint_or_off(std::string_view value) { return value == "off" || read_endpoint(value).has_value(); }

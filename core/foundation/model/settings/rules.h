@@ -26,6 +26,10 @@ struct ParsedEndpoint {
 };
 std::optional<ParsedEndpoint> read_endpoint(std::string_view text);
 
+// The address of a broker: "host:port", or "NAME://host:port" as a node prints it. The name may be empty, but the host
+// may not, and the port is not 0.
+std::optional<ParsedListener> read_broker_address(std::string_view text);
+
 // "id@host:port".
 struct ParsedVoter {
   int32_t id;
@@ -47,6 +51,7 @@ bool are_listeners(std::string_view value);
 bool are_listener_names(std::string_view value);
 bool are_protocols_of_listeners(std::string_view value);
 bool are_endpoints(std::string_view value);
+bool are_broker_addresses(std::string_view value);
 bool is_endpoint_or_off(std::string_view value);
 bool are_voters(std::string_view value);
 bool are_throttled_replicas(std::string_view value);
@@ -67,6 +72,7 @@ inline constexpr SettingValidator kProtocolMap{
     are_protocols_of_listeners,
     "pairs as NAME:PROTOCOL, separated by commas; protocols are PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL"};
 inline constexpr SettingValidator kEndpoints{are_endpoints, "addresses as host:port, separated by commas"};
+inline constexpr SettingValidator kBrokerAddresses{are_broker_addresses, "addresses as host:port, separated by commas"};
 inline constexpr SettingValidator kEndpointOrOff{is_endpoint_or_off, "an address as host:port, or off"};
 inline constexpr SettingValidator kVoters{are_voters, "voters as id@host:port, separated by commas"};
 inline constexpr SettingValidator kThrottledReplicas{are_throttled_replicas,
