@@ -133,6 +133,9 @@ class Producer {
   [[nodiscard]] bool has_buffer_space() const { return buffered_size_ < options_.buffer_size_max; }
   // The number of errors in responses to batches, those included that were followed by a retry.
   [[nodiscard]] uint64_t failure_count() const { return failures_; }
+  // For a caller that stops waiting: a sentence with the last error of a partition whose records wait. Empty if there
+  // is none.
+  [[nodiscard]] std::string last_error_text() const;
 
  private:
   struct Batch;
