@@ -65,7 +65,8 @@
  * 11. THE PROCESS belongs to the caller. The library installs no signal handlers and changes no signal dispositions. It
  *     writes nothing to standard output or standard error, except just before an abort (convention 13). It does not
  *     change the locale, environment variables or resource limits. Its threads block all signals. The only environment
- *     variable it reads is TMPDIR. The only callback is the log callback (ottla_options_set_log).
+ *     variable it reads is TMPDIR. The only callback is the log callback (ottla_options_set_log), and a queue can take
+ *     its place (ottla_options_set_log_queue).
  *
  * 12. FORK. A handle belongs to the process that opened it. In a forked child, every call on it fails immediately with
  *     OTTLA_ERROR_INVALID_STATE. Destroying it in the child does not affect the parent's cluster. The child may open
@@ -248,7 +249,10 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_options_set_node_count(ottla_option
  * The callback usually runs on one of the library's threads. Each cluster makes one call at a time, and blocks until it
  * returns. The callback should therefore be quick. It must not wait for anything that waits for the cluster, and it
  * must not throw or longjmp. Closing the cluster from the callback fails with OTTLA_ERROR_INVALID_STATE, and destroying
- * it aborts the process, so do both from another thread. */
+ * it aborts the process, so do both from another thread.
+ *
+ * In a language with a global lock, such as Ruby, the callback waits for that lock. The program then hangs if it holds
+ * the lock during a call that waits for the cluster. Use ottla_options_set_log_queue there. */
 typedef void (*ottla_log_callback)(void* context, int32_t level, const char* line);
 
 /* Sets the log callback. If it is not set, or is NULL, nothing is logged. The setting ottla.log.level (default: info)
@@ -442,6 +446,22 @@ OTTLA_API const char* ottla_events_text(const ottla_events* events, size_t index
 
 /* Frees the events. (since 0.1) */
 OTTLA_API void ottla_events_destroy(ottla_events* events) OTTLA_NOEXCEPT;
+
+/* Sends the log to a queue instead of a callback, so that the library never calls the caller's code and never waits for
+ * it. Each line becomes one event. Its tag is the level (OTTLA_LOG_...), its code is OTTLA_ERROR_NONE, and its text is
+ * the line that ottla_options_set_log describes. Several clusters and clients may share the queue, but operations
+ * should use another one, because lines count towards its limit.
+ *
+ * While the queue is full, new lines are dropped and counted (ottla_queue_dropped_count). Lines stay in the queue after
+ * their cluster has closed or has failed to open. This call and ottla_options_set_log replace each other's effect.
+ * (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_options_set_log_queue(ottla_options* options,
+                                                                   ottla_queue* queue) OTTLA_NOEXCEPT;
+
+/* Returns how many log lines the queue has dropped since it was opened. The results of operations are never dropped.
+ * (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_queue_dropped_count(const ottla_queue* queue,
+                                                                 size_t* count) OTTLA_NOEXCEPT;
 
 /* ---- Clients ----------------------------------------------------------------------------------------------------- */
 

@@ -65,6 +65,8 @@ inline bool setting_exists(const std::string& scope, const std::string& name) no
   return ottla_setting_exists(scope.c_str(), name.c_str());
 }
 
+class Queue;
+
 // The settings, log callback and node count used to open a cluster or a client. Copies share their state, so a change
 // to one copy affects all of them.
 class Options {
@@ -98,6 +100,8 @@ class Options {
     shared_->log = std::move(kept);
     return *this;
   }
+  // Sends the log to a queue instead of a callback (ottla_options_set_log_queue).
+  Options& set_log_queue(const Queue& queue);
 
   [[nodiscard]] const ottla_options* handle() const noexcept { return shared_->handle.get(); }
   [[nodiscard]] const std::shared_ptr<Log>& log() const noexcept { return shared_->log; }
@@ -269,11 +273,23 @@ class Queue {
     throw_if(ottla_queue_fd(handle_.get(), &fd));
     return fd;
   }
+  // How many log lines were dropped because the queue was full.
+  [[nodiscard]] size_t dropped_count() const {
+    size_t count = 0;
+    throw_if(ottla_queue_dropped_count(handle_.get(), &count));
+    return count;
+  }
   [[nodiscard]] ottla_queue* handle() const noexcept { return handle_.get(); }
 
  private:
   detail::Owned<ottla_queue, ottla_queue_destroy> handle_;
 };
+
+inline Options& Options::set_log_queue(const Queue& queue) {
+  throw_if(ottla_options_set_log_queue(shared_->handle.get(), queue.handle()));
+  shared_->log = nullptr;
+  return *this;
+}
 
 // A connection to a cluster: ottla::Client client({{"bootstrap.servers", "127.0.0.1:9092"}});
 class Client {

@@ -54,6 +54,7 @@ SIGNATURE(ottla_code_is_abortable, bool, int32_t);
 SIGNATURE(ottla_options_create, ottla_options*, void);
 SIGNATURE(ottla_options_set, ottla_error*, ottla_options*, const char*, const char*);
 SIGNATURE(ottla_options_set_log, ottla_error*, ottla_options*, void (*)(void*, int32_t, const char*), void*);
+SIGNATURE(ottla_options_set_log_queue, ottla_error*, ottla_options*, ottla_queue*);
 SIGNATURE(ottla_options_set_node_count, ottla_error*, ottla_options*, int32_t);
 SIGNATURE(ottla_options_destroy, void, ottla_options*);
 SIGNATURE(ottla_setting_exists, bool, const char*, const char*);
@@ -80,6 +81,7 @@ SIGNATURE(ottla_cluster_destroy, void, ottla_cluster*);
 SIGNATURE(ottla_queue_open, ottla_error*, size_t, ottla_queue**);
 SIGNATURE(ottla_queue_fd, ottla_error*, ottla_queue*, int32_t*);
 SIGNATURE(ottla_queue_poll, ottla_error*, ottla_queue*, int64_t, ottla_events**);
+SIGNATURE(ottla_queue_dropped_count, ottla_error*, const ottla_queue*, size_t*);
 SIGNATURE(ottla_queue_destroy, void, ottla_queue*);
 
 SIGNATURE(ottla_events_count, size_t, const ottla_events*);

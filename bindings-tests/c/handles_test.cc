@@ -23,6 +23,9 @@ TEST(CHandles, null_is_refused) {
   EXPECT_EQ(code_of(ottla_options_set(nullptr, "num.partitions", "1")), OTTLA_ERROR_INVALID_ARGUMENT);
   EXPECT_EQ(code_of(ottla_options_set_log(nullptr, nullptr, nullptr)), OTTLA_ERROR_INVALID_ARGUMENT);
   const OptionsPtr options(ottla_options_create());
+  EXPECT_EQ(code_of(ottla_options_set_log_queue(options.get(), nullptr)), OTTLA_ERROR_INVALID_ARGUMENT);
+  size_t count = 0;
+  EXPECT_EQ(code_of(ottla_queue_dropped_count(nullptr, &count)), OTTLA_ERROR_INVALID_ARGUMENT);
   EXPECT_EQ(code_of(ottla_options_set(options.get(), nullptr, "1")), OTTLA_ERROR_INVALID_ARGUMENT);
   EXPECT_EQ(code_of(ottla_options_set(options.get(), "num.partitions", nullptr)), OTTLA_ERROR_INVALID_ARGUMENT);
   ASSERT_FALSE(ErrorPtr(ottla_cluster_open(options.get(), &cluster)));

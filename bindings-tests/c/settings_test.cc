@@ -1,5 +1,7 @@
 // Tests of settings, by Kafka's names, and of the log.
 #include <gtest/gtest.h>
+#include <ottla/ottla.hpp>
+#include <poll.h>
 
 #include <atomic>
 #include <chrono>
@@ -187,6 +189,59 @@ TEST(CLog, gets_more_lines_at_lower_levels) {
   EXPECT_FALSE(logged.lines.empty());
   for (const auto& [level, line] : logged.lines)
     EXPECT_TRUE(level >= OTTLA_LOG_DEBUG && level <= OTTLA_LOG_ERROR) << line;
+}
+
+// Opens and closes a cluster that logs three warnings, and nothing else.
+void log_three_warnings(ottla::Options& options) {
+  options.set("ottla.log.level", "warn");
+  for (const char* name : {"background.threads", "num.io.threads", "num.replica.fetchers"}) options.set(name, "3");
+  const ottla::Cluster cluster(options);
+}
+
+TEST(CLogQueue, has_the_lines_that_a_callback_would_get) {
+  std::vector<std::pair<uint64_t, std::string>> called;
+  ottla::Options options;
+  options.set_log(
+      [&](ottla::LogLevel level, std::string_view line) { called.emplace_back(static_cast<uint64_t>(level), line); });
+  log_three_warnings(options);
+  ASSERT_EQ(called.size(), 3U);
+
+  const ottla::Queue queue(3);
+  pollfd readable{.fd = queue.fd(), .events = POLLIN, .revents = 0};
+  EXPECT_EQ(::poll(&readable, 1, 0), 0);
+  log_three_warnings(options.set_log_queue(queue));
+  EXPECT_EQ(::poll(&readable, 1, 0), 1);
+  const ottla::Events lines = queue.poll(0);
+  std::vector<std::pair<uint64_t, std::string>> queued;
+  for (size_t i = 0; i < lines.size(); ++i) {
+    EXPECT_EQ(lines.code(i), OTTLA_ERROR_NONE);
+    queued.emplace_back(lines.tag(i), lines.text(i));
+  }
+  EXPECT_EQ(queued, called) << "the queue has replaced the callback";
+  EXPECT_EQ(queue.dropped_count(), 0U);
+
+  log_three_warnings(options.set_log(nullptr));
+  EXPECT_EQ(queue.poll(0).size(), 0U);
+}
+
+TEST(CLogQueue, counts_the_lines_that_do_not_fit_and_has_room_again_after_a_poll) {
+  const ottla::Queue queue(2);
+  ottla::Options options;
+  log_three_warnings(options.set_log_queue(queue));
+  EXPECT_EQ(queue.dropped_count(), 1U);
+  log_three_warnings(options);
+  EXPECT_EQ(queue.dropped_count(), 4U);
+  EXPECT_EQ(queue.poll(0).size(), 2U);
+  log_three_warnings(options);
+  EXPECT_EQ(queue.poll(0).size(), 2U);
+  EXPECT_EQ(queue.dropped_count(), 5U);
+}
+
+TEST(CLogQueue, may_be_destroyed_before_its_cluster) {
+  ottla::Options options({{"ottla.log.level", "debug"}});
+  options.set_log_queue(ottla::Queue(1));
+  const ottla::Cluster cluster(options);
+  EXPECT_TRUE(responds(cluster.bootstrap_servers()));
 }
 
 }  // namespace

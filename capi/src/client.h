@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <memory>
 
 #include "capi/src/handle.h"
@@ -18,6 +19,8 @@ struct ottla_queue : ottla::capi::Handle {
   explicit ottla_queue(size_t limit) : events(std::make_shared<ottla::EventQueue>(limit)) {}
 
   const std::shared_ptr<ottla::EventQueue> events;
+  // Shared, because a cluster may go on logging after the queue is destroyed.
+  const std::shared_ptr<std::atomic<size_t>> dropped_count = std::make_shared<std::atomic<size_t>>(0);
 };
 
 struct ottla_events : ottla::capi::Handle {

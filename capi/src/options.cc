@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "capi/src/client.h"
 #include "core/foundation/model/settings.h"
 
 // The header's levels are those of the log.
@@ -36,6 +37,20 @@ ottla_error* ottla_options_set_log(ottla_options* options, ottla_log_callback ca
       callback(context, static_cast<int32_t>(level), line.c_str());
     };
   }
+  return nullptr;
+}
+
+ottla_error* ottla_options_set_log_queue(ottla_options* options, ottla_queue* queue) noexcept {
+  if (ottla_error* error = check(options, __func__)) return error;
+  if (ottla_error* error = check(queue, __func__)) return error;
+  options->values.log = [events = queue->events, dropped_count = queue->dropped_count](ottla::LogLevel level,
+                                                                                       const std::string& line) {
+    if (events->reserve() == 0) {
+      ++*dropped_count;
+    } else {
+      events->add(static_cast<uint64_t>(level), ErrorCode::none, line);
+    }
+  };
   return nullptr;
 }
 

@@ -26,6 +26,13 @@ ottla_error* ottla_queue_poll(ottla_queue* queue, int64_t wait_ms, ottla_events*
   return nullptr;
 }
 
+ottla_error* ottla_queue_dropped_count(const ottla_queue* queue, size_t* count) noexcept {
+  if (ottla_error* error = clear_output(count, __func__, "the count")) return error;
+  if (ottla_error* error = check(queue, __func__)) return error;
+  *count = *queue->dropped_count;
+  return nullptr;
+}
+
 void ottla_queue_destroy(ottla_queue* queue) noexcept { ottla::capi::destroy(queue, __func__); }
 
 size_t ottla_events_count(const ottla_events* events) noexcept {
