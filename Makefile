@@ -239,7 +239,7 @@ bench-console: bench-build all-clients ## The console with ten million records, 
 	@$(STRESS) bindings-tests/console/speed_bench.py
 
 ##@ Package, into dist/
-.PHONY: wheel wheels wheels-macos image deb kits release test-packages
+.PHONY: wheel wheels wheels-macos library image deb kits release test-packages
 
 wheel: build ## The wheel for systems like this one; PYTHONS="python3.14 python3.15" makes several
 	@.ci/setup python
@@ -252,6 +252,10 @@ wheels: ## The wheels for any Linux; VERSIONS=3.14 makes one, and PROCESSORS="x8
 wheels-macos: ## The wheels for macOS
 	@.ci/setup build python portable macos
 	@.ci/macos build
+
+library: ## The archive of the C library for any Linux; PROCESSORS="x86_64 aarch64" adds Arm
+	@.ci/setup build python portable package
+	@.ci/portable --library $(PROCESSORS)
 
 image: program ## The container image
 	@.ci/setup package

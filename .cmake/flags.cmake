@@ -95,6 +95,7 @@ if(CMAKE_CXX_COMPILER_ID MATCHES Clang)
 endif()
 
 # The library's headers are found as <ottla/ottla.h>, as they are when installed.
+set(OTTLA_HEADERS capi/ottla.h capi/ottla.hpp capi/error_codes.h)
 file(MAKE_DIRECTORY "${PROJECT_BINARY_DIR}/include")
 file(CREATE_LINK "${PROJECT_SOURCE_DIR}/capi" "${PROJECT_BINARY_DIR}/include/ottla" SYMBOLIC)
 add_library(ottla_headers INTERFACE)

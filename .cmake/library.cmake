@@ -27,17 +27,19 @@ endif()
 target_include_directories(ottla INTERFACE "$<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/include>" "$<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>")
 
 add_custom_target(shipped DEPENDS ottla cluster_cli)
-install(TARGETS ottla EXPORT ottla LIBRARY DESTINATION "${CMAKE_INSTALL_LIBDIR}")
 install(TARGETS cluster_cli RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}")
-install(FILES capi/ottla.h capi/ottla.hpp capi/error_codes.h DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/ottla")
+
+# The release has this component as an archive, which is unpacked anywhere. So none of its files may name an absolute path.
+install(TARGETS ottla EXPORT ottla LIBRARY DESTINATION "${CMAKE_INSTALL_LIBDIR}" COMPONENT library)
+install(FILES ${OTTLA_HEADERS} DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/ottla" COMPONENT library)
 
 set(package_folder "${CMAKE_INSTALL_LIBDIR}/cmake/ottla")
-install(EXPORT ottla NAMESPACE ottla:: FILE ottla-config.cmake DESTINATION "${package_folder}")
+install(EXPORT ottla NAMESPACE ottla:: FILE ottla-config.cmake DESTINATION "${package_folder}" COMPONENT library)
 write_basic_package_version_file("${PROJECT_BINARY_DIR}/ottla-config-version.cmake" COMPATIBILITY SameMajorVersion)
-install(FILES "${PROJECT_BINARY_DIR}/ottla-config-version.cmake" DESTINATION "${package_folder}")
+install(FILES "${PROJECT_BINARY_DIR}/ottla-config-version.cmake" DESTINATION "${package_folder}" COMPONENT library)
 file(RELATIVE_PATH OTTLA_PREFIX "/prefix/${CMAKE_INSTALL_LIBDIR}/pkgconfig" /prefix)
 configure_file(capi/ottla.pc.in "${PROJECT_BINARY_DIR}/ottla.pc" @ONLY)
-install(FILES "${PROJECT_BINARY_DIR}/ottla.pc" DESTINATION "${CMAKE_INSTALL_LIBDIR}/pkgconfig")
+install(FILES "${PROJECT_BINARY_DIR}/ottla.pc" DESTINATION "${CMAKE_INSTALL_LIBDIR}/pkgconfig" COMPONENT library)
 
 # The library's tests use it as everybody does, through the headers and the shared library.
 if(OTTLA_TESTS)

@@ -132,6 +132,20 @@ def test_the_examples_build_with_cmake(prefix, environment, tmp_path):
         assert lines[3:] == [f"read {order}" for order in orders] + [f"billed {order}" for order in orders]
 
 
+def test_the_library_component_works_after_it_is_moved(build, tmp_path):
+    """The archive of the release has this component."""
+    run("cmake", "--install", build, "--component", "library", "--prefix", tmp_path / "installed")
+    moved = (tmp_path / "installed").rename(tmp_path / "moved")
+    assert not (moved / "bin").exists()
+    for path in [*moved.rglob("*.pc"), *moved.rglob("*.cmake")]:
+        assert not re.search(f"{re.escape(str(tmp_path))}|{re.escape(str(build))}|/usr/", path.read_text()), path
+    assert directory_of(moved, "ottla-config.cmake") == directory_of(moved, "ottla-config-version.cmake")
+    search = os.environ | {"PKG_CONFIG_PATH": str(directory_of(moved, "ottla.pc"))}
+    flags = run("pkg-config", "--cflags", "--libs", "ottla", env=search).split()
+    run("gcc", "-std=c11", EXAMPLES / "cluster.c", *flags, "-o", tmp_path / "cluster")
+    run_example(tmp_path / "cluster", {"LD_LIBRARY_PATH": str(directory_of(moved, "libottla.so"))})
+
+
 def test_a_c_program_sees_each_kind_of_request_fault(environment, tmp_path):
     flags = run("pkg-config", "--cflags", "--libs", "ottla", env=environment).split()
     run("gcc", "-std=c11", "-Wall", "-Wextra", "-Werror", EXAMPLES / "faults.c", *flags, "-o", tmp_path / "faults")

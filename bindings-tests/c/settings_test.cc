@@ -1,7 +1,7 @@
 // Tests of settings, by Kafka's names, and of the log.
 #include <gtest/gtest.h>
-#include <ottla/ottla.hpp>
 #include <poll.h>
+#include <ottla/ottla.hpp>
 
 #include <atomic>
 #include <chrono>

@@ -70,7 +70,16 @@ def test_the_package_has_no_superfluous_files():
     names = {file.name for file in PACKAGE.rglob("*") if file.is_file() and "__pycache__" not in file.parts}
     sources = {file.name for file in (ROOT / "python" / "ottla").rglob("*") if file.is_file()}
     library = "libottla.0.dylib" if sys.platform == "darwin" else "libottla.so.0"
-    assert names - sources == {"ottla", next(PACKAGE.glob("_native*.so")).name, library}
+    headers = {"ottla.h", "ottla.hpp", "error_codes.h"}
+    assert names - sources == {"ottla", next(PACKAGE.glob("_native*.so")).name, library, *headers}
+
+
+def test_a_c_program_needs_only_the_package(tmp_path):
+    library = pathlib.Path(ottla.get_library())
+    assert library.parent == PACKAGE and PACKAGE in pathlib.Path(ottla.get_include()).parents
+    flags = "-I", ottla.get_include(), library, f"-Wl,-rpath,{library.parent}"
+    run("gcc", "-std=c11", ROOT / "examples/c/orders.c", *flags, "-o", tmp_path / "orders")
+    assert run(tmp_path / "orders", env={}).endswith("billed sugar\n")
 
 
 def script():

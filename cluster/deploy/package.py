@@ -3,6 +3,7 @@
 Of a program for macOS it makes only the archive.
 
 package.py image|deb|archive PROGRAM FOLDER    writes one file into FOLDER, and prints its path
+package.py library BUILD FOLDER                the same for the archive of the C library in a build for Linux
 package.py licenses FOLDER                     the same for the licenses of all third-party code
 """
 
@@ -246,9 +247,8 @@ def deb(program, work, folder):
     return path
 
 
-def archive(program, work, folder):
-    name = f"ottla-{VERSION}-{program.system}-{program.processor}"
-    program.install(work / name / "ottla")
+def archive_with_licenses(name, work, folder):
+    """Packs the folder `name` of `work`."""
     shutil.copy(ROOT / "LICENSE", work / name)
     put(work / name / LICENSES, licenses_text())
     path = folder / f"{name}.tar.gz"
@@ -256,22 +256,36 @@ def archive(program, work, folder):
     return path
 
 
+def archive(program, work, folder):
+    name = f"ottla-{VERSION}-{program.system}-{program.processor}"
+    program.install(work / name / "ottla")
+    return archive_with_licenses(name, work, folder)
+
+
+def library(build, work, folder):
+    name = f"libottla-{VERSION}-linux-{Program(build / 'lib/libottla.so').processor}"
+    run("cmake", "--install", build, "--component", "library", "--strip", "--prefix", work / name)
+    shutil.copytree(ROOT / "examples/c", work / name / "examples")
+    return archive_with_licenses(name, work, folder)
+
+
 def main():
-    kinds = {"image": image, "deb": deb, "archive": archive}
+    kinds = {"image": image, "deb": deb, "archive": archive, "library": library}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("kind", choices=[*kinds, "licenses"])
-    parser.add_argument("program", type=pathlib.Path, nargs="?")
+    parser.add_argument("source", metavar="PROGRAM|BUILD", type=pathlib.Path, nargs="?")
     parser.add_argument("folder", type=pathlib.Path)
     given = parser.parse_args()
-    if (given.program is None) != (given.kind == "licenses"):
-        parser.error("expects a program for image, deb and archive, and none for licenses")
+    if (given.source is None) != (given.kind == "licenses"):
+        parser.error("expects a program for image, deb and archive, a build for library, and neither for licenses")
     os.umask(0o022)
     given.folder.mkdir(parents=True, exist_ok=True)
     if given.kind == "licenses":
         put(given.folder / LICENSES, licenses_text())
         return print(given.folder / LICENSES)
     with tempfile.TemporaryDirectory() as work:
-        print(kinds[given.kind](Program(given.program), pathlib.Path(work), given.folder))
+        source = given.source if given.kind == "library" else Program(given.source)
+        print(kinds[given.kind](source, pathlib.Path(work), given.folder))
 
 
 if __name__ == "__main__":

@@ -28,6 +28,7 @@ from ottla._client.topic import PartitionState, Topic
 from ottla._client.transactions import Transaction, TransactionalProducer
 from ottla._cluster.console import Console
 from ottla._cluster.copies import Archive, Copier, Mirror
+from ottla._common.c_library import get_include, get_library
 from ottla._common.error_codes import ErrorCode
 from ottla._display.table import Table
 from ottla._native import version as _version
@@ -117,6 +118,8 @@ __all__ = [
     "UnmatchedFaultWarning",
     "__version__",
     "connect",
+    "get_include",
+    "get_library",
 ]
 
 _register_magic()
