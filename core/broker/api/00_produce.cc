@@ -429,6 +429,13 @@ void ProduceOperation::on_not_validated(PartitionStatus& part, const TopicImage&
     const size_t limit = std::min(services_->topic_log_config(topic).batch_size_max, limits::kBatchSizeMax);
     return fail_for_size(part, why.code, limit, settings::kMaxMessageBytes.name, "message.max.bytes");
   }
+  if (why.record_size_max.has_value()) {
+    // The first sentence has the words of Kafka's message, which users search for.
+    const std::string message =
+        "A decompressed record exceeds the configured maximum record size of " + std::to_string(*why.record_size_max) +
+        ". Send smaller records, or raise max.decompressed.message.bytes of the topic or broker.";
+    return fail(part, why.code, context_->arena().copy(message).view());
+  }
   if (why.schemas.limit.has_value()) {
     report_limit(*services_->sink, *why.schemas.limit, context_->account_name());
     return fail(part, why.code, context_->arena().copy(why.schemas.violations.front().message).view());

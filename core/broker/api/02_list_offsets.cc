@@ -117,6 +117,8 @@ class DelayedSearch final : public DelayedOperation {
       const Services& services = *operation_.services;
       report_limit(*services.sink, Limit::job_memory, operation_.context->account_name(), services.memory.of_one_job());
       result.error_code = static_cast<int16_t>(ErrorCode::message_too_large);
+    } else if (search.exceeds_record_size()) {
+      result.error_code = static_cast<int16_t>(ErrorCode::invalid_record);
     } else if (search.has_failed()) {
       result.error_code = static_cast<int16_t>(ErrorCode::kafka_storage_error);
     } else if (search.found().has_value() && search.found()->offset < operation_.searches[0].end) {

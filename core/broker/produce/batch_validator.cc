@@ -54,6 +54,13 @@ BatchValidationError BatchValidator::find_error(const BatchView& batch, const Ap
   }
   if (refusal.kind == BatchErrorKind::uncompressed_too_large)
     return where == Where::event_loop ? needs_job() : expands_too_far(rules.uncompressed_size_max);
+  if (refusal.kind == BatchErrorKind::record_too_large) {
+    // Kafka lists no record for this error.
+    return {.code = error_code(refusal.kind),
+            .message = batch_error_message(refusal.kind),
+            .records = {},
+            .record_size_max = rules.record_size_max};
+  }
   if (record_errors.empty()) return to_error(refusal);
   // One error code stands for the whole batch. Kafka lets a wrong timestamp decide it.
   const auto timestamp_error = std::find_if(
@@ -79,6 +86,7 @@ Result<LeaderAppend, BatchValidationError> BatchValidator::validate(const BatchT
   AppendConstraints rules;
   rules.batch_size_max = std::min(topic.batch_size_max, limits::kBatchSizeMax);
   rules.uncompressed_size_max = event_loop ? limits::kInlineUncompressedMax : input.uncompressed_size_max;
+  rules.record_size_max = topic.record_size_max;
   rules.keys_required = topic.compacted;
   rules.zstd_allowed = input.zstd_allowed;
   if (topic.timestamp_type == TimestampType::create_time) {

@@ -45,11 +45,12 @@ struct BatchToValidate {
 struct BatchValidationError {
   ErrorCode code = ErrorCode::none;
   std::string_view message;
-  std::vector<BatchError> records;        // the records at fault; empty where the batch as a whole is
-  bool too_large_for_event_loop = false;  // not refused: a job has to validate the batch
-  SchemaCheck::Findings schemas{};        // if it needs schemas, the batch is not refused either
-  bool exceeds_topic_limit = false;       // max.message.bytes
-  std::optional<size_t> job_size_max{};   // which it exceeds when it is decompressed
+  std::vector<BatchError> records;           // the records at fault; empty where the batch as a whole is
+  bool too_large_for_event_loop = false;     // not refused: a job has to validate the batch
+  SchemaCheck::Findings schemas{};           // if it needs schemas, the batch is not refused either
+  bool exceeds_topic_limit = false;          // max.message.bytes
+  std::optional<int32_t> record_size_max{};  // max.decompressed.message.bytes, which a record exceeds
+  std::optional<size_t> job_size_max{};      // which it exceeds when it is decompressed
 };
 
 class BatchValidator {

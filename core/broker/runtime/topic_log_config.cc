@@ -41,6 +41,7 @@ SchemaRules read_schema_rules(const SettingValues& topic) {
 TopicLogConfig read_topic_log_config(const SettingValues& topic) {
   TopicLogConfig rules;
   rules.batch_size_max = std::min(static_cast<size_t>(topic.get(settings::kMaxMessageBytes)), limits::kBatchSizeMax);
+  rules.record_size_max = static_cast<int32_t>(topic.get(settings::kMaxDecompressedMessageBytes));
   rules.timestamp_type = topic.get(settings::kMessageTimestampType) == "LogAppendTime" ? TimestampType::log_append_time
                                                                                        : TimestampType::create_time;
   rules.timestamp_before_max_ms = topic.get(settings::kMessageTimestampBeforeMaxMs);

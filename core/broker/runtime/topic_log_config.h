@@ -29,7 +29,8 @@ struct SchemaRules {
 };
 
 struct TopicLogConfig {
-  size_t batch_size_max = 0;  // max.message.bytes
+  size_t batch_size_max = 0;            // max.message.bytes
+  int32_t record_size_max = INT32_MAX;  // max.decompressed.message.bytes
   TimestampType timestamp_type = TimestampType::create_time;
   int64_t timestamp_before_max_ms = 0;
   int64_t timestamp_after_max_ms = 0;

@@ -48,6 +48,7 @@ inline constexpr IntegerSetting kFlushMessages{SettingScope::topic, "flush.messa
 inline constexpr IntegerSetting kFlushMs{SettingScope::topic, "flush.ms"};
 inline constexpr IntegerSetting kIndexIntervalBytes{SettingScope::topic, "index.interval.bytes"};
 inline constexpr IntegerSetting kMaxCompactionLagMs{SettingScope::topic, "max.compaction.lag.ms"};
+inline constexpr IntegerSetting kMaxDecompressedMessageBytes{SettingScope::topic, "max.decompressed.message.bytes"};
 inline constexpr IntegerSetting kMaxMessageBytes{SettingScope::topic, "max.message.bytes"};
 inline constexpr IntegerSetting kMessageTimestampAfterMaxMs{SettingScope::topic, "message.timestamp.after.max.ms"};
 inline constexpr IntegerSetting kMessageTimestampBeforeMaxMs{SettingScope::topic, "message.timestamp.before.max.ms"};

@@ -1,5 +1,7 @@
 #include "core/protocol/record/batch_check.h"
 
+#include <algorithm>
+
 #include "core/protocol/record/record_parser.h"
 #include "core/protocol/record/record_window.h"
 
@@ -121,8 +123,11 @@ Result<ValidatedBatchInfo, BatchError> walk_in_place(const BatchView& batch, Rec
 }
 
 Result<ValidatedBatchInfo, BatchError> walk_stream(const BatchView& batch, RecordValidator validator,
-                                                   DecompressionScratch& scratch, size_t uncompressed_size_max) {
+                                                   DecompressionScratch& scratch, size_t uncompressed_size_max,
+                                                   int32_t record_size_max) {
   RecordWindow window(scratch, batch, uncompressed_size_max);
+  // One comparison covers both bounds, so that the limit costs a small record nothing.
+  const size_t whole_size_max = std::min(RecordWindow::kSize, static_cast<size_t>(record_size_max));
   BatchErrorKind kind{};
   for (int32_t i = 0; i < batch.record_count(); ++i) {
     if (!window.fill(kVarintMax)) return Failure(BatchError(window.error(), i));
@@ -134,7 +139,7 @@ Result<ValidatedBatchInfo, BatchError> walk_stream(const BatchView& batch, Recor
     RecordFields record;
     const uint8_t* end = nullptr;
     const auto size = static_cast<size_t>(length);
-    if (size <= RecordWindow::kSize) {
+    if (size <= whole_size_max) {
       if (!window.fill(size)) return Failure(BatchError(window.error(), i));
       if (window.size() < size) return Failure(BatchError(BatchErrorKind::records_missing, i));
       ContiguousCursor in(window.data(), window.data() + size);
@@ -142,6 +147,7 @@ Result<ValidatedBatchInfo, BatchError> walk_stream(const BatchView& batch, Recor
       end = in.position();
       window.consume(size);  // the bytes stay until the next fill
     } else {
+      if (length > record_size_max) return Failure(BatchError(BatchErrorKind::record_too_large, i));
       WindowCursor in(window, size);
       if (!read_fields(in, record)) return Failure(BatchError(in.error(), i));
     }
@@ -154,9 +160,10 @@ Result<ValidatedBatchInfo, BatchError> walk_stream(const BatchView& batch, Recor
 }
 
 Result<ValidatedBatchInfo, BatchError> walk(const BatchView& batch, const RecordValidator& validator,
-                                            DecompressionScratch& scratch, size_t uncompressed_size_max) {
+                                            DecompressionScratch& scratch, size_t uncompressed_size_max,
+                                            int32_t record_size_max = INT32_MAX) {
   if (batch.record_count() == 0 || batch.compression() == CompressionType::none) return walk_in_place(batch, validator);
-  return walk_stream(batch, validator, scratch, uncompressed_size_max);
+  return walk_stream(batch, validator, scratch, uncompressed_size_max, record_size_max);
 }
 
 // Checks what must hold for every batch, whoever sent it.
@@ -203,7 +210,8 @@ Result<ValidatedBatchInfo, BatchError> check_append(const BatchView& batch, cons
   if (!batch.crc_matches()) return Failure(BatchErrorKind::crc_mismatch);
   if (const auto kind = validate_producer_fields(batch, rules)) return Failure(*kind);
   if (const auto kind = validate_header(batch)) return Failure(*kind);
-  return walk(batch, RecordValidator(batch, rules, /*compacted=*/false), scratch, rules.uncompressed_size_max);
+  return walk(batch, RecordValidator(batch, rules, /*compacted=*/false), scratch, rules.uncompressed_size_max,
+              rules.record_size_max);
 }
 
 Result<ValidatedBatchInfo, BatchError> check_stored(const BatchView& batch, DecompressionScratch& scratch,

@@ -32,6 +32,9 @@ class RecordObserver {
 struct AppendConstraints {
   size_t batch_size_max = limits::kBatchSizeMax;  // max.message.bytes
   size_t uncompressed_size_max = limits::kBatchUncompressedSizeMax;
+  // max.decompressed.message.bytes. As in Kafka, it bounds a record without its length field, and only in a compressed
+  // batch.
+  int32_t record_size_max = INT32_MAX;
   bool keys_required = false;  // true if the topic is compacted
   bool zstd_allowed = true;    // false for Produce below version 7
   RecordObserver* observer = nullptr;

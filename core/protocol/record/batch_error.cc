@@ -61,6 +61,8 @@ constexpr std::array kRows = {
     OTTLA_BATCH_ERROR(
         uncompressed_too_large, message_too_large,
         "The batch's records are larger than 128 MiB once they are decompressed. This limit is not configurable."),
+    OTTLA_BATCH_ERROR(record_too_large, invalid_record,
+                      "A record is larger than max.decompressed.message.bytes once it is decompressed."),
 
     OTTLA_BATCH_ERROR(records_missing, invalid_record, "The batch ends before its last record."),
     OTTLA_BATCH_ERROR(bytes_after_records, invalid_record, "There are bytes after the batch's last record."),

@@ -37,6 +37,7 @@ enum class BatchErrorKind : uint8_t {
   // the compressed stream
   compressed_malformed,
   uncompressed_too_large,
+  record_too_large,
   // the records
   records_missing,
   bytes_after_records,

@@ -8,6 +8,7 @@ Result<std::vector<BatchError>, BatchError> find_record_errors(const BatchView& 
                                                                DecompressionScratch& scratch, size_t count_max) {
   std::vector<BatchError> record_errors;
   RecordIterator records(batch, scratch, rules.uncompressed_size_max);
+  records.limit_record_size(rules.record_size_max);
   RecordView record;
   for (int32_t index = 0; record_errors.size() < count_max; ++index) {
     OTTLA_TRY(const bool more, records.next(record));

@@ -49,6 +49,7 @@ Result<bool, BatchError> RecordIterator::skim(RecordView& out) {
   if (!window_->fill(kVarintMax)) return Failure(BatchError(window_->error(), index_));
   const Varint<int32_t> length = read_varint(window_->data(), window_->size());
   if (length.used == 0 || length.value < static_cast<int32_t>(RecordWindow::kSize)) return next(out);
+  if (length.value > record_size_max_) return Failure(BatchError(BatchErrorKind::record_too_large, index_));
   window_->consume(length.used);
   record_parser::WindowCursor in(*window_, static_cast<size_t>(length.value));
   if (!read_fields(in, out.fields_)) return Failure(BatchError(in.error(), index_));
@@ -86,6 +87,7 @@ Result<BytesView, BatchError> RecordIterator::next_body(size_t& length_size) {
   const auto size = static_cast<size_t>(length);
   length_size = static_cast<size_t>(at.position() - rest_.begin());
   if (window_.has_value()) {
+    if (length > record_size_max_) return Failure(BatchError(BatchErrorKind::record_too_large, index_));
     if (!window_->fill_growing(length_size + size)) return Failure(BatchError(window_->error(), index_));
     rest_ = BytesView(window_->data(), window_->size());
     pending_ = length_size + size;

@@ -108,6 +108,9 @@ class RecordIterator {
   RecordIterator(const BatchView& batch, DecompressionScratch& scratch,
                  size_t uncompressed_size_max = limits::kBatchUncompressedSizeMax);
 
+  // Makes a larger record of a compressed batch the error record_too_large, as AppendConstraints::record_size_max does.
+  void limit_record_size(int32_t size_max) { record_size_max_ = size_max; }
+
   // Reads the next record into `out`; false after the last one.
   Result<bool, BatchError> next(RecordView& out);
   // The same, but only the record's offset, timestamps and sequence may be used. It takes no memory for a large record.
@@ -124,6 +127,7 @@ class RecordIterator {
   BytesView rest_;                      // for an uncompressed one
   size_t pending_ = 0;                  // bytes of the window that the latest record still uses
   int32_t index_ = 0;
+  int32_t record_size_max_ = INT32_MAX;
 };
 
 }  // namespace ottla

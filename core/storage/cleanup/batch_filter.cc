@@ -93,6 +93,7 @@ Result<BatchFilter::RecordScan, BatchError> BatchFilter::scan_records(const Batc
   RecordScan found;
   kept_.clear();
   RecordIterator records(batch, scratch_);
+  records.limit_record_size(rules_.record_size_max);
   RecordView record;
   for (;;) {
     OTTLA_TRY(const bool more, records.next(record));

@@ -54,6 +54,7 @@ struct FilterOptions {
   // For a log whose records a test has aged.
   RecordAges ages{};
   int64_t min_compaction_lag_ms = 0;
+  int32_t record_size_max = INT32_MAX;  // a batch with a larger compressed record is rejected with record_too_large
 };
 
 struct FilterCounts {

@@ -42,7 +42,7 @@ CompactionPass::Progress CompactionPass::step() {
   if (is_cancelled()) return fail();
   progress_ = Progress::more;
   run_phase();
-  return error_.has_value() || damage_.has_value() ? fail() : progress_;
+  return error_.has_value() || has_bad_batch() ? fail() : progress_;
 }
 
 void CompactionPass::run_phase() {
@@ -89,11 +89,20 @@ IoResult<> CompactionPass::open_source(SegmentScan::Visitor& visitor) {
 
 bool CompactionPass::is_intact(const CompactionSource& source) {
   const SegmentContent& read = scan_->content();
-  if (!damage_.has_value() && !source.matches(read)) {
+  if (!has_bad_batch() && !source.matches(read)) {
     damage_ = path_of(source.info.base) + " is damaged " + (read.size() == source.info.size ? "below " : "at ") +
               std::to_string(read.size());
   }
-  return !damage_.has_value();
+  return !has_bad_batch();
+}
+
+void CompactionPass::reject(const BatchView& batch, BatchError why) {
+  if (why.kind == BatchErrorKind::record_too_large) {
+    oversized_batch_ = batch.base_offset();
+  } else {
+    damage_ = path_of(input_.sources[source_].info.base) + ": the batch at offset " +
+              std::to_string(batch.base_offset().value()) + " cannot be read";
+  }
 }
 
 // --- The map
@@ -115,7 +124,7 @@ IoResult<> CompactionPass::map_step() {
     return open_source(*visitor_);
   }
   OTTLA_TRY(const bool more, scan_step());
-  if (more && !map_full_ && !damage_.has_value()) return {};
+  if (more && !map_full_ && !has_bad_batch()) return {};
   const CompactionSource& source = input_.sources[source_];
   if (!map_full_ && is_intact(source)) mapped_end_ = std::max(mapped_end_, source.info.end);
   scan_.reset();
@@ -124,7 +133,7 @@ IoResult<> CompactionPass::map_step() {
 }
 
 void CompactionPass::map_batch(const BatchView& batch) {
-  if (map_full_ || damage_.has_value() || is_cancelled()) return;
+  if (map_full_ || has_bad_batch() || is_cancelled()) return;
   if (batch.attributes().control()) {
     std::optional<ControlRecordType> type;
     RecordIterator records(batch, scratch_);
@@ -136,14 +145,11 @@ void CompactionPass::map_batch(const BatchView& batch) {
     (void)map_transactions_->on_control_batch(batch, type);
   } else if (!map_transactions_->on_data_batch(batch)) {
     RecordIterator records(batch, scratch_);
+    records.limit_record_size(input_.settings->record_size_max);
     RecordView record;
     for (;;) {
       const auto more = records.next(record);
-      if (!more.ok()) {
-        damage_ = path_of(input_.sources[source_].info.base) + ": the batch at offset " +
-                  std::to_string(batch.base_offset().value()) + " cannot be read";
-        return;
-      }
+      if (!more.ok()) return reject(batch, more.error());
       if (!*more) break;
       if (!record.has_key() || record.offset() < input_.first_dirty) continue;
       while (!keys_.put(*record.key(), record.offset())) {
@@ -184,7 +190,8 @@ void CompactionPass::begin_compaction() {
                                 .mapped_end = mapped_end_,
                                 .read_from = input_.read_from,
                                 .ages = std::move(input_.ages),
-                                .min_compaction_lag_ms = input_.settings->min_compaction_lag_ms},
+                                .min_compaction_lag_ms = input_.settings->min_compaction_lag_ms,
+                                .record_size_max = input_.settings->record_size_max},
                   *input_.marks);
   phase_ = Phase::opening;
 }
@@ -214,7 +221,7 @@ void CompactionPass::copy_step() {
     return;
   }
   note(write_out(position));
-  if ((!*more || damage_.has_value()) && is_intact(input_.sources[source_])) {
+  if ((!*more || has_bad_batch()) && is_intact(input_.sources[source_])) {
     scan_.reset();
     ++source_;
   }
@@ -231,16 +238,12 @@ IoResult<> CompactionPass::write_out(int64_t position) {
 
 void CompactionPass::copy_batch(const BatchView& batch) {
   // The batches of one step may expand to gigabytes. The next step of a cancelled pass fails, and drops its file.
-  if (damage_.has_value() || is_cancelled()) return;
+  if (has_bad_batch() || is_cancelled()) return;
   unread_ -= static_cast<int64_t>(batch.size());
   // The rest of the group must fit the file even if none of it is dropped.
   const int64_t size_left = limits::kSegmentSizeMax - content_->size() - unread_ - kPlaceholderSize;
   const auto outcome = filter_->apply(batch, static_cast<size_t>(std::max<int64_t>(size_left, 0)), out_);
-  if (!outcome.ok()) {
-    damage_ = path_of(input_.sources[source_].info.base) + ": the batch at offset " +
-              std::to_string(batch.base_offset().value()) + " cannot be read";
-    return;
-  }
+  if (!outcome.ok()) return reject(batch, outcome.error());
   dropped_header_.clear();
   if (!outcome->kept.empty()) {
     keep(outcome->kept);

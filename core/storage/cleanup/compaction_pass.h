@@ -85,7 +85,7 @@ class CompactionPass {
     more,
     group_done,  // take_group() has the result; continue when the log has taken it over
     finished,    // the log is compacted below compacted_end()
-    failed,      // see error() and damage(); neither: the pass was cancelled
+    failed,      // see error(), damage() and oversized_batch(); none: the pass was cancelled
   };
   [[nodiscard]] Progress step();
 
@@ -94,6 +94,8 @@ class CompactionPass {
   [[nodiscard]] const std::optional<IoError>& error() const { return error_; }
   // The log's bytes are not those that were written: it is to be quarantined.
   [[nodiscard]] const std::optional<std::string>& damage() const { return damage_; }
+  // The base offset of a batch with a record above max.decompressed.message.bytes. The log is sound, and keeps it.
+  [[nodiscard]] const std::optional<Offset>& oversized_batch() const { return oversized_batch_; }
   [[nodiscard]] const FilterCounts& counts() const { return filter_->counts(); }
   // Bytes read and written so far.
   [[nodiscard]] int64_t io_size() const { return io_size_; }
@@ -121,6 +123,8 @@ class CompactionPass {
 
   void map_batch(const BatchView& batch);
   void copy_batch(const BatchView& batch);
+  void reject(const BatchView& batch, BatchError why);
+  [[nodiscard]] bool has_bad_batch() const { return damage_.has_value() || oversized_batch_.has_value(); }
   [[nodiscard]] bool is_at_epoch_bound(const BatchView& batch) const;
   void keep(BytesView batch);
   IoResult<> open_source(SegmentScan::Visitor& visitor);
@@ -135,6 +139,7 @@ class CompactionPass {
   Progress progress_ = Progress::more;
   std::optional<IoError> error_;
   std::optional<std::string> damage_;
+  std::optional<Offset> oversized_batch_;
 
   int64_t io_size_ = 0;
   size_t source_ = 0;  // the one that is being read

@@ -221,6 +221,10 @@ void Compactor::pass_ended(Log& log, CompactionPass::Progress progress, Compacti
   ++failed_passes_count_;
   if (pass.damage().has_value()) {
     log.quarantine(*pass.damage());
+  } else if (pass.oversized_batch().has_value()) {
+    const std::string why = "the batch at offset " + std::to_string(pass.oversized_batch()->value()) +
+                            " has a record above max.decompressed.message.bytes; raise that setting";
+    directory_.sink.warn("compaction failed", {{"partition", log.directory()}, {"error", why}});
   } else {
     directory_.sink.warn("compaction failed", {{"partition", log.directory()}, {"error", describe(*pass.error(), "")}});
   }

@@ -50,6 +50,7 @@ LogSettings::LogSettings(const SettingValues& topic, const SettingValues& node)
       max_compaction_lag_ms(topic.get(settings::kMaxCompactionLagMs)),
       min_cleanable_dirty_ratio(topic.get(settings::kMinCleanableDirtyRatio)),
       batch_size_max(std::min(static_cast<size_t>(topic.get(settings::kMaxMessageBytes)), limits::kBatchSizeMax)),
+      record_size_max(static_cast<int32_t>(topic.get(settings::kMaxDecompressedMessageBytes))),
       producer_expiration(duration_of(node, settings::kProducerIdExpirationMs)) {
   const CleanupPolicy cleanup = read_cleanup_policy(topic);
   deletes = cleanup.deletes;

@@ -53,7 +53,8 @@ struct LogSettings {
   int64_t min_compaction_lag_ms;
   int64_t max_compaction_lag_ms;
   double min_cleanable_dirty_ratio;
-  size_t batch_size_max;  // max.message.bytes: the largest batch that compaction may write
+  size_t batch_size_max;    // max.message.bytes: the largest batch that compaction may write
+  int32_t record_size_max;  // max.decompressed.message.bytes: compaction and searches by time fail at a larger record
 
   // The node's: producer.id.expiration.ms, and how many producers a partition remembers.
   Duration producer_expiration;

@@ -65,6 +65,6 @@ consumer("internal.throw.on.fetch.stable.offset.unsupported", boolean, "false",
     .no_effect("the client always asks for stable offsets"),
 consumer("share.acknowledgement.mode", string, "implicit", "How records of a share group are acknowledged.")
     .one_of_ignore_case("implicit explicit").no_effect("a queue has auto_ack instead"),
-consumer("share.acquire.mode", string, "batch_optimized",
+consumer("share.acquire.mode", string, "BATCH_OPTIMIZED",
          "How many records of a share group the consumer takes at once.")
     .one_of_ignore_case("batch_optimized record_limit").no_effect("a worker always has an exact job limit"),

@@ -87,6 +87,9 @@ node("min.insync.replicas", int32, "1",
      "Minimum number of in-sync replicas for writes with acks=all. The bootstrapping node's value applies to the "
      "whole cluster.")
     .at_least(1).on_node("2", kTwoCopies).cluster_wide(),
+node("max.decompressed.message.bytes", int32, "2147483639",
+     "Maximum size of one record of a compressed batch, for topics that do not set it.")
+    .between(1, 2147483639).cluster_wide(),
 node("compression.type", string, "producer",
      "Compression of stored batches; producer keeps them as the producer sent them.")
     .one_of("uncompressed zstd lz4 snappy gzip producer").cluster_wide(),

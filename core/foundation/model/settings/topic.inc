@@ -19,6 +19,10 @@ topic("retention.ms", int64, "604800000", "Age after which records may be delete
     .falls_back_to("log.retention.ms log.retention.minutes log.retention.hours"),
 topic("max.message.bytes", int32, "1048588", "Maximum size of a batch. It must also fit in a request.").at_least(0)
     .falls_back_to("message.max.bytes"),
+topic("max.decompressed.message.bytes", int32, "2147483639",
+      "Maximum size of one record of a compressed batch, once it is decompressed. While a stored record is larger, "
+      "compaction and searches by timestamp fail when they reach it.")
+    .between(1, 2147483639).falls_back_to("max.decompressed.message.bytes"),
 topic("index.interval.bytes", int32, "4096", "Bytes of records between two index entries.").at_least(0)
     .falls_back_to("log.index.interval.bytes"),
 topic("delete.retention.ms", int64, "86400000", "How long compaction keeps the last record of a deleted key.")

@@ -18,7 +18,7 @@ namespace ottla {
 namespace {
 
 struct KafkaSetting {
-  std::string scope, defined_by, name, type, value;
+  std::string scope, name, type, value;
 };
 
 std::vector<KafkaSetting> kafka_settings() {
@@ -28,7 +28,7 @@ std::vector<KafkaSetting> kafka_settings() {
   while (std::getline(file, line)) {
     std::istringstream fields(line);
     KafkaSetting fact;
-    for (std::string* field : {&fact.scope, &fact.defined_by, &fact.name, &fact.type, &fact.value}) {
+    for (std::string* field : {&fact.scope, &fact.name, &fact.type, &fact.value}) {
       std::getline(fields, *field, '\t');
     }
     result.push_back(fact);
@@ -36,12 +36,10 @@ std::vector<KafkaSetting> kafka_settings() {
   return result;
 }
 
-std::vector<SettingScope> scopes_of(const KafkaSetting& fact) {
-  if (fact.scope == "clients") return {SettingScope::producer, SettingScope::consumer, SettingScope::admin};
-  for (const SettingScope scope : kSettingScopes) {
-    if (scope_name(scope) == (fact.scope == "client_metrics" ? "client metrics" : fact.scope)) return {scope};
-  }
-  return {};
+SettingScope scope_of(const KafkaSetting& fact) {
+  const auto found = std::ranges::find(kSettingScopes, std::string_view(fact.scope), scope_name);
+  OTTLA_ASSERT(found != std::ranges::end(kSettingScopes), fact.scope);
+  return *found;
 }
 
 std::string text_of(const SettingDefault& value) {
@@ -58,25 +56,20 @@ std::string error_of(SettingScope scope, std::string_view name, std::string_view
 
 TEST(Settings, all_definitions_of_kafka_are_there_with_type_and_default) {
   const auto expected = kafka_settings();
-  ASSERT_EQ(expected.size(), 655U);
+  ASSERT_EQ(expected.size(), 792U);
   for (const KafkaSetting& fact : expected) {
-    ASSERT_FALSE(scopes_of(fact).empty()) << fact.scope;
-    for (const SettingScope scope : scopes_of(fact)) {
-      const Setting* setting = find_setting(scope, fact.name);
-      ASSERT_NE(setting, nullptr) << fact.scope << " " << fact.name;
-      EXPECT_EQ(type_name(setting->type), fact.type) << fact.name;
-      EXPECT_EQ(text_of(setting->kafka_default), fact.value) << fact.scope << " " << fact.name;
-    }
+    const Setting* setting = find_setting(scope_of(fact), fact.name);
+    ASSERT_NE(setting, nullptr) << fact.scope << " " << fact.name;
+    EXPECT_EQ(type_name(setting->type), fact.type) << fact.name;
+    EXPECT_EQ(text_of(setting->kafka_default), fact.value) << fact.scope << " " << fact.name;
   }
 }
 
-// Rows beyond Kafka's list are there on purpose. Two are those of its authorizer.
+// Rows beyond Kafka's list are there on purpose. These two are those of its authorizer.
 TEST(Settings, rows_that_kafka_does_not_define_are_known) {
   std::set<std::pair<SettingScope, std::string_view>> known;
   const auto expected = kafka_settings();
-  for (const KafkaSetting& fact : expected) {
-    for (const SettingScope scope : scopes_of(fact)) known.emplace(scope, fact.name);
-  }
+  for (const KafkaSetting& fact : expected) known.emplace(scope_of(fact), fact.name);
   for (const SettingScope scope : {SettingScope::producer, SettingScope::consumer}) {  // Confluent's serializers
     for (const char* name : {"basic.auth.credentials.source", "basic.auth.user.info", "bearer.auth.token",
                              "schema.registry.ssl.truststore.location", "schema.registry.url"}) {
@@ -97,8 +90,7 @@ TEST(Settings, rows_that_kafka_does_not_define_are_known) {
       }
     }
   }
-  EXPECT_EQ(beyond, (std::set<std::string>{"SCRAM-SHA-512", "allow.everyone.if.no.acl.found", "bootstrap.controllers",
-                                           "segment.bytes", "super.users"}));
+  EXPECT_EQ(beyond, (std::set<std::string>{"allow.everyone.if.no.acl.found", "super.users"}));
 }
 
 TEST(Settings, defaults_pass_the_checks_of_their_rows) {

@@ -106,6 +106,8 @@ std::vector<BadBatch> bad_headers() {
       {BatchErrorKind::compressed_malformed, with([](RawBatch& b) { b.attributes = 1; }), {}, 0},
       {BatchErrorKind::uncompressed_too_large, with_body(RawRecord().encode()).compressed(CompressionType::lz4),
        rules_with([](AppendConstraints& r) { r.uncompressed_size_max = 5; }), 0},
+      {BatchErrorKind::record_too_large, with_body(RawRecord().encode()).compressed(CompressionType::lz4),
+       rules_with([](AppendConstraints& r) { r.record_size_max = 5; }), 0},
   };
 }
 

@@ -294,10 +294,11 @@ LogResult<JobId> LogReader::start_search(std::span<const size_t> segments, Times
       parts.back().start = OffsetForTime::search_start(*content.indexes(), timestamp);
     }
   }
-  const JobId id = host_.start(
-      log_.number(), std::make_unique<OffsetForTime>(host_.disk, host_.marks, log_.directory(), std::move(parts),
-                                                     wanted, timestamp, log_.log_start(), std::min(end, log_.log_end()),
-                                                     log_.generation(), host_.job_size_max));
+  const JobId id =
+      host_.start(log_.number(), std::make_unique<OffsetForTime>(host_.disk, host_.marks, log_.directory(),
+                                                                 std::move(parts), wanted, timestamp, log_.log_start(),
+                                                                 std::min(end, log_.log_end()), log_.generation(),
+                                                                 host_.job_size_max, log_.settings().record_size_max));
   jobs_.push_back(id);
   return id;
 }

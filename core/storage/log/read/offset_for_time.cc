@@ -100,12 +100,14 @@ bool OffsetForTime::search_batch(BytesView rest, size_t& size) {
   }
   if (batch->last_offset() < start_ || batch->max_timestamp() < timestamp_) return false;
   RecordIterator records(*batch, scratch_);
+  records.limit_record_size(record_size_max_);
   RecordView record;
   while (true) {
     const auto more = records.skim(record);
     if (!more.ok()) {
       exceeds_memory_ = more.error().kind == BatchErrorKind::uncompressed_too_large;
-      if (!exceeds_memory_) damage_ = "record malformed in " + directory_;
+      exceeds_record_size_ = more.error().kind == BatchErrorKind::record_too_large;
+      if (!has_failed()) damage_ = "record malformed in " + directory_;
       return true;
     }
     if (!*more) return false;

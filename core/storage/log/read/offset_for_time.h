@@ -38,9 +38,11 @@ class OffsetForTime final : public Job {
     friend bool operator==(const Found&, const Found&) = default;
   };
 
-  // Within [start, end). A codec may take `codec_size_max` bytes of memory.
+  // Within [start, end). A codec may take `codec_size_max` bytes of memory. The search fails at a compressed
+  // record above `record_size_max`.
   OffsetForTime(Disk& disk, Marks& marks, std::string directory, std::vector<Part> parts, TimestampSearch wanted,
-                Timestamp timestamp, Offset start, Offset end, uint64_t generation, size_t codec_size_max)
+                Timestamp timestamp, Offset start, Offset end, uint64_t generation, size_t codec_size_max,
+                int32_t record_size_max)
       : disk_(disk),
         marks_(marks),
         directory_(std::move(directory)),
@@ -50,6 +52,7 @@ class OffsetForTime final : public Job {
         start_(start),
         end_(end),
         generation_(generation),
+        record_size_max_(record_size_max),
         scratch_(codec_size_max) {}
 
   // These two look at indexes only. The first returns a timestamp that some record in [start, end) has, so that earlier
@@ -63,9 +66,13 @@ class OffsetForTime final : public Job {
 
   // None when no record is that late. Meaningless if the search has failed.
   [[nodiscard]] const std::optional<Found>& found() const { return found_; }
-  [[nodiscard]] bool has_failed() const { return error_.has_value() || damage_.has_value() || exceeds_memory_; }
+  [[nodiscard]] bool has_failed() const {
+    return error_.has_value() || damage_.has_value() || exceeds_memory_ || exceeds_record_size_;
+  }
   // A batch needs more memory than the job has. It was stored under a larger budget.
   [[nodiscard]] bool exceeds_memory() const { return exceeds_memory_; }
+  // A record was stored under a higher max.decompressed.message.bytes.
+  [[nodiscard]] bool exceeds_record_size() const { return exceeds_record_size_; }
   [[nodiscard]] const std::optional<IoError>& error() const { return error_; }
   [[nodiscard]] const std::optional<std::string>& damage() const { return damage_; }
   // The segment in which the search ended.
@@ -86,6 +93,7 @@ class OffsetForTime final : public Job {
   Offset start_;
   Offset end_;
   uint64_t generation_;
+  int32_t record_size_max_;
   size_t part_ = 0;
   std::optional<ChunkChecksums> checksums_;
   int64_t position_ = 0;
@@ -95,6 +103,7 @@ class OffsetForTime final : public Job {
   std::optional<IoError> error_;
   std::optional<std::string> damage_;
   bool exceeds_memory_ = false;
+  bool exceeds_record_size_ = false;
 };
 
 }  // namespace ottla
