@@ -136,7 +136,7 @@ class Metrics {
 
   // Of an API that is served. Kafka's come first, and then our own.
   static constexpr size_t kKafkaApisMax = 127;
-  static constexpr size_t kOttlaApisMax = 4;
+  static constexpr size_t kOttlaApisMax = 5;
   static size_t index_of(int16_t key);
 
   std::array<ApiMetrics, kKafkaApisMax + kOttlaApisMax> apis_{};

@@ -86,6 +86,7 @@ Result<std::unique_ptr<DeadLetterJob>, std::string> DeadLetterJob::prepare(const
   const TopicPartition& origin = source.log.partition();
   Input input{.group = std::string(source.group),
               .source = origin,
+              .source_id = source.topic_id.text(),
               .topic = topic->id,
               .partition = PartitionIndex(origin.partition.value() % static_cast<int32_t>(topic->partitions.size())),
               .batch_size_max =
@@ -93,8 +94,7 @@ Result<std::unique_ptr<DeadLetterJob>, std::string> DeadLetterJob::prepare(const
               .source_size_max = uncompressed_size_max(context.broker.memory),
               .now = context.broker.wall,
               .due = std::move(due),
-              .bare_end = source.log.log_end(),
-              .reasons = source.reasons};
+              .bare_end = source.log.log_end()};
   // A write would wait for the election, and take one of the node's few places from other groups meanwhile.
   if (topic->find(input.partition)->leader == kNoBroker) {
     return Failure("the topic " + source.settings.dead_letter_topic + " has a partition without a leader");
@@ -109,6 +109,7 @@ Result<std::unique_ptr<DeadLetterJob>, std::string> DeadLetterJob::prepare(const
       return Failure(source_too_large(input));
     }
   }
+  input.reasons = source.reasons.for_letters(source.state);
   return std::make_unique<DeadLetterJob>(std::move(input));
 }
 
@@ -154,11 +155,12 @@ bool DeadLetterJob::add_copies(const BatchView& source) {
   return true;
 }
 
-std::string_view DeadLetterJob::message() const {
-  if (due_.front().dead_letter != DeadLetterCause::rejected) return "Offset delivery count exceeded the threshold.";
+std::string DeadLetterJob::message() const {
   const auto reason = input_.reasons.upper_bound(next_);
-  if (reason == input_.reasons.end() || reason->second.first > next_) return "Offset rejected by client.";
-  return reason->second.text;
+  const bool is_known = reason != input_.reasons.end() && reason->second.first <= next_;
+  if (due_.front().dead_letter == DeadLetterCause::rejected)
+    return is_known ? reason->second.text : "Offset rejected by client.";
+  return "Offset delivery count exceeded the threshold." + (is_known ? " Last attempt: " + reason->second.text : "");
 }
 
 void DeadLetterJob::add(RecordToAppend letter, HeadersView of_record) {
@@ -168,7 +170,8 @@ void DeadLetterJob::add(RecordToAppend letter, HeadersView of_record) {
   const std::string partition = std::to_string(input_.source.partition.value());
   const std::string offset = std::to_string(next_.value());
   const std::string count = std::to_string(due_.front().delivery_count);
-  constexpr size_t kOwnHeaderCount = 6;
+  const std::string why = message();
+  constexpr size_t kOwnHeaderCount = 7;
   const size_t header_count = static_cast<size_t>(of_record.count()) + kOwnHeaderCount;
   if (header_count * sizeof(HeaderView) > input_.source_size_max) {
     is_source_too_large_ = true;
@@ -184,7 +187,8 @@ void DeadLetterJob::add(RecordToAppend letter, HeadersView of_record) {
   headers.insert(headers.end(),
                  {header("__dlq.errors.topic", input_.source.topic), header("__dlq.errors.partition", partition),
                   header("__dlq.errors.offset", offset), header("__dlq.errors.group", input_.group),
-                  header("__dlq.errors.delivery.count", count), header("__dlq.errors.message", message())});
+                  header("__dlq.errors.delivery.count", count), header("__dlq.errors.message", why),
+                  header("__dlq.errors.topic.id", input_.source_id)});
   letter.headers = headers;
   const bool fits = builder_.uncompressed_size() + BatchBuilder::record_size_max(letter) <= input_.batch_size_max;
   if (!fits || builder_.uncompressed_size() >= kDeadLettersSize) {

@@ -3,11 +3,11 @@
 // (core/access/dead_letter_owner.h).
 #pragma once
 
-#include <map>
 #include <span>
 #include <string>
 #include <vector>
 
+#include "core/broker/share/dead_reasons.h"
 #include "core/broker/share/share_context.h"
 #include "core/broker/share/slice_reader.h"
 #include "core/foundation/io/job.h"
@@ -15,20 +15,14 @@
 
 namespace ottla {
 
-// Why a consumer has rejected records, in its own words.
-struct RejectionReason {
-  Offset first;
-  Offset end;
-  std::string text;
-};
-using RejectionReasons = std::map<Offset, RejectionReason>;  // by their `end`
-
 struct DeadLetterSource {
   std::string_view group;
+  TopicId topic_id;
   const ShareSettings& settings;
   Log& log;
   SliceReader& reader;
-  const RejectionReasons& reasons;
+  const SharePartition& state;
+  const DeadReasons& reasons;
 };
 
 // Makes one batch of letters for the first of the due records. It is a job because it may have much to decompress.
@@ -39,6 +33,7 @@ class DeadLetterJob final : public Job {
   struct Input {
     std::string group;
     TopicPartition source;
+    std::string source_id;  // of its topic
     TopicId topic;
     PartitionIndex partition;
     size_t batch_size_max;
@@ -47,7 +42,7 @@ class DeadLetterJob final : public Job {
     std::vector<UnfinishedRange> due;
     Offset bare_end;  // the records below it get no key and no value
     Bytes stored{};   // the log's batches from there on
-    RejectionReasons reasons{};
+    FailureReasons reasons{};
   };
   explicit DeadLetterJob(Input input);
   // Checks the topic and reads the log. Null: a cold read runs. The error tells operators what is wrong.
@@ -71,7 +66,7 @@ class DeadLetterJob final : public Job {
   void add_bare(Offset end);
   bool add_copies(const BatchView& source);
   void add(RecordToAppend letter, HeadersView of_record = {});
-  [[nodiscard]] std::string_view message() const;
+  [[nodiscard]] std::string message() const;
   void advance();
 
   const Input input_;

@@ -49,6 +49,7 @@ struct ShareContext : ShareDependencies {
   std::multimap<Instant, SharePartitionLeader*> timers;
 
   size_t unpacked_size = 0;
+  size_t dead_reasons_size = 0;
   size_t dead_letter_write_count = 0;  // in flight
   ShareOutcomeCounts outcomes{};
   uint64_t failed_save_count = 0;

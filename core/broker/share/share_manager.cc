@@ -50,8 +50,8 @@ Instant ShareManager::next_deadline() const {
 }
 
 void ShareManager::write_metrics(std::string& text) const {
-  constexpr std::string_view kOutcomes[] = {"delivered", "accepted",  "released",      "rejected", "renewed",
-                                            "expired",   "exhausted", "dead_lettered", "skipped",  "deleted"};
+  constexpr std::string_view kOutcomes[] = {"delivered", "accepted",      "released", "rejected", "renewed", "expired",
+                                            "exhausted", "dead_lettered", "skipped",  "deleted",  "revived"};
   static_assert(std::size(kOutcomes) == ShareOutcomeCounts().size());
   PrometheusPage page(text);
   page.describe("ottla_share_records_total", "counter", "Share group records, by outcome.");

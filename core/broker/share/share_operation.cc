@@ -54,7 +54,7 @@ void ShareOperation::read_batch(Part& part, const Batch& batch, bool may_renew) 
     list.back().end = from;
   }
   if (reason.empty()) return;
-  if (reason.size() > limits::kRecordErrorSizeMax) return malformed("The rejection reason is too long.");
+  if (reason.size() > limits::kRecordErrorSizeMax) return malformed("The reason is too long.");
   part.reasons.push_back({Offset(first), from, std::string(reason)});
 }
 
@@ -82,7 +82,7 @@ void ShareOperation::acknowledge() {
   for (auto& [id, part] : parts_) {
     if (part.has_acknowledgements) part.acknowledge_error = acknowledge(id, part);
     part.acknowledgements = std::vector<SharePartition::Acknowledgement>();  // a fetch may wait for long
-    part.reasons = std::vector<RejectionReason>();
+    part.reasons = std::vector<FailureReason>();
   }
 }
 
@@ -97,7 +97,7 @@ ShareOperation::Refusal ShareOperation::acknowledge(const ShareTopicPartition& i
   const auto save = state->acknowledge(session_->id, part.acknowledgements, services_.now);
   if (!save.ok()) return save.error();
   part.dropped = {state->dropped().count - dropped_before, state->dropped().last};
-  for (RejectionReason& reason : part.reasons) leader.keep(std::move(reason));
+  for (const FailureReason& reason : part.reasons) leader.keep(reason);
   part.awaits_confirmation = !state->is_committed(*save);
   await_save(part, leader, *save);
   return {};

@@ -26,7 +26,7 @@ class ShareOperation : public ShareWaiter, public std::enable_shared_from_this<S
     SharePartitionLeader* leader = nullptr;  // pinned
     bool has_acknowledgements = false;
     std::vector<SharePartition::Acknowledgement> acknowledgements;
-    std::vector<RejectionReason> reasons;
+    std::vector<FailureReason> reasons;
     bool awaits_confirmation = false;  // of the acknowledgements
     SharePartition::Dropped dropped;   // by the acknowledgements
     Refusal acknowledge_error;

@@ -14,6 +14,7 @@ namespace ottla {
 namespace {
 
 constexpr Duration kShareLoadPause = Duration::from_ms(100);  // after a load that has failed
+constexpr Duration kShareStateWaitMax = Duration::from_s(3);
 constexpr Duration kDeadLetterPause = Duration::from_s(1);
 // Only a refused save tells a leader that the group was reset or deleted. So an idle one saves now and then.
 constexpr Duration kTokenCheckInterval = Duration::from_s(60);
@@ -39,6 +40,7 @@ class ShareJobWait final : public DelayedOperation {
 SharePartitionLeader::SharePartitionLeader(ShareContext& context, SharePartitionKey key)
     : context_(context),
       key_(std::move(key)),
+      reasons_(context.dead_reasons_size),
       dead_letter_reader_(context.cold_reads),
       log_entry_(context.by_log.emplace(LogNumber(0), this)),
       timer_(context.timers.end()) {}
@@ -107,9 +109,26 @@ void SharePartitionLeader::await_save(SaveSequence save, std::shared_ptr<ShareWa
   request_poll();
 }
 
-void SharePartitionLeader::keep(RejectionReason reason) {
-  const Offset end = reason.end;
-  if (state_->is_dead(end - 1)) reasons_[end] = std::move(reason);
+void SharePartitionLeader::await_state(std::shared_ptr<ShareWaiter> waiter) {
+  state_waits_.push_back({now() + kShareStateWaitMax, std::move(waiter)});
+  request_poll();
+}
+
+Result<SharePartition::Revival, SharePartition::Refusal> SharePartitionLeader::revive(std::span<const Offset> offsets) {
+  using Refusal = SharePartition::Refusal;
+  const auto replica = refresh();
+  if (!replica.ok()) return Failure(Refusal{replica.error()});
+  if (!state_.has_value() && has_load_failed() && load_error_ == ErrorCode::unknown_topic_or_partition)
+    return Failure(Refusal{ErrorCode::group_id_not_found, "No share group of this name reads the partition."});
+  if (!state_.has_value() || !replica.value()->ready())
+    return Failure(Refusal{ErrorCode::leader_not_available, "The leader has not loaded the group's state yet."});
+  const Log& log = replica.value()->log();
+  if (std::ranges::any_of(offsets, [&](Offset offset) { return offset < log.log_start() || offset >= log.log_end(); }))
+    return Failure(Refusal{ErrorCode::offset_out_of_range, "The log does not have one of the offsets."});
+  context_.budget.spend(1 + static_cast<int64_t>(offsets.size() * (1 + state_->ranges().size() / 1024) / 64));
+  const SharePartition::Revival revival = state_->revive(offsets, next_dead_letters_ == Instant::never());
+  reasons_.prune(*state_);
+  return revival;
 }
 
 // --- The replica
@@ -196,6 +215,18 @@ void SharePartitionLeader::on_load_failed(ErrorCode error) {
   }
 }
 
+void SharePartitionLeader::end_state_waits(bool is_leader) {
+  if (state_waits_.empty()) return;
+  const bool is_decided = !is_leader || state_.has_value() || has_load_failed();
+  if (!is_decided) load();
+  while (!state_waits_.empty() && (is_decided || state_waits_.front().deadline <= now())) {
+    const std::shared_ptr<ShareWaiter> waiter = std::move(state_waits_.front().waiter);
+    state_waits_.erase(state_waits_.begin());
+    waiter->on_available(*this);
+  }
+  if (!state_waits_.empty()) poll_at(state_waits_.front().deadline);
+}
+
 void SharePartitionLeader::install(Replica& replica) {
   if (loaded_->next == ShareSnapshot::kUnsettled) settle_start(replica);
   if (loaded_->next == ShareSnapshot::kUnsettled) return;
@@ -264,6 +295,7 @@ void SharePartitionLeader::poll() {
   const auto replica = refresh();
   must_reload_ &= replica.ok();
   if (must_reload_) load();
+  end_state_waits(replica.ok());
   end_save_waits();
   const bool was_busy = is_busy_;
   while ((was_busy || !state_.has_value() || has_available(**replica)) && wake_oldest_fetch()) {
@@ -338,11 +370,12 @@ void SharePartitionLeader::save(const Log& log) {
 void SharePartitionLeader::prepare_dead_letters(Log& log) {
   constexpr Duration kWaitForOthers = Duration::from_ms(20);
   if (now() < next_dead_letters_) return poll_at(next_dead_letters_);
-  std::erase_if(reasons_, [this](const auto& reason) { return !state_->is_dead(reason.first - 1); });
+  reasons_.prune(*state_);
   const std::vector<UnfinishedRange> due = state_->due_dead_letters();
   if (due.empty()) return (void)state_->set_dead_letter_problem("");
   if (context_.dead_letter_write_count >= limits::kDeadLetterWritesMax) return poll_at(now() + kWaitForOthers);
-  auto job = DeadLetterJob::prepare(context_, {key_.group, settings_, log, dead_letter_reader_, reasons_}, due);
+  auto job = DeadLetterJob::prepare(
+      context_, {key_.group, key_.topic, settings_, log, dead_letter_reader_, *state_, reasons_}, due);
   if (!job.ok()) return report_dead_letter_problem(job.error());
   if (*job == nullptr) return;
   const DeadLetterJob::Input& input = job.value()->input();

@@ -58,7 +58,11 @@ class SharePartitionLeader {
   [[nodiscard]] uint64_t generation() const { return *generation_; }
   void await_save(SaveSequence save, std::shared_ptr<ShareWaiter> waiter);
   // Keeps a reason until the dead letters of its records are written. It is not saved. The state must be loaded.
-  void keep(RejectionReason reason);
+  void keep(const FailureReason& reason) { reasons_.keep(*state_, reason); }
+  // Loads the state, and calls on_available() once: when it is there, when it cannot be loaded, or after some seconds.
+  void await_state(std::shared_ptr<ShareWaiter> waiter);
+  // Refuses all offsets unless the log has them. Call it from on_available(), and await the save.
+  Result<SharePartition::Revival, SharePartition::Refusal> revive(std::span<const Offset> offsets);
 
   // --- For the owner
   void request_poll();
@@ -74,6 +78,11 @@ class SharePartitionLeader {
     std::shared_ptr<ShareWaiter> waiter;
   };
 
+  struct StateWait {
+    Instant deadline;
+    std::shared_ptr<ShareWaiter> waiter;
+  };
+
   // Wraps a callback, which then runs only if the state has not been dropped meanwhile. A poll follows.
   template <class Callback>
   auto guarded(Callback callback);
@@ -84,6 +93,8 @@ class SharePartitionLeader {
   void drop();
   void load();
   void on_load_failed(ErrorCode error);
+  [[nodiscard]] bool has_load_failed() const { return load_error_ != ErrorCode::none && now() < next_load_; }
+  void end_state_waits(bool is_leader);
   void install(Replica& replica);
   void settle_start(Replica& replica);
   void skip_deleted(const Replica& replica);
@@ -117,13 +128,14 @@ class SharePartitionLeader {
   bool is_busy_ = false;
   Instant next_save_;
   Instant next_token_check_;
-  RejectionReasons reasons_;
+  DeadReasons reasons_;
   SliceReader dead_letter_reader_;
   Instant next_dead_letters_;  // never() while some are in flight
 
   size_t pin_count_ = 0;
   std::vector<const ShareWaitSlot*> slots_;
-  std::vector<SaveWait> save_waits_;  // in the order of their saves
+  std::vector<StateWait> state_waits_;  // the oldest first
+  std::vector<SaveWait> save_waits_;    // in the order of their saves
   bool is_due_ = false;
   decltype(ShareContext::by_log)::iterator log_entry_;
   decltype(ShareContext::timers)::iterator timer_;

@@ -27,7 +27,7 @@ class HeldRecords {
     Offset first;
     Offset end;
     Outcome outcome;
-    std::string reason{};  // of a reject
+    std::string reason{};  // of a reject or a release
   };
 
   // Replaces older locks on the same offsets.

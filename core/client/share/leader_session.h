@@ -45,7 +45,7 @@ struct DroppedRecords {
   TopicPartition partition;
   int64_t count;
   Offset last;
-  std::string reason;  // for which the caller has rejected the last one
+  std::string reason;  // that the caller has given for the last one
 };
 
 class LeaderSession {

@@ -48,7 +48,7 @@ class ShareConsumer final : LeaderSession::Listener {
   std::vector<LostRecords> take_lost() { return std::exchange(lost_, {}); }
   std::vector<DroppedRecords> take_dropped() { return std::exchange(dropped_, {}); }
 
-  // False if it does not hold the record. The reason of a reject is cut to limits::kRecordErrorSizeMax bytes.
+  // False if it does not hold the record. The reason is cut to limits::kRecordErrorSizeMax bytes.
   bool acknowledge(const TopicPartition& partition, Offset offset, Outcome outcome, std::string_view reason = {});
   [[nodiscard]] bool holds(const TopicPartition& partition, Offset offset) const;
   // Whether a tick is due soon to send acknowledgements. It will see those that follow, too.

@@ -84,10 +84,11 @@ void SharePartition::coalesce() {
 
 // --- Transitions
 
-void SharePartition::release(Range& range, ShareOutcome why, Instant now) {
+void SharePartition::release(Range& range, Ending ending, Instant now) {
   constexpr int kDoublingsMax = 62;
-  count(why, range.end - range.first);
+  count(ending == Ending::lock_expired ? ShareOutcome::expired : ShareOutcome::released, range.end - range.first);
   make_available(range);
+  if (range.status.state == State::dead) range.status.ending = ending;
   const int doublings = std::min(range.status.delivery_count - 1, kDoublingsMax);
   const Duration wait = std::min(rules_.backoff * (int64_t{1} << doublings), rules_.backoff_max);
   if (range.status.state != State::available || wait == Duration()) return;
@@ -221,7 +222,7 @@ void SharePartition::apply(Range& range, Verdict verdict, Instant now) {
     case Verdict::accept:
       count(verdict == Verdict::gap ? ShareOutcome::skipped : ShareOutcome::accepted, range.end - range.first);
       return finish(range);
-    case Verdict::release: return release(range, ShareOutcome::released, now);
+    case Verdict::release: return release(range, Ending::other, now);
     case Verdict::unstarted:
       count(ShareOutcome::released, range.end - range.first);
       --range.status.delivery_count;
@@ -256,7 +257,7 @@ Result<SaveSequence, SharePartition::Refusal> SharePartition::acknowledge(
 void SharePartition::end_session(ShareSessionId session, Instant now) {
   for (Range& range : ranges_) {
     if (range.status.state == State::locked && range.status.holder == session)
-      release(range, ShareOutcome::released, now);
+      release(range, Ending::session_ended, now);
   }
   coalesce();
 }
@@ -265,7 +266,7 @@ void SharePartition::expire(Instant now) {
   if (now < next_deadline()) return;
   for (Range& range : ranges_) {
     if (range.status.until > now) continue;
-    range.status.state == State::locked ? release(range, ShareOutcome::expired, now) : make_available(range);
+    range.status.state == State::locked ? release(range, Ending::lock_expired, now) : make_available(range);
   }
   coalesce();
 }
@@ -306,11 +307,6 @@ std::vector<UnfinishedRange> SharePartition::due_dead_letters() const {
   return due;
 }
 
-bool SharePartition::is_dead(Offset offset) const {
-  const size_t at = index_of(offset);
-  return at < ranges_.size() && ranges_[at].first <= offset && ranges_[at].status.state == State::dead;
-}
-
 void SharePartition::dead_letters_committed(std::span<const UnfinishedRange> written) {
   for (const UnfinishedRange& offsets : written) {
     count(ShareOutcome::dead_lettered, offsets.end - offsets.first);
@@ -324,6 +320,40 @@ bool SharePartition::set_dead_letter_problem(std::string_view problem) {
   dead_letter_problem_ = problem;
   request_save();
   return true;
+}
+
+// A dead record can have a letter already, if the previous leader failed before it had saved that. Waiting for the
+// record to finish would write the letter again, and that one would revive the record once more.
+SharePartition::Revival SharePartition::revive(std::span<const Offset> offsets, bool are_letters_in_flight) {
+  Revival revival;
+  for (const Offset offset : offsets) {
+    const size_t at = index_of(offset);
+    const bool is_unfinished = at < ranges_.size() && ranges_[at].first <= offset;
+    if (is_unfinished && ranges_[at].status.state == State::dead) {
+      // The commit of the letters would finish the record again.
+      if (are_letters_in_flight) {
+        revival.obstacle = "its dead letter is still being written";
+        break;
+      }
+      isolate(offset, offset + 1).front().status = {};
+      ++revival.revived_count;
+    } else if (!is_unfinished && offset < next_) {
+      if (unfinished_count_ >= rules_.unfinished_max) {
+        revival.obstacle = "its partition has as many unfinished jobs as share.partition.max.record.locks allows";
+        break;
+      }
+      ranges_.insert(ranges_.begin() + static_cast<ptrdiff_t>(at), {offset, offset + 1, {}});
+      ++unfinished_count_;
+      dead_count_ = std::max<int64_t>(dead_count_ - 1, 0);
+      ++revival.revived_count;
+    }
+    ++revival.handled_count;
+  }
+  coalesce();
+  count(ShareOutcome::revived, revival.revived_count);
+  // A revival without effect waits, too: an earlier one may not be committed yet, or this leader may be deposed.
+  revival.save = request_save();
+  return revival;
 }
 
 // --- State

@@ -52,9 +52,10 @@ enum class ShareOutcome : uint8_t {
   exhausted,
   dead_lettered,
   skipped,
-  deleted
+  deleted,
+  revived
 };
-using ShareOutcomeCounts = std::array<int64_t, static_cast<size_t>(ShareOutcome::deleted) + 1>;
+using ShareOutcomeCounts = std::array<int64_t, static_cast<size_t>(ShareOutcome::revived) + 1>;
 
 class SharePartition {
  public:
@@ -88,6 +89,12 @@ class SharePartition {
 
     friend auto operator<=>(const Dropped&, const Dropped&) = default;
   };
+  struct Revival {
+    int32_t handled_count = 0;    // so many of the first offsets are going to be delivered
+    int32_t revived_count = 0;    // those of them that were finished or dead
+    std::string_view obstacle{};  // a literal: why the next one has to wait
+    SaveSequence save = 0;
+  };
   struct Refusal {
     ErrorCode error = ErrorCode::none;
     std::string_view message{};  // a literal
@@ -96,6 +103,8 @@ class SharePartition {
   // `acquired` records wait for their response to leave, and are `locked` from then on. `dead` ones wait for their dead
   // letter. No range is `finished` between two calls.
   enum class State : uint8_t { available, acquired, locked, backing_off, dead, finished };
+  // How the last attempt of a dead record has ended, if not by an acknowledgement. It is not saved.
+  enum class Ending : uint8_t { other, lock_expired, session_ended };
   struct Status {
     State state = State::available;
     int16_t delivery_count = 0;
@@ -103,6 +112,7 @@ class SharePartition {
     ShareSessionId holder{0};
     Instant until = Instant::never();  // the end of the lock or of the back-off
     SaveSequence dead_since = 0;
+    Ending ending = Ending::other;
 
     friend auto operator<=>(const Status&, const Status&) = default;
   };
@@ -144,10 +154,12 @@ class SharePartition {
   // --- Dead letters
   // The dead records that a committed save lists as such.
   [[nodiscard]] std::vector<UnfinishedRange> due_dead_letters() const;
-  [[nodiscard]] bool is_dead(Offset offset) const;
   void dead_letters_committed(std::span<const UnfinishedRange> written);
   // Returns whether the problem is another one than before.
   bool set_dead_letter_problem(std::string_view problem);
+  // Makes finished and dead records available with a delivery count of 0, in this order, until one has to wait. A
+  // record that is going to be delivered anyway stays as it is.
+  Revival revive(std::span<const Offset> offsets, bool are_letters_in_flight);
 
   // --- Saves. One is in flight at a time, and what happens meanwhile goes into the next.
   SaveSequence request_save() { return requested_ = begun_ + 1; }
@@ -186,7 +198,7 @@ class SharePartition {
   [[nodiscard]] int halvings(const Range& range) const;
   [[nodiscard]] Refusal check(ShareSessionId session, const Acknowledgement& acknowledgement) const;
   void apply(Range& range, Verdict verdict, Instant now);
-  void release(Range& range, ShareOutcome why, Instant now);
+  void release(Range& range, Ending ending, Instant now);
   void make_available(Range& range);
   void give_up(Range& range, DeadLetterCause cause);
   void finish(Range& range);

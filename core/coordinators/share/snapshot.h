@@ -54,6 +54,7 @@ struct ShareSnapshot {
   // Ascending, disjoint, not empty and below `next`. At most limits::kShareRangesMax.
   std::vector<UnfinishedRange> unfinished{};
   // The records that were finished as rejected or exhausted since the last reset, with or without a dead letter.
+  // A revival takes one off.
   int64_t dead_count = 0;
   // Why dead letters cannot be written, as a sentence for operators. Empty: nothing is wrong. Only the first
   // limits::kDeadLetterProblemSizeMax bytes are stored.

@@ -327,6 +327,10 @@ inline constexpr size_t kShareBatchesPerReadMax = 1024;         // whose headers
 inline constexpr size_t kUnpackedBatchSizeMax = 2 * kMiB;
 inline constexpr size_t kUnpackedBatchesSizeMax = 32 * kMiB;
 inline constexpr size_t kDeadLetterWritesMax = 16;  // that a node has in flight, each with one batch
+// The reasons of dead records that wait for their letters: in one share-partition, and in all those of a node.
+inline constexpr size_t kPartitionDeadReasonsSizeMax = 2 * kMiB;
+inline constexpr size_t kDeadReasonsSizeMax = 16 * kMiB;
+inline constexpr size_t kRevivedOffsetsMax = 500;  // in one ReviveRecords request
 
 // --- Assignors
 

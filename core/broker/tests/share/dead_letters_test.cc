@@ -22,10 +22,10 @@ class DeadLetterTest : public testing::Test {
     host.create_topic(name, 1, settings);
   }
   std::vector<std::string> letters() { return describe_records(host.fetch("dlq.a", false).records->view()); }
-  static std::string headers(int offset, int count = 1, const std::string& why = "rejected by client") {
+  [[nodiscard]] std::string headers(int offset, int count = 1, const std::string& why = "rejected by client.") const {
     return " __dlq.errors.topic=a __dlq.errors.partition=0 __dlq.errors.offset=" + std::to_string(offset) +
            " __dlq.errors.group=g __dlq.errors.delivery.count=" + std::to_string(count) +
-           " __dlq.errors.message=Offset " + why + ".";
+           " __dlq.errors.message=Offset " + why + " __dlq.errors.topic.id=" + ann.topic.text();
   }
 
   static constexpr const char* kTopicSetting = "errors.deadletterqueue.topic.name";
@@ -42,8 +42,8 @@ TEST_F(DeadLetterTest, rejected_and_exhausted_records_are_written_with_their_ori
   host.configure({{"errors.deadletterqueue.copy.record.enable", "false"}});
   host.disconnect(ann.connection);
   host.settle();
-  EXPECT_EQ(letters(), (std::vector{"0 key2=value" + headers(2),
-                                    "1 null=null" + headers(1, 2, "delivery count exceeded the threshold")}));
+  const std::string why = "delivery count exceeded the threshold. Last attempt: its worker went away";
+  EXPECT_EQ(letters(), (std::vector{"0 key2=value" + headers(2), "1 null=null" + headers(1, 2, why)}));
   EXPECT_EQ(host.progress().lag, 0);
   EXPECT_EQ(host.outcome("dead_lettered"), 2);
 }

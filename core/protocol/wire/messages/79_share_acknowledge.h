@@ -16,7 +16,7 @@ struct ShareAcknowledgeRequest {
     int64_t last_offset = 0;          // inclusive
     Array<int8_t> acknowledge_types;  // one for all or one each: 0 gap, 1 accept, 2 release, 3 reject, 4 renew
     bool ottla_is_unstarted = false;  // for a release: the work never began, so the attempt does not count
-    String ottla_reason = {};         // for a reject: the message of the dead letters
+    String ottla_reason = {};         // for a reject or a release: what the dead letters say
 
     static constexpr auto fields() {
       using M = AcknowledgementBatch;
