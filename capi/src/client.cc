@@ -20,7 +20,6 @@ ottla_error* ottla_client_open(const ottla_options* options, ottla_client** clie
   auto started = SharedClient::start(settings.client());
   if (!started.ok()) return fail(started.error());
   *client = new ottla_client(std::move(started).value(), settings, options->values.log);
-  for (const std::string& warning : settings.warnings()) (*client)->log->warn(warning, {});
   return nullptr;
 }
 

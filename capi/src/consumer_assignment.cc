@@ -50,7 +50,7 @@ ottla_error* ottla_consumer_create(ottla_client* client, const char* group, bool
   if (ottla_error* error = check(client, __func__)) return error;
   auto dedicated_client = SharedClient::start(client->settings.client());
   if (!dedicated_client.ok()) return fail(dedicated_client.error());
-  GroupReader::Options options{.group = group == nullptr ? "" : group, .topics = {}};
+  GroupReader::Options options{.group = group == nullptr ? client->settings.default_group() : group, .topics = {}};
   options.is_manual = true;
   options.auto_commit = auto_commit;
   options.log = client->log;

@@ -44,7 +44,6 @@ ClientSettings read_client_settings(const RecordClientOptions& options) {
   }
   if (!options.registry.empty()) expect_ok(settings.set("schema.registry.url", options.registry));
   expect_ok(settings.check());
-  for (const std::string& warning : settings.warnings()) (void)std::fprintf(stderr, "ottla: %s\n", warning.c_str());
   return settings;
 }
 

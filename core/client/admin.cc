@@ -18,8 +18,6 @@ namespace ottla {
 
 namespace {
 
-constexpr Duration kAdminRetryBackoff = Duration::from_ms(50);
-
 int32_t ms_of(Duration duration) { return static_cast<int32_t>(std::clamp<int64_t>(duration.ms(), 0, INT32_MAX)); }
 
 // Read-only requests that every broker serves from its metadata.
@@ -90,10 +88,10 @@ bool ClientAdmin::retry(TaskIterator task, ErrorCode error) {
   if (is_local(error) ? error != ErrorCode::transport || !task->is_idempotent : !is_retriable(error)) return false;
   const bool may_be_done = error == ErrorCode::request_timed_out || error == ErrorCode::unknown_topic_or_partition;
   if (may_be_done && !task->is_idempotent) return false;
-  if (network_.now() + kAdminRetryBackoff >= task->deadline) return false;
+  if (network_.now() + network_.options().retry_backoff >= task->deadline) return false;
   if (needs_metadata_refresh(error)) metadata_.refresh();
   task->sent = false;
-  task->not_before = network_.now() + kAdminRetryBackoff;
+  task->not_before = network_.now() + network_.options().retry_backoff;
   return true;
 }
 

@@ -97,7 +97,48 @@ bool has_word(std::string_view protocol, std::string_view word) {
   return lower_case(protocol).find(lower_case(word)) != std::string::npos;
 }
 
-bool is_security_setting(std::string_view name) { return name.starts_with("ssl.") || name.starts_with("sasl."); }
+constexpr int64_t kIdempotentInFlightMax = 5;
+// A connection must outlive the pause between its handshake and its first request.
+constexpr int64_t kIdleMinMs = 100;
+
+constexpr std::string_view kClassicSettings[] = {settings::kSessionTimeoutMs.name, settings::kHeartbeatIntervalMs.name,
+                                                 settings::kPartitionAssignmentStrategy.name};
+
+constexpr std::pair<std::string_view, settings::IntegerSetting> kCodecLevels[] = {
+    {"gzip", settings::kProducerGzipLevel},
+    {"lz4", settings::kProducerLz4Level},
+    {"zstd", settings::kProducerZstdLevel}};
+
+// The first setting of a pair takes effect only together with the second.
+constexpr std::pair<std::string_view, std::string_view> kNeededSettings[] = {
+    {settings::kClientKeystorePassword.name, settings::kClientKeystoreLocation.name},
+    {settings::kClientTruststorePassword.name, settings::kClientTruststoreLocation.name},
+    {settings::kTokenClientId.name, settings::kTokenEndpointUrl.name},
+    {settings::kTokenClientSecret.name, settings::kTokenEndpointUrl.name},
+    {settings::kTokenScope.name, settings::kTokenEndpointUrl.name},
+    {settings::kTokenHeaderUrlencode.name, settings::kTokenEndpointUrl.name},
+    {settings::kLoginBackoffMs.name, settings::kTokenEndpointUrl.name},
+    {settings::kLoginBackoffMaxMs.name, settings::kTokenEndpointUrl.name},
+    {settings::kLoginReadTimeoutMs.name, settings::kTokenEndpointUrl.name},
+};
+
+// Only one setting of a pair could take effect.
+constexpr std::pair<std::string_view, std::string_view> kRivalSettings[] = {
+    {settings::kClientKeystoreLocation.name, settings::kClientKeystoreKey.name},
+    {settings::kClientKeystoreLocation.name, settings::kClientKeystoreCertificateChain.name},
+    {settings::kClientTruststoreLocation.name, settings::kClientTruststoreCertificates.name},
+    {settings::kBasicAuthUserInfo.name, settings::kBearerAuthToken.name},
+};
+
+// A node only warns of some settings that it shares with clients. For a client they are refused like the others.
+Result<void, SettingError> check_support(const Setting& row, std::string_view value) {
+  if (row.support == SettingSupport::supported || (row.type == SettingType::list && value.empty())) return {};
+  Setting refused = row;
+  refused.support = SettingSupport::refused;
+  const auto checked = check_setting(refused, row.name, value);
+  if (checked.ok() || checked.error().code != ErrorCode::unsupported_setting) return checked;
+  return Failure(SettingError{ErrorCode::unsupported_setting, checked.error().text + ". Remove the setting"});
+}
 
 }  // namespace
 
@@ -107,53 +148,144 @@ Result<void, SettingError> ClientSettings::set(std::string_view name, std::strin
     return Failure(SettingError{ErrorCode::unknown_setting,
                                 "Kafka's name for " + std::string(name) + " is " + std::string(kafkas)});
   }
-  // A warning is not enough for a security setting. Kafka's default value has no effect, so it passes.
-  const Setting* row = find_setting(SettingScope::producer, name);
-  if (row != nullptr && row->support == SettingSupport::not_yet && is_security_setting(name)) {
-    Setting refused = *row;
-    refused.support = SettingSupport::refused;
-    OTTLA_TRY_DONE(check_setting(refused, name, value));
-  }
   // The error of a misspelt name comes from the scope that has a similar one.
+  const Setting* of_producers = find_setting(SettingScope::producer, name);
+  const Setting* of_consumers = find_setting(SettingScope::consumer, name);
+  if (const Setting* row = of_producers != nullptr ? of_producers : of_consumers) {
+    if (!row->is_sensitive()) value = trim_whitespace(value);
+    OTTLA_TRY_DONE(check_support(*row, value));
+  }
   const bool is_producers =
-      find_setting(SettingScope::producer, name) != nullptr ||
-      (find_setting(SettingScope::consumer, name) == nullptr && nearest_setting(SettingScope::consumer, name).empty());
+      of_producers != nullptr || (of_consumers == nullptr && nearest_setting(SettingScope::consumer, name).empty());
   if (is_producers) OTTLA_TRY_DONE(producer_.set(name, value, ConfigSource::static_broker));
-  if (!is_producers || find_setting(SettingScope::consumer, name) != nullptr) {
-    OTTLA_TRY_DONE(consumer_.set(name, value, ConfigSource::static_broker));
+  if (!is_producers || of_consumers != nullptr) OTTLA_TRY_DONE(consumer_.set(name, value, ConfigSource::static_broker));
+  return {};
+}
+
+bool ClientSettings::is_set(std::string_view name) const {
+  const SettingValues& values = find_setting(SettingScope::producer, name) != nullptr ? producer_ : consumer_;
+  return values.source(name) != ConfigSource::default_config;
+}
+
+bool ClientSettings::is_changed(std::string_view name) const {
+  const auto given = producer_.values_from(ConfigSource::static_broker);
+  const auto found = given.find(name);
+  if (found == given.end() || found->second.empty()) return false;
+  return !equals_ignore_case(found->second,
+                             find_setting(SettingScope::producer, name)->node_default.text().value_or(""));
+}
+
+// --- Combinations
+
+Result<void, SettingError> ClientSettings::check() const {
+  if (!is_set(settings::kBootstrapServers.name)) {
+    return bad_setting("bootstrap.servers is missing; expects the addresses of some brokers, each as host:port");
+  }
+  if (const int64_t idle_ms = producer_.get(settings::kClientIdleMaxMs); idle_ms >= 0 && idle_ms < kIdleMinMs) {
+    return bad_setting("connections.max.idle.ms would close connections before their first request; expects at least " +
+                       std::to_string(kIdleMinMs) + ", or -1 for never");
+  }
+  OTTLA_TRY_DONE(check_backoffs());
+  OTTLA_TRY_DONE(check_producer());
+  OTTLA_TRY_DONE(check_group());
+  return check_security();
+}
+
+Result<void, SettingError> ClientSettings::check_backoffs() const {
+  for (const auto& [first, last] : {std::pair(settings::kRetryBackoffMs, settings::kRetryBackoffMaxMs),
+                                    std::pair(settings::kReconnectBackoffMs, settings::kReconnectBackoffMaxMs),
+                                    std::pair(settings::kLoginBackoffMs, settings::kLoginBackoffMaxMs)}) {
+    if (is_set(first.name) && is_set(last.name) && producer_.get(first) > producer_.get(last))
+      return bad_setting(std::string(first.name) + " is above " + std::string(last.name) + "; change one of them");
   }
   return {};
 }
 
-Result<void, SettingError> ClientSettings::check() const {
-  if (producer_.source(settings::kBootstrapServers.name) == ConfigSource::default_config) {
-    return bad_setting("bootstrap.servers is missing; expects the addresses of some brokers, each as host:port");
-  }
+Result<void, SettingError> ClientSettings::check_producer() const {
   if (producer_.find(settings::kTransactionalId)) {
     return Failure(SettingError{
         ErrorCode::unsupported_setting,
         "transactional.id belongs to one producer, not to the connection; pass it when you open the producer"});
   }
-  if (producer_.source(settings::kSecurityProtocol.name) == ConfigSource::default_config) {
-    for (const auto& [name, value] : producer_.values_from(ConfigSource::static_broker)) {
-      if (!is_security_setting(name)) continue;
-      return bad_setting(name + " needs security.protocol: without it there is neither TLS nor authentication");
-    }
-  }
-  const bool sets_idempotence = producer_.source(settings::kEnableIdempotence.name) != ConfigSource::default_config;
-  if (sets_idempotence && producer_.get(settings::kEnableIdempotence) &&
-      acks_of(producer_.get(settings::kAcks)) != -1) {
+  const ProducerOptions options = producer();
+  if (is_set(settings::kEnableIdempotence.name) && producer_.get(settings::kEnableIdempotence) && !options.idempotent)
     return bad_setting("enable.idempotence=true needs acks=all");
+  if (options.idempotent && producer_.get(settings::kMaxInFlightRequests) > kIdempotentInFlightMax) {
+    return bad_setting(
+        "max.in.flight.requests.per.connection is above 5, but a broker detects duplicates only among a producer's "
+        "last "
+        "five batches; lower it, or set enable.idempotence=false");
   }
-  const bool has_sasl = has_word(producer_.get(settings::kSecurityProtocol), "SASL");
-  if (has_sasl && producer_.get(settings::kSaslMechanism) == kBearerMechanism) return check_tokens();
-  if (token_endpoint()) {
+  if (is_set(settings::kDeliveryTimeoutMs.name) && options.delivery_timeout <= options.linger) {
+    return bad_setting(
+        "delivery.timeout.ms would fail records while they linger; expects more than linger.ms, which is " +
+        std::to_string(options.linger.ms()));
+  }
+  for (const auto& [codec, level] : kCodecLevels) {
+    if (is_changed(level.name) && producer_.get(settings::kProducerCompressionType) != codec)
+      return bad_setting(std::string(level.name) + " needs compression.type=" + std::string(codec));
+  }
+  return {};
+}
+
+Result<void, SettingError> ClientSettings::check_group() const {
+  const MemberOptions member = group_consumer().member;
+  if (member.classic && member.remote_assignor) {
+    return bad_setting(
+        "group.remote.assignor needs the consumer protocol; remove group.protocol=classic, or use "
+        "partition.assignment.strategy");
+  }
+  for (const std::string_view name : kClassicSettings) {
+    if (member.classic || !is_set(name)) continue;
+    const char* selector = member.remote_assignor ? "group.remote.assignor" : "group.protocol=consumer";
+    const std::string instead = name == settings::kPartitionAssignmentStrategy.name
+                                    ? "group.remote.assignor"
+                                    : "the group's setting consumer." + std::string(name);
+    return bad_setting(std::string(name) + " is for the classic protocol, and cannot be used with " + selector +
+                       "; remove one of them. The consumer protocol has " + instead);
+  }
+  if (is_set(settings::kHeartbeatIntervalMs.name) && member.heartbeat_interval >= member.session_timeout) {
+    return bad_setting(
+        "heartbeat.interval.ms would let the session expire; expects less than session.timeout.ms, which is " +
+        std::to_string(member.session_timeout.ms()));
+  }
+  return {};
+}
+
+Result<void, SettingError> ClientSettings::check_security() const {
+  const std::string_view protocol = producer_.get(settings::kSecurityProtocol);
+  const bool has_sasl = has_word(protocol, "SASL");
+  for (const auto& [name, value] : producer_.values_from(ConfigSource::static_broker)) {
+    const bool is_of_tls = name.starts_with("ssl.");
+    if (!is_of_tls && !name.starts_with("sasl.")) continue;
+    if (!is_set(settings::kSecurityProtocol.name))
+      return bad_setting(name + " needs security.protocol: without it there is neither TLS nor authentication");
+    if (!is_changed(name) || (is_of_tls ? has_word(protocol, "SSL") : has_sasl)) continue;
+    return bad_setting(name + " needs a security.protocol with " + (is_of_tls ? "SSL" : "SASL") + ", but that is " +
+                       std::string(protocol) + "; change the protocol, or remove the setting");
+  }
+  for (const auto& [one, other] : kRivalSettings) {
+    if (is_changed(one) && is_changed(other))
+      return bad_setting(std::string(one) + " and " + std::string(other) + " are both set; use only one of them");
+  }
+  const bool has_tokens = has_sasl && producer_.get(settings::kSaslMechanism) == kBearerMechanism;
+  if (has_tokens) OTTLA_TRY_DONE(check_tokens());
+  if (!has_tokens && token_endpoint()) {
     return bad_setting(
         "sasl.oauthbearer.token.endpoint.url needs sasl.mechanism=OAUTHBEARER, and a security.protocol with SASL");
   }
-  if (!has_sasl) return {};
+  for (const auto& [name, needed] : kNeededSettings) {
+    if (is_changed(name) && !is_changed(needed))
+      return bad_setting(std::string(name) + " needs " + std::string(needed) + "; set both, or neither");
+  }
+  if (producer_.get(settings::kBasicAuthCredentialsSource) == "SASL_INHERIT" &&
+      (!has_sasl || is_changed(settings::kBasicAuthUserInfo.name) || is_changed(settings::kBearerAuthToken.name))) {
+    return bad_setting(
+        "basic.auth.credentials.source=SASL_INHERIT needs a security.protocol with SASL, and neither "
+        "basic.auth.user.info nor bearer.auth.token");
+  }
   const std::string_view jaas = producer_.find(settings::kSaslJaasConfig).value_or("");
-  if (!read_jaas(jaas, "username") || !read_jaas(jaas, "password")) {
+  if (has_sasl && !has_tokens && (!read_jaas(jaas, "username") || !read_jaas(jaas, "password"))) {
     return bad_setting(
         "sasl.jaas.config must have a username and a password: org.apache.kafka.common.security.scram."
         "ScramLoginModule required username=\"alice\" password=\"...\";");
@@ -201,25 +333,16 @@ std::optional<TokenEndpoint> ClientSettings::token_endpoint() const {
       .truststore_password = option("ssl.truststore.password"),
       .backoff_min = milliseconds(producer_, settings::kLoginBackoffMs),
       .backoff_max = milliseconds(producer_, settings::kLoginBackoffMaxMs)};
+  if (!is_set(settings::kLoginBackoffMaxMs.name))
+    endpoint.backoff_max = std::max(endpoint.backoff_min, endpoint.backoff_max);
   if (const auto ms = producer_.find(settings::kLoginReadTimeoutMs)) endpoint.timeout = Duration::from_ms(*ms);
   return endpoint;
 }
 
-std::vector<std::string> ClientSettings::warnings() const {
-  std::vector<std::string> found;
-  for (const SettingValues* values : {&producer_, &consumer_}) {
-    for (const auto& [name, value] : values->values_from(ConfigSource::static_broker)) {
-      const Setting* row = find_setting(values->scope(), name);
-      // The client reads stores of either type. Files for Java's clients must name it, so that deserves no warning.
-      if (row == nullptr || name.ends_with("store.type")) continue;
-      std::string warning = setting_warning(*row, name);
-      if (!warning.empty() && std::ranges::find(found, warning) == found.end()) found.push_back(std::move(warning));
-    }
-  }
-  if (const int64_t retries = producer_.get(settings::kRetries); retries > 0 && retries < INT32_MAX) {
-    found.emplace_back("retries has an effect only when it is 0: records are sent again until delivery.timeout.ms");
-  }
-  return found;
+Duration ClientSettings::retry_backoff(Duration usual) const {
+  if (is_set(settings::kRetryBackoffMs.name)) return milliseconds(producer_, settings::kRetryBackoffMs);
+  const auto max_ms = producer_.find(settings::kRetryBackoffMaxMs);
+  return max_ms ? std::min(usual, Duration::from_ms(*max_ms)) : usual;
 }
 
 void ClientSettings::configure_security(Client::Options& options) const {
@@ -266,12 +389,21 @@ Client::Options ClientSettings::client() const {
   const std::string_view id = producer_.get(settings::kClientId);
   if (!id.empty()) options.network.connection.client_id = id;
   options.network.connection.request_timeout = milliseconds(producer_, settings::kRequestTimeoutMs);
+  options.network.connect_timeout = milliseconds(producer_, settings::kClientSetupTimeoutMs);
   options.network.backoff_min = milliseconds(producer_, settings::kReconnectBackoffMs);
-  options.network.backoff_max =
-      std::max(options.network.backoff_min, milliseconds(producer_, settings::kReconnectBackoffMaxMs));
+  options.network.backoff_max = milliseconds(producer_, settings::kReconnectBackoffMaxMs);
+  if (!is_set(settings::kReconnectBackoffMaxMs.name))
+    options.network.backoff_max = std::max(options.network.backoff_min, options.network.backoff_max);
+  options.network.retry_backoff = retry_backoff(options.network.retry_backoff);
+  if (const Duration idle = milliseconds(producer_, settings::kClientIdleMaxMs); idle >= Duration())
+    options.network.idle_max = idle;
+  options.network.send_buffer_size = static_cast<int32_t>(producer_.get(settings::kClientSendBufferBytes));
+  // Kafka has this setting twice, with different defaults.
+  options.network.receive_buffer_size = static_cast<int32_t>(std::max(
+      producer_.get(settings::kClientReceiveBufferBytes), consumer_.get(settings::kConsumerReceiveBufferBytes)));
   configure_security(options);
   options.metadata.age_max = milliseconds(producer_, settings::kMetadataMaxAgeMs);
-  options.metadata.retry_backoff = std::min(milliseconds(producer_, settings::kRetryBackoffMs), Duration::from_ms(50));
+  options.metadata.retry_backoff = retry_backoff(options.metadata.retry_backoff);
   return options;
 }
 
@@ -287,21 +419,31 @@ ProducerOptions ClientSettings::producer() const {
   } else if (partitioner == "consistent_random") {
     options.partitioning = Partitioning::by_crc32;
   }
-  options.batch_size = static_cast<size_t>(producer_.get(settings::kBatchSize));
-  options.linger = milliseconds(producer_, settings::kLingerMs);
-  // A user who has chosen batch.size, or a longer linger.ms, expects a full batch to leave at once.
-  options.grows_busy_batches = producer_.source(settings::kBatchSize.name) == ConfigSource::default_config &&
-                               options.linger <= milliseconds(ClientSettings().producer_, settings::kLingerMs);
-  options.compression =
-      find_compression(producer_.get(settings::kProducerCompressionType)).value_or(CompressionType::none);
-  options.batches_in_flight_max =
-      static_cast<size_t>(std::clamp<int64_t>(producer_.get(settings::kMaxInFlightRequests), 1, 5));
   options.buffer_size_max = static_cast<size_t>(producer_.get(settings::kBufferMemory));
   options.request_size_max = static_cast<size_t>(producer_.get(settings::kMaxRequestSize));
-  options.retry_backoff = milliseconds(producer_, settings::kRetryBackoffMs);
+  options.batch_size = static_cast<size_t>(producer_.get(settings::kBatchSize));
+  if (is_set(settings::kMaxRequestSize.name))
+    options.batch_size = std::min(options.batch_size, options.request_size_max);
+  if (is_set(settings::kBatchSize.name)) options.backlog_batch_size = 0;
+  options.linger = milliseconds(producer_, settings::kLingerMs);
+  // A user who has chosen batch.size, or a longer linger.ms, expects a full batch to leave at once.
+  options.grows_busy_batches = !is_set(settings::kBatchSize.name) &&
+                               options.linger <= milliseconds(ClientSettings().producer_, settings::kLingerMs);
+  const std::string_view compression = producer_.get(settings::kProducerCompressionType);
+  options.compression = find_compression(compression).value_or(CompressionType::none);
+  for (const auto& [codec, level] : kCodecLevels) {
+    if (codec == compression && is_set(level.name))
+      options.compression_level = static_cast<int32_t>(producer_.get(level));
+  }
+  if (is_set(settings::kMaxInFlightRequests.name))
+    options.requests_in_flight_max = static_cast<size_t>(producer_.get(settings::kMaxInFlightRequests));
+  options.retries_max = static_cast<int32_t>(producer_.get(settings::kRetries));
+  options.retry_backoff = retry_backoff(milliseconds(producer_, settings::kRetryBackoffMs));
+  options.retry_backoff_max = Duration::from_ms(producer_.find(settings::kRetryBackoffMaxMs).value_or(0));
   options.request_timeout = milliseconds(producer_, settings::kRequestTimeoutMs);
   options.delivery_timeout = milliseconds(producer_, settings::kDeliveryTimeoutMs);
-  options.retries = producer_.get(settings::kRetries) > 0;
+  if (!is_set(settings::kDeliveryTimeoutMs.name) && options.delivery_timeout <= options.linger)
+    options.delivery_timeout = options.linger + options.delivery_timeout;
   return options;
 }
 
@@ -317,6 +459,7 @@ FetcherOptions ClientSettings::fetcher() const {
   options.read_committed = consumer_.get(settings::kIsolationLevel) == "read_committed";
   options.checks_crcs = consumer_.get(settings::kCheckCrcs);
   options.rack = consumer_.get(settings::kClientRack);
+  options.retry_backoff = retry_backoff(options.retry_backoff);
   return options;
 }
 
@@ -326,11 +469,20 @@ GroupConsumerOptions ClientSettings::group_consumer() const {
   if (const auto instance = consumer_.find(settings::kGroupInstanceId)) member.instance = *instance;
   if (const std::string_view rack = consumer_.get(settings::kClientRack); !rack.empty()) member.rack = rack;
   member.rebalance_timeout = milliseconds(consumer_, settings::kMaxPollIntervalMs);
-  member.classic = equals_ignore_case(consumer_.get(settings::kGroupProtocol), "classic");
+  if (const auto assignor = consumer_.find(settings::kGroupRemoteAssignor)) member.remote_assignor = *assignor;
+  // A protocol that was not chosen follows from the settings that only one of them has.
+  const bool is_chosen = is_set(settings::kGroupProtocol.name) || member.remote_assignor;
+  member.classic = is_chosen
+                       ? equals_ignore_case(consumer_.get(settings::kGroupProtocol), "classic")
+                       : std::ranges::any_of(kClassicSettings, [&](std::string_view name) { return is_set(name); });
+  member.may_fall_back = member.classic || !is_chosen;
   member.assignors = assignors_of(consumer_.get(settings::kPartitionAssignmentStrategy));
   member.session_timeout = milliseconds(consumer_, settings::kSessionTimeoutMs);
   member.pattern_refresh_interval = milliseconds(producer_, settings::kMetadataMaxAgeMs);
+  member.pattern_excludes_internal = consumer_.get(settings::kExcludeInternalTopics);
   member.heartbeat_interval = milliseconds(consumer_, settings::kHeartbeatIntervalMs);
+  if (!is_set(settings::kHeartbeatIntervalMs.name))
+    member.heartbeat_interval = std::min(member.heartbeat_interval, member.session_timeout / 3);
   options.fetcher = fetcher();
   options.reset = reset_of(trim_whitespace(consumer_.get(settings::kAutoOffsetReset)));
   options.auto_commit = consumer_.get(settings::kEnableAutoCommit);
@@ -363,6 +515,9 @@ Result<ClientRegistryOptions, SettingError> ClientSettings::registry() const {
   return options;
 }
 
+std::string ClientSettings::default_group() const {
+  return std::string(consumer_.find(settings::kGroupId).value_or(""));
+}
 Duration ClientSettings::block_max() const { return milliseconds(producer_, settings::kMaxBlockMs); }
 Duration ClientSettings::transaction_timeout() const {
   return milliseconds(producer_, settings::kTransactionTimeoutMs);

@@ -1,5 +1,7 @@
 // The settings of a client, by Kafka's names. One client serves producers and consumers, so it takes the settings of
 // both.
+//
+// A setting that is given takes effect, or is refused. A value that describes what the client does anyway passes.
 #pragma once
 
 #include <cstddef>
@@ -37,12 +39,12 @@ struct ClientRegistryOptions {
 
 class ClientSettings {
  public:
-  // Fails if no client has this setting, or the value is invalid. For a librdkafka name the error gives Kafka's.
+  // Fails if no client has this setting, or the value is invalid or refused. For a librdkafka name the error gives
+  // Kafka's.
   Result<void, SettingError> set(std::string_view name, std::string_view value);
-  // Fails if settings contradict each other, or one that is needed is missing.
+  // Fails if one setting would keep another from taking effect, or one that is needed is missing.
   [[nodiscard]] Result<void, SettingError> check() const;
-  // A sentence for each setting that was accepted and does not have its effect.
-  [[nodiscard]] std::vector<std::string> warnings() const;
+  [[nodiscard]] bool is_set(std::string_view name) const;
 
   // For settings that passed check().
   [[nodiscard]] Client::Options client() const;
@@ -50,6 +52,8 @@ class ClientSettings {
   [[nodiscard]] FetcherOptions fetcher() const;
   // The consumer's settings. The group, the topics, the member id and the clock are still to be set.
   [[nodiscard]] GroupConsumerOptions group_consumer() const;
+  // group.id: the group of a consumer that is opened without one. It may be empty.
+  [[nodiscard]] std::string default_group() const;
   // max.block.ms: how long a send may wait for buffer space and metadata.
   [[nodiscard]] Duration block_max() const;
   [[nodiscard]] Duration transaction_timeout() const;
@@ -59,7 +63,15 @@ class ClientSettings {
   [[nodiscard]] Result<ClientRegistryOptions, SettingError> registry() const;
 
  private:
+  // Whether the setting has another value than its default.
+  [[nodiscard]] bool is_changed(std::string_view name) const;
+  [[nodiscard]] Result<void, SettingError> check_backoffs() const;
+  [[nodiscard]] Result<void, SettingError> check_producer() const;
+  [[nodiscard]] Result<void, SettingError> check_group() const;
+  [[nodiscard]] Result<void, SettingError> check_security() const;
   [[nodiscard]] Result<void, SettingError> check_tokens() const;
+  // The backoff of a part of the client whose own is `usual`.
+  [[nodiscard]] Duration retry_backoff(Duration usual) const;
   [[nodiscard]] std::optional<TokenEndpoint> token_endpoint() const;
   void configure_security(Client::Options& options) const;
 

@@ -25,6 +25,7 @@ constexpr Duration kRequestMax = Duration::from_s(60);
 
 Client::Options options_of(const ConnectionOptions& connection_options, std::string& bootstrap) {
   Client::Options options;
+  bool has_timeout = false;
   const ClientConfig config = find_client_config(connection_options.bootstrap, connection_options.config);
   bootstrap = config.bootstrap;
   if (!config.file.empty()) {
@@ -32,9 +33,10 @@ Client::Options options_of(const ConnectionOptions& connection_options, std::str
     expect_ok(settings.set("bootstrap.servers", bootstrap));
     expect_ok(settings.check(), config.file + ": ");
     options = settings.client();
+    has_timeout = settings.is_set("request.timeout.ms");
   }
   options.network.bootstrap = read_addresses(bootstrap);
-  options.network.connection.request_timeout = kRequestMax;
+  if (!has_timeout) options.network.connection.request_timeout = kRequestMax;
   return with_sasl_support(std::move(options));
 }
 

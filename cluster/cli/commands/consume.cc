@@ -417,8 +417,9 @@ void consume_ranges(const std::shared_ptr<SharedClient>& client, const ClientSet
   while (printer.left() > 0 && read_next(reader, records)) printer.print(records, 0, records.size());
 }
 
-void consume(const ConsumeOptions& options) {
+void consume(ConsumeOptions& options, bool may_join) {
   const ClientSettings settings = read_client_settings(options.client);
+  if (options.group.empty() && may_join) options.group = settings.default_group();
   const std::shared_ptr<SharedClient> client = connect_to_cluster(settings);
   RecordPrinter printer(options, settings, client);
   try {
@@ -461,7 +462,8 @@ void add_consume_command(CLI::App& program) {
       ->excludes(offset);
   CLI::Option* group =
       command->add_option("-g,--group", options->group, "Read as a member of this group, and commit its offsets.");
-  for (CLI::Option* other : {last, partition, start, end, offset}) group->excludes(other);
+  const std::vector<CLI::Option*> ranges{last, partition, start, end, offset};
+  for (CLI::Option* other : ranges) group->excludes(other);
   CLI::Option* keys = command->add_flag("--keys", options->keys, "Print the key and a tab before each value.");
   CLI::Option* separator = command->add_option("-K,--key-separator", options->key_separator,
                                                "Print the key and this separator before each value.");
@@ -473,11 +475,11 @@ void add_consume_command(CLI::App& program) {
   format->excludes(keys)->excludes(separator)->excludes(json);
   command->add_flag("--raw", options->raw, "Print raw bytes, even if the topic's schema could decode them.");
   add_client_options(*command, options->client);
-  command->callback([options, separator] {
+  command->callback([options, separator, ranges] {
     options->keys |= separator->count() > 0;
     options->key_separator = unescape("--key-separator", options->key_separator);
     if (options->from_beginning) options->client.settings.emplace_back("auto.offset.reset=earliest");
-    consume(*options);
+    consume(*options, std::ranges::none_of(ranges, [](const CLI::Option* range) { return range->count() > 0; }));
   });
 }
 
@@ -496,7 +498,7 @@ void add_audit_command(CLI::App& program) {
   command->add_flag_callback(
       "--changes", [options] { options->partitions.push_back(0); }, "Only changes that took effect, or may have.");
   add_client_options(*command, options->client);
-  command->callback([options] { consume(*options); });
+  command->callback([options] { consume(*options, /*may_join=*/false); });
 }
 
 }  // namespace ottla::cli

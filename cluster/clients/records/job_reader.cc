@@ -56,6 +56,9 @@ JobReader::JobReader(std::shared_ptr<SharedClient> client, const ClientSettings&
   const SharedClient::Locked locked = client_->lock();
   consumer_ = &locked->add_share_consumer(share_options(options_, settings_));
   scheduler_ = &locked.scheduler();
+  // The connection may also have consumers, for which these settings are.
+  if (settings_.member.session_timeout != MemberOptions().session_timeout)
+    warn("session.timeout.ms applies only to consumer groups; for a queue, set the group's share.session.timeout.ms");
   locked.add_observer(*this);
 }
 

@@ -29,6 +29,8 @@ ProducerOptions options_of(const ClientSettings& settings, std::string transacti
   ProducerOptions options = settings.producer();
   if (!transactional_id.empty()) {
     options.transactions = {.id = std::move(transactional_id), .timeout = settings.transaction_timeout()};
+    if (settings.is_set("retry.backoff.ms") || options.retry_backoff < options.transactions->retry_backoff)
+      options.transactions->retry_backoff = options.retry_backoff;
   }
   return options;
 }

@@ -88,7 +88,9 @@ void ClientHost::connect(ClientConnectionId id, const ClientEndpoint& endpoint) 
   // A name server may take seconds to respond.
   const auto address = unlocked([&] { return look_up(endpoint.host, endpoint.port); });
   if (!address.ok()) return fail_to_connect(id, endpoint, address.error().text);
-  auto socket = connect_to(*address, kKeepaliveTimeout);
+  const ClientNetwork::Options& options = client_.network().options();
+  auto socket = connect_to(*address, kKeepaliveTimeout,
+                           {.send_buffer = options.send_buffer_size, .receive_buffer = options.receive_buffer_size});
   if (!socket.ok()) return fail_to_connect(id, endpoint, std::strerror(socket.error()));
   const auto& wanted = client_.network().encryption();
   if (wanted && tls_ == nullptr) {

@@ -175,11 +175,14 @@ Result<SocketAddress, NetError> look_up(const std::string& host, uint16_t port) 
   return result;
 }
 
-Result<FileDescriptor, int> connect_to(const SocketAddress& to, Duration timeout) {
+Result<FileDescriptor, int> connect_to(const SocketAddress& to, Duration timeout, const SocketOptions& options) {
   FileDescriptor socket = os::open_socket(to.address.ss_family, SOCK_STREAM);
   if (!socket.is_open()) return Failure(errno);
   os::set_socket_option(socket.number(), IPPROTO_TCP, TCP_NODELAY, kOn);
   os::set_tcp_timeout(socket.number(), timeout);
+  if (options.send_buffer >= 0) os::set_socket_option(socket.number(), SOL_SOCKET, SO_SNDBUF, options.send_buffer);
+  if (options.receive_buffer >= 0)
+    os::set_socket_option(socket.number(), SOL_SOCKET, SO_RCVBUF, options.receive_buffer);
   const auto* address = reinterpret_cast<const sockaddr*>(&to.address);
   if (::connect(socket.number(), address, to.size) != 0 && errno != EINPROGRESS) return Failure(errno);
   return socket;

@@ -59,7 +59,7 @@ Result<SocketAddress, NetError> look_up(const std::string& host, uint16_t port);
 // Begins to connect. The socket has nothing to read and takes nothing until it is connected, and is broken if that
 // fails. It also breaks when the other machine is unresponsive for `timeout`. That is a whole number of seconds.
 // Returns errno if it cannot even begin.
-Result<FileDescriptor, int> connect_to(const SocketAddress& to, Duration timeout);
+Result<FileDescriptor, int> connect_to(const SocketAddress& to, Duration timeout, const SocketOptions& options = {});
 // Whether something listens at this address. Blocks for the lookup of the name, and then for at most a second.
 bool accepts_connections(const std::string& host, uint16_t port);
 

@@ -93,7 +93,10 @@ bool GroupConsumer::poll(PollResult& taken) {
   if (is_closing_) return false;
   resume_requests();
   if (member_.fatal_error() != ErrorCode::none) {
-    fail(member_.fatal_error(), "rejects this member: " + std::string(error_info(member_.fatal_error()).description));
+    const ErrorCode error = member_.fatal_error();
+    const bool needs_classic = error == ErrorCode::inconsistent_group_protocol && !options_.member.may_fall_back;
+    fail(error, needs_classic ? "supports only the classic protocol; remove group.protocol and group.remote.assignor"
+                              : "rejects this member: " + std::string(error_info(error).description));
     return false;
   }
   if (member_state_ == MemberState::committing_before_leave) member_state_ = MemberState::joined;

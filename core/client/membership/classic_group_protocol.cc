@@ -124,7 +124,7 @@ bool ClassicGroupProtocol::handle_error(ErrorCode error) {
     default: break;
   }
   if (coordinator_.should_retry(error)) {
-    next_ = coordinator_.now() + CoordinatorClient::kRetryBackoff;
+    next_ = coordinator_.now() + coordinator_.retry_backoff();
   } else {
     membership_.fatal_error = error;
   }
@@ -200,7 +200,7 @@ void ClassicGroupProtocol::compute_assignment() {
       const ClientTopic* known = coordinator_.metadata.find(topic);
       if (known == nullptr) {  // another member's topic, whose metadata this client lacks
         coordinator_.metadata.refresh();
-        next_ = coordinator_.now() + CoordinatorClient::kRetryBackoff;
+        next_ = coordinator_.now() + coordinator_.retry_backoff();
         return;
       }
       partition_counts_[topic] = static_cast<int32_t>(known->partitions.size());

@@ -81,6 +81,8 @@ void ConsumerGroupProtocol::fill_request(wire::ConsumerGroupHeartbeatRequest& re
   if (is_full) {
     request.rebalance_timeout_ms = static_cast<int32_t>(coordinator_.options.rebalance_timeout.ms());
     coordinator_.fill_subscription(request, arena);
+    if (const auto& assignor = coordinator_.options.remote_assignor)
+      request.server_assignor = std::string_view(*assignor);
   }
   const auto topics = arena.array<wire::ConsumerGroupHeartbeatRequest::TopicPartitions>(membership_.owned.size());
   size_t count = 0;
@@ -114,7 +116,7 @@ void ConsumerGroupProtocol::on_response(ErrorCode error, const wire::ConsumerGro
     case ErrorCode::unreleased_instance_id: return on_unreleased_instance();
     case ErrorCode::fenced_instance_id: return on_instance_taken();
     default:
-      if (coordinator_.should_retry(error)) return retry_after(CoordinatorClient::kRetryBackoff);
+      if (coordinator_.should_retry(error)) return retry_after(coordinator_.retry_backoff());
       membership_.fatal_error = error;
       return;
   }
@@ -126,7 +128,7 @@ void ConsumerGroupProtocol::on_response(ErrorCode error, const wire::ConsumerGro
   next_heartbeat_ = membership_.session_valid_until - Duration::from_ms(response.heartbeat_interval_ms) / 4;
   if (response.assignment) {
     if (!coordinator_.read_assignment(*response.assignment, membership_.assigned))
-      return retry_after(CoordinatorClient::kRetryBackoff);
+      return retry_after(coordinator_.retry_backoff());
     membership_.has_assignment = !membership_.assigned.empty();
   }
   if (membership_.assigned.empty()) check_empty_assignment();
@@ -191,7 +193,7 @@ void ConsumerGroupProtocol::on_unreleased_instance() {
   describe_group([this](ErrorCode error, const wire::ConsumerGroupDescribeResponse::Group* group) {
     in_flight_ = false;
     if (coordinator_.should_retry(error)) --release_attempts_;
-    retry_after(CoordinatorClient::kRetryBackoff);
+    retry_after(coordinator_.retry_backoff());
     if (group == nullptr || leaving_) return;
     for (const auto& member : group->members) {
       if (member.instance_id.or_empty().view() != membership_.instance) continue;
@@ -217,7 +219,7 @@ void ConsumerGroupProtocol::release_instance(std::string holder) {
         in_flight_ = false;
         if (error == ErrorCode::none) error = error_from_wire(response.error_code);
         if (coordinator_.should_retry(error)) --release_attempts_;
-        retry_after(error == ErrorCode::none ? Duration() : CoordinatorClient::kRetryBackoff);
+        retry_after(error == ErrorCode::none ? Duration() : coordinator_.retry_backoff());
       });
 }
 

@@ -72,7 +72,7 @@ void GroupMember::request_topics() {
         if (!pattern_) return;  // it has subscribed to names since
         if (error == ErrorCode::none) on_topics(response);
         next_pattern_refresh_ = coordinator_.now() + (error == ErrorCode::none ? options_.pattern_refresh_interval
-                                                                               : CoordinatorClient::kRetryBackoff);
+                                                                               : coordinator_.retry_backoff());
       });
 }
 
@@ -80,7 +80,8 @@ void GroupMember::on_topics(const wire::MetadataResponse& response) {
   std::vector<std::string> topics;
   for (const auto& topic : response.topics) {
     const std::string_view name = topic.name.or_empty();
-    if (!topic.is_internal && pattern_->matches(name)) topics.emplace_back(name);
+    if (!(topic.is_internal && options_.pattern_excludes_internal) && pattern_->matches(name))
+      topics.emplace_back(name);
   }
   std::ranges::sort(topics);
   for (const std::string& topic : options_.topics) {
@@ -102,6 +103,10 @@ void GroupMember::tick() {
   if (membership_.fatal_error != ErrorCode::none) return;
   if (next_pattern_refresh_ <= coordinator_.now()) request_topics();
   if (protocol_->is_unsupported()) {
+    if (!options_.may_fall_back) {
+      membership_.fatal_error = ErrorCode::inconsistent_group_protocol;
+      return;
+    }
     classic_ = true;
     join();
   }

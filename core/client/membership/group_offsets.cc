@@ -35,7 +35,7 @@ Instant GroupOffsets::next_deadline() const {
 }
 
 bool GroupOffsets::retry_later(Instant deadline, std::function<void()> again) {
-  const Instant at = coordinator_.now() + CoordinatorClient::kRetryBackoff;
+  const Instant at = coordinator_.now() + coordinator_.retry_backoff();
   if (at >= deadline) return false;
   retries_.push_back({at, std::move(again)});
   return true;

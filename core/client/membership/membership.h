@@ -30,15 +30,18 @@ struct MemberOptions {
   std::vector<std::string> topics;
   bool manual_assignment = false;  // the caller assigns partitions itself, until it subscribes
   Duration pattern_refresh_interval = Duration::from_s(300);  // between lookups of matching topics
-  std::optional<std::string> instance{};                      // group.instance.id of a static member
+  bool pattern_excludes_internal = true;
+  std::optional<std::string> instance{};  // group.instance.id of a static member
   // The instance id of a member that is not static. With it, a restarted process gets the partitions of the one that
   // has crashed. Unlike a static member it leaves for good, and it goes on without the id if another member takes that.
   std::optional<std::string> takeover_id{};
   std::optional<std::string> rack{};
   Duration rebalance_timeout = Duration::from_s(300);  // how long it may take to revoke a partition
 
-  // Uses the classic protocol. That is also the fallback when the coordinator or the group supports no other.
-  bool classic = false;
+  std::optional<std::string> remote_assignor{};  // of the consumer protocol
+  bool may_fall_back = true;  // to the classic protocol, when the coordinator or the group supports no other
+
+  bool classic = false;  // uses the classic protocol, which the rest is for
   std::vector<ClassicAssignor> assignors{ClassicAssignor::range, ClassicAssignor::cooperative_sticky};
   Duration session_timeout = Duration::from_s(45);
   Duration heartbeat_interval = Duration::from_s(3);
@@ -77,8 +80,6 @@ struct Membership {
 // Sends requests to a group's coordinator, and counts those in flight.
 class CoordinatorClient {
  public:
-  static constexpr Duration kRetryBackoff = Duration::from_ms(50);  // after a failure
-
   CoordinatorClient(ClientNetwork& client_network, ClientMetadata& client_metadata, ClientAdmin& client_admin,
                     const MemberOptions& member_options)
       : network(client_network), metadata(client_metadata), admin(client_admin), options(member_options) {}
@@ -129,6 +130,7 @@ class CoordinatorClient {
     return true;
   }
   [[nodiscard]] Instant now() const { return network.now(); }
+  [[nodiscard]] Duration retry_backoff() const { return network.options().retry_backoff; }
 
   ClientNetwork& network;
   ClientMetadata& metadata;

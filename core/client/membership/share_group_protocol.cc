@@ -38,11 +38,11 @@ Duration ShareGroupProtocol::on_response(ErrorCode error, const wire::ShareGroup
                              (error == ErrorCode::group_id_not_found && epoch_ != kJoinGroupEpoch);
     if (was_removed) epoch_ = kJoinGroupEpoch;
     if (!was_removed && !coordinator_.should_retry(error)) fatal_error_ = error;
-    return CoordinatorClient::kRetryBackoff;
+    return coordinator_.retry_backoff();
   }
   epoch_ = response.member_epoch;
   if (response.assignment && !coordinator_.read_assignment(*response.assignment, assigned_))
-    return CoordinatorClient::kRetryBackoff;
+    return coordinator_.retry_backoff();
   needs_full_request_ = false;
   const Duration interval = Duration::from_ms(response.heartbeat_interval_ms);
   if (!assigned_.empty()) return interval;

@@ -35,7 +35,7 @@ class ShareGroupProtocol {
   bool in_flight_ = false;
   bool leaving_ = false;
   bool has_left_ = false;
-  Duration unassigned_interval_ = CoordinatorClient::kRetryBackoff;
+  Duration unassigned_interval_ = Duration::from_ms(50);
   Instant next_heartbeat_;
 };
 

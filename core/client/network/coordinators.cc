@@ -6,8 +6,7 @@ namespace ottla {
 
 namespace {
 
-constexpr Duration kFindCoordinatorBackoff = Duration::from_ms(50);  // after a failed request
-constexpr wire::Version kSingleKeyMaxVersion = 3;                    // the last version with a single key
+constexpr wire::Version kSingleKeyMaxVersion = 3;  // the last version with a single key
 
 }  // namespace
 
@@ -36,7 +35,7 @@ void ClientCoordinators::send_find_coordinator(const CoordinatorKey& key) {
     wire::FindCoordinatorResponse response;
     const bool is_read = raw_response.read(arena, response);
     if (!is_read || response.error_code != 0) {
-      not_before_ = network_.now() + kFindCoordinatorBackoff;
+      not_before_ = network_.now() + network_.options().retry_backoff;
       const ErrorCode error = error_from_wire(response.error_code);
       if (is_read && !is_retriable(error)) lookup_errors_[key] = error;
       return;

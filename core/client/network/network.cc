@@ -43,6 +43,17 @@ ClientNetwork::ClientNetwork(Options options) : options_(std::move(options)) {
 void ClientNetwork::tick(Instant now) {
   now_ = now;
   close_failed_connections();
+  if (!options_.idle_max) return;
+  for (auto& [broker, node] : nodes_) {
+    if (idle_at(node) <= now_) close_connection(node);
+  }
+}
+
+Instant ClientNetwork::idle_at(const Node& node) const {
+  const bool is_unused =
+      node.state == State::open && node.connection->ready() && node.connection->in_flight_count() == 0;
+  if (!options_.idle_max || !is_unused) return Instant::never();
+  return std::max(node.last_used_at, node.connection->throttled_until()) + *options_.idle_max;
 }
 
 // Drops connections that are broken or could not be made in time.
@@ -65,7 +76,7 @@ Instant ClientNetwork::next_deadline() const {
   for (const auto& [broker, node] : nodes_) {
     if (const Instant unresponsive = unresponsive_at(node); unresponsive > now_) next = std::min(next, unresponsive);
     if (node.state == State::connecting) next = std::min(next, node.connect_started_at + options_.connect_timeout);
-    if (node.state == State::open) next = std::min(next, node.connection->next_deadline());
+    if (node.state == State::open) next = std::min({next, node.connection->next_deadline(), idle_at(node)});
     if (is_throttled(node)) next = std::min(next, node.connection->throttled_until());
     if (node.state == State::idle && node.retry_at > now_) next = std::min(next, node.retry_at);
   }
@@ -82,6 +93,7 @@ void ClientNetwork::connected(ClientConnectionId id) {
 void ClientNetwork::received(ClientConnectionId id, BytesView bytes) {
   Node* node = node_of(id);
   if (node == nullptr || node->state != State::open) return;
+  node->last_used_at = now_;
   node->connection->received(bytes, now_);
   dispatch_responses(*node);
   close_failed_connections();
@@ -238,6 +250,7 @@ bool ClientNetwork::send(BrokerId broker, const wire::Message& message, const vo
   if (!node.connection->send(message, request, version, now_, options_.connection.request_timeout + extra_timeout,
                              expects_response))
     return false;
+  node.last_used_at = now_;
   broker = without_channel(broker);
   if (options_.on_request) options_.on_request(broker, message, request, version);
   if (expects_response && options_.on_response) {

@@ -80,6 +80,10 @@ class ClientNetwork {
     Duration connect_timeout = Duration::from_s(10);
     Duration backoff_min = Duration::from_ms(50);
     Duration backoff_max = Duration::from_s(1);
+    Duration retry_backoff = Duration::from_ms(50);  // after a failed admin request, or one to a coordinator
+    std::optional<Duration> idle_max{};              // a connection without requests is closed after this time
+    int32_t send_buffer_size = -1;                   // of the host's sockets; -1 leaves it to the system
+    int32_t receive_buffer_size = -1;
     // For tracing.
     std::function<void(BrokerId, const wire::Message&, const void* request, wire::Version)> on_request{};
     std::function<void(BrokerId, const ClientResponse&)> on_response{};
@@ -131,6 +135,7 @@ class ClientNetwork {
   // The finalized level of a feature, as reported by the connected brokers; otherwise 0.
   [[nodiscard]] int16_t finalized(std::string_view feature) const;
 
+  [[nodiscard]] const Options& options() const { return options_; }
   [[nodiscard]] const std::optional<Encryption>& encryption() const { return options_.encryption; }
   [[nodiscard]] const std::optional<ClientCredentials>& credentials() const { return options_.connection.credentials; }
   // Why authentication with a broker failed; empty if it has not.
@@ -163,11 +168,13 @@ class ClientNetwork {
     Backoff backoff;
     Instant retry_at;
     Instant connect_started_at;  // the attempt to connect
+    Instant last_used_at;
   };
 
   [[nodiscard]] const Node* node(BrokerId broker) const;
   Node* node_of(ClientConnectionId id);
   [[nodiscard]] static Instant unresponsive_at(const Node& node);
+  [[nodiscard]] Instant idle_at(const Node& node) const;
   [[nodiscard]] bool is_throttled(const Node& node) const {
     return node.state == State::open && node.connection->throttled_until() > now_;
   }

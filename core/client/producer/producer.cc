@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "core/foundation/base/backoff.h"
 #include "core/foundation/base/crc32c.h"
 #include "core/foundation/base/endian.h"
 #include "core/protocol/wire/messages/00_produce.h"
@@ -19,6 +20,8 @@ struct Producer::Batch {
   size_t counted_size = 0;  // its part of buffered_size_
   Instant created;
   Sequence sequence = kNoSequence;
+  int32_t retry_count = 0;
+  Backoff backoff;
   bool sent = false;           // it is in flight
   bool maybe_written = false;  // it was sent before, and may be stored
 };
@@ -91,7 +94,9 @@ Producer::Producer(ClientNetwork& network, ClientMetadata& metadata, ClientAdmin
     : network_(network), metadata_(metadata), options_(std::move(options)) {
   OTTLA_ASSERT(!options_.idempotent || options_.acks == -1);
   OTTLA_ASSERT(!options_.transactions || options_.idempotent);
-  if (!options_.idempotent) options_.batches_in_flight_max = 1;
+  options_.batches_in_flight_max =
+      options_.requests_in_flight_max.value_or(options_.idempotent ? options_.batches_in_flight_max : 1);
+  options_.retry_backoff_max = std::max(options_.retry_backoff_max, options_.retry_backoff);
   if (options_.acks == 0) options_.backlog_batch_size = 0;  // no response would say that a batch is too large
   if (options_.transactions) {
     transactions_ = std::make_unique<TransactionManager>(network, admin, *options_.transactions);
@@ -129,7 +134,8 @@ ErrorCode Producer::append(const TopicPartition& partition, const Run& run, uint
     }
   }
   if (queue.open.tokens.empty()) {
-    queue.builder.start({.compression = options_.compression}, queue.open.bytes);
+    queue.builder.start({.compression = options_.compression, .compression_level = options_.compression_level},
+                        queue.open.bytes);
     queue.open.created = network_.now();
     queue.open.number = next_number_++;
     wants_tick_ |= !is_backlogged(queue);
@@ -323,9 +329,10 @@ void Producer::on_response(PartitionQueue& queue, uint64_t number, ErrorCode err
   if (needs_metadata_refresh(error) || doubts_leader) metadata_.refresh();
   // Batches after a failed one are out of sequence. They are retried after it has succeeded or failed for good.
   const bool too_early = is_sequence_error(error) && options_.idempotent && (index > 0 || queue.muted || doubts_leader);
-  if ((is_retriable(error) && options_.retries) || too_early) {
+  if ((is_retriable(error) && at->retry_count < options_.retries_max) || too_early) {
     queue.muted = true;
-    queue.not_before = network_.now() + options_.retry_backoff;
+    queue.not_before = network_.now() + at->backoff.next(options_.retry_backoff, options_.retry_backoff_max);
+    if (!too_early) ++at->retry_count;
     at->maybe_written |= !too_early;
     return;
   }
@@ -333,7 +340,8 @@ void Producer::on_response(PartitionQueue& queue, uint64_t number, ErrorCode err
     complete_batch(queue, index, error, offset);
     return fail_transaction(error);
   }
-  queue.muted = queue.needs_sequence_reset = options_.idempotent;
+  queue.muted = true;
+  queue.needs_sequence_reset = options_.idempotent;
   if (is_size_error(error) && at->tokens.size() > 1) return split(queue, index);
   complete_batch(queue, index, error, offset);
 }
@@ -352,7 +360,10 @@ void Producer::split(PartitionQueue& queue, size_t index) {
     made.number = next_number_++;
     made.created = whole.created;
     BatchBuilder builder;
-    builder.start({.base_offset = Offset(static_cast<int64_t>(at)), .compression = options_.compression}, made.bytes);
+    builder.start({.base_offset = Offset(static_cast<int64_t>(at)),
+                   .compression = options_.compression,
+                   .compression_level = options_.compression_level},
+                  made.bytes);
     for (const size_t end = half == 0 ? count / 2 : count; at < end; ++at) {
       RecordView record;
       const auto more = records.next(record);
@@ -424,6 +435,8 @@ void Producer::expire(PartitionQueue& queue) {
 // --- Produce requests. Each has at most one batch of a partition.
 
 bool Producer::send_produce_request(BrokerId broker) {
+  if (options_.requests_in_flight_max && network_.in_flight_count(broker) >= *options_.requests_in_flight_max)
+    return false;
   const auto version = network_.version_for<wire::ProduceRequest>(
       broker, transactions_ == nullptr ? wire::kVersionLast : transactions_->produce_version());
   if (!version) return false;

@@ -8,8 +8,8 @@
 //
 // An idempotent producer has several batches of a partition in flight, and each is stored once and in order, whatever
 // is lost on the way. For this a batch keeps its sequence when it is retried, and after a failure the partition is
-// muted until nothing is in flight. A producer that is not idempotent has one batch in flight, and a retry may store it
-// twice.
+// muted until nothing is in flight. A producer that is not idempotent has one batch in flight, unless
+// requests_in_flight_max allows more. Its retries may store a batch twice, and behind later ones.
 //
 // A record that has failed is known not to be stored only if it was never sent, or if a broker has refused each attempt
 // before the append. The error does not tell, because it is only the last one; Delivery::may_be_stored does.
@@ -59,13 +59,16 @@ struct ProducerOptions {
   size_t batch_size = size_t{16} * 1024;
   Duration linger{};
   CompressionType compression = CompressionType::none;
-  size_t batches_in_flight_max = 5;  // for each partition; brokers remember no more
+  std::optional<int32_t> compression_level{};
+  size_t batches_in_flight_max = 5;                // for each partition; brokers remember no more
+  std::optional<size_t> requests_in_flight_max{};  // for each connection; it replaces batches_in_flight_max
   size_t buffer_size_max = size_t{32} * 1024 * 1024;
   size_t request_size_max = size_t{1024} * 1024;
-  Duration retry_backoff = Duration::from_ms(50);   // after a failure
+  Duration retry_backoff = Duration::from_ms(50);  // after a failure
+  Duration retry_backoff_max{};  // if it is longer, the backoff doubles with each retry of a batch up to this
   Duration request_timeout = Duration::from_s(10);  // how long the broker may wait for replicas
   Duration delivery_timeout = Duration::from_s(120);
-  bool retries = true;
+  int32_t retries_max = INT32_MAX;  // of a batch
   // Sends the first batch alone. A broker lets an unknown producer begin with any sequence. So if the first batch got a
   // retriable error and the second was stored, the first could never be stored any more.
   bool first_batch_alone = true;

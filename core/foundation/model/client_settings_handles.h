@@ -9,10 +9,16 @@ namespace ottla::settings {
 
 inline constexpr ListSetting kBootstrapServers{SettingScope::producer, "bootstrap.servers"};
 inline constexpr TextSetting kClientId{SettingScope::producer, "client.id"};
+inline constexpr IntegerSetting kClientIdleMaxMs{SettingScope::producer, "connections.max.idle.ms"};
+inline constexpr IntegerSetting kClientReceiveBufferBytes{SettingScope::producer, "receive.buffer.bytes"};
+inline constexpr IntegerSetting kClientSendBufferBytes{SettingScope::producer, "send.buffer.bytes"};
+inline constexpr IntegerSetting kClientSetupTimeoutMs{SettingScope::producer, "socket.connection.setup.timeout.ms"};
+inline constexpr IntegerSetting kConsumerReceiveBufferBytes{SettingScope::consumer, "receive.buffer.bytes"};
 inline constexpr IntegerSetting kMetadataMaxAgeMs{SettingScope::producer, "metadata.max.age.ms"};
 inline constexpr IntegerSetting kReconnectBackoffMaxMs{SettingScope::producer, "reconnect.backoff.max.ms"};
 inline constexpr IntegerSetting kReconnectBackoffMs{SettingScope::producer, "reconnect.backoff.ms"};
 inline constexpr IntegerSetting kRequestTimeoutMs{SettingScope::producer, "request.timeout.ms"};
+inline constexpr IntegerSetting kRetryBackoffMaxMs{SettingScope::producer, "retry.backoff.max.ms"};
 inline constexpr IntegerSetting kRetryBackoffMs{SettingScope::producer, "retry.backoff.ms"};
 
 // --- Authentication and TLS
@@ -62,6 +68,9 @@ inline constexpr TextSetting kAcks{SettingScope::producer, "acks"};
 inline constexpr IntegerSetting kBatchSize{SettingScope::producer, "batch.size"};
 inline constexpr IntegerSetting kBufferMemory{SettingScope::producer, "buffer.memory"};
 inline constexpr TextSetting kProducerCompressionType{SettingScope::producer, "compression.type"};
+inline constexpr IntegerSetting kProducerGzipLevel{SettingScope::producer, "compression.gzip.level"};
+inline constexpr IntegerSetting kProducerLz4Level{SettingScope::producer, "compression.lz4.level"};
+inline constexpr IntegerSetting kProducerZstdLevel{SettingScope::producer, "compression.zstd.level"};
 inline constexpr IntegerSetting kDeliveryTimeoutMs{SettingScope::producer, "delivery.timeout.ms"};
 inline constexpr BooleanSetting kEnableIdempotence{SettingScope::producer, "enable.idempotence"};
 inline constexpr IntegerSetting kLingerMs{SettingScope::producer, "linger.ms"};
@@ -81,6 +90,9 @@ inline constexpr TextSetting kAutoOffsetReset{SettingScope::consumer, "auto.offs
 inline constexpr BooleanSetting kCheckCrcs{SettingScope::consumer, "check.crcs"};
 inline constexpr TextSetting kClientRack{SettingScope::consumer, "client.rack"};
 inline constexpr BooleanSetting kEnableAutoCommit{SettingScope::consumer, "enable.auto.commit"};
+inline constexpr BooleanSetting kExcludeInternalTopics{SettingScope::consumer, "exclude.internal.topics"};
+inline constexpr TextSetting kGroupId{SettingScope::consumer, "group.id"};
+inline constexpr TextSetting kGroupRemoteAssignor{SettingScope::consumer, "group.remote.assignor"};
 inline constexpr TextSetting kGroupInstanceId{SettingScope::consumer, "group.instance.id"};
 inline constexpr TextSetting kGroupProtocol{SettingScope::consumer, "group.protocol"};
 inline constexpr IntegerSetting kHeartbeatIntervalMs{SettingScope::consumer, "heartbeat.interval.ms"};

@@ -175,7 +175,7 @@ Result<void, SettingError> check_setting(const Setting& setting, std::string_vie
     return Failure(SettingError{ErrorCode::bad_setting, std::string(name) + ": " + shown + " is not valid; expects " +
                                                             expected_value(setting)});
   }
-  if (setting.support == SettingSupport::refused && !is_kafka_default(setting, value)) {
+  if (setting.support == SettingSupport::refused && setting.allowed.empty() && !is_kafka_default(setting, value)) {
     return Failure(SettingError{ErrorCode::unsupported_setting, std::string(name) + ": " + shown + " is refused: " +
                                                                     std::string(setting.support_reason)});
   }

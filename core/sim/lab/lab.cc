@@ -265,7 +265,7 @@ LabResult<std::string> Lab::add_writer(Step& step) {
   options.producer.acks = acks == "all" ? int16_t{-1} : acks == "1" ? int16_t{1} : int16_t{0};
   options.producer.idempotent = step.boolean("idempotent", acks == "all");
   options.producer.linger = step.ms("linger_ms", Duration());
-  options.producer.retries = step.boolean("retries", true);
+  if (!step.boolean("retries", true)) options.producer.retries_max = 0;
   if (options.producer.idempotent && acks != "all") step.reject("idempotent=true needs acks=all");
   OTTLA_TRY_DONE(record_step(step));
   options.partition_count = static_cast<int32_t>(world_.image()->find_topic(options.topic)->partitions.size());

@@ -1,16 +1,18 @@
 // Settings of consumers alone.
 
-consumer("group.id", string, nullptr, "The group the consumer belongs to.")
-    .no_effect("a group belongs to one consumer, not to the connection; pass it when you open the consumer"),
+consumer("group.id", string, nullptr, "The group of a consumer that is opened without naming one.").built(),
 consumer("group.instance.id", string, nullptr,
          "A fixed name for this member, so that the group does not rebalance when the member restarts.")
     .follows(setting_validators::kNotEmpty).built(),
-consumer("group.protocol", string, "classic", "Protocol by which members of the group share partitions.")
+consumer("group.protocol", string, "classic",
+         "Protocol by which members of the group share partitions. Unless it is set, session.timeout.ms, "
+         "heartbeat.interval.ms and partition.assignment.strategy select the classic one. With consumer they are refused.")
     .one_of_ignore_case("classic consumer")
-    .ours("consumer", "a rebalance does not pause the group; the client falls back to the classic protocol if the "
-                      "broker or the group supports only that").built(),
+    .ours("consumer", "a rebalance does not pause the group; unless this is set, the client falls back to the classic "
+                      "protocol if the broker or the group supports only that").built(),
 consumer("group.remote.assignor", string, nullptr,
-         "Name of the coordinator's assignor to use, with group.protocol=consumer."),
+         "Name of the coordinator's assignor to use, with group.protocol=consumer.")
+    .follows(setting_validators::kNotEmpty).built(),
 consumer("partition.assignment.strategy", list,
          "org.apache.kafka.clients.consumer.RangeAssignor,org.apache.kafka.clients.consumer.CooperativeStickyAssignor",
          "Assignors for a classic group, in order of preference.")
@@ -44,8 +46,9 @@ consumer("isolation.level", string, "read_uncommitted",
     .ours("read_committed", "a consumer should not see aborted records")
     .built(),
 consumer("allow.auto.create.topics", boolean, "true",
-         "Lets the broker create a topic that the consumer subscribes to."),
-consumer("exclude.internal.topics", boolean, "true", "Excludes internal topics from pattern subscriptions."),
+         "Lets the broker create a topic that the consumer subscribes to.")
+    .ours("false", kConsumersCreateNothing).fixed("false", kConsumersCreateNothing),
+consumer("exclude.internal.topics", boolean, "true", "Excludes internal topics from pattern subscriptions.").built(),
 consumer("fetch.min.bytes", int32, "1", "Number of bytes that a broker waits for before it responds.")
     .at_least(0).built(),
 consumer("fetch.max.bytes", int32, "52428800", "Maximum size of a fetch response.").at_least(0).built(),
@@ -56,15 +59,16 @@ consumer("max.partition.fetch.bytes", int32, "1048576", "Maximum bytes per parti
 consumer("check.crcs", boolean, "true", "Verifies the checksums of fetched records.").built(),
 consumer("key.deserializer", class_name, kRequired, "A class that decodes keys.")
     .ours(nullptr, "records are bytes, which the program itself decodes")
-    .no_effect("records are bytes, which the program itself decodes"),
+    .fixed(kPlainDeserializers, kOwnSerdes),
 consumer("value.deserializer", class_name, kRequired, "A class that decodes values.")
     .ours(nullptr, "records are bytes, which the program itself decodes")
-    .no_effect("records are bytes, which the program itself decodes"),
+    .fixed(kPlainDeserializers, kOwnSerdes),
 consumer("internal.throw.on.fetch.stable.offset.unsupported", boolean, "false",
          "Fails on brokers that cannot wait for stable offsets.")
-    .no_effect("the client always asks for stable offsets"),
+    .refused("the client always asks for stable offsets"),
 consumer("share.acknowledgement.mode", string, "implicit", "How records of a share group are acknowledged.")
-    .one_of_ignore_case("implicit explicit").no_effect("a queue has auto_ack instead"),
+    .one_of_ignore_case("implicit explicit").refused("a queue has the argument auto_ack instead"),
 consumer("share.acquire.mode", string, "BATCH_OPTIMIZED",
          "How many records of a share group the consumer takes at once.")
-    .one_of_ignore_case("batch_optimized record_limit").no_effect("a worker always has an exact job limit"),
+    .one_of_ignore_case("batch_optimized record_limit")
+    .ours("record_limit", kExactJobLimit).fixed("record_limit", kExactJobLimit),

@@ -51,11 +51,11 @@ node("message.max.bytes", int32, "1048588", "Maximum batch size for topics that 
     .between(0, limits::kBatchSizeMax).cluster_wide(),
 node("request.timeout.ms", int32, "30000", "How long the node waits for a response from another node.").at_least(1)
     .not_yet(kOneNode),
-everywhere("socket.connection.setup.timeout.ms", int64, "10000", "Timeout for the first connection attempt.")
+node("socket.connection.setup.timeout.ms", int64, "10000", "Timeout for the first connection attempt.")
     .at_least(0)
     .not_yet(kOneNode),
-everywhere("socket.connection.setup.timeout.max.ms", int64, "30000",
-           "Maximum timeout for a connection attempt, after repeated failures.").at_least(0)
+node("socket.connection.setup.timeout.max.ms", int64, "30000",
+     "Maximum timeout for a connection attempt, after repeated failures.").at_least(0)
     .not_yet(kOneNode),
 node("max.incremental.fetch.session.cache.slots", int32, "1000", "Number of fetch sessions that the node keeps.")
     .at_least(0),

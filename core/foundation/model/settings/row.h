@@ -32,6 +32,27 @@ inline constexpr std::string_view kOneTaskAssignor = "the sticky task assignor i
 inline constexpr std::string_view kTwoCopies =
     "acks=all then means two copies. Unless this is set, a partition with fewer than three replicas needs only one";
 
+// Ottla's client.
+inline constexpr std::string_view kKeepsBootstrap =
+    "the client always tries the bootstrap servers together with the brokers that it knows";
+inline constexpr std::string_view kNoClusterCheck = "the client does not tell brokers which cluster it expects";
+inline constexpr std::string_view kSystemBuffers = "the system grows the buffer as needed";
+inline constexpr std::string_view kNoMetricsPush = "the client sends no metrics to the cluster";
+inline constexpr std::string_view kGrowingBatches = "a batch always allocates memory as it grows";
+inline constexpr std::string_view kRandomPartitions = "records without a key go to any partition that has a leader";
+inline constexpr std::string_view kOwnSerdes =
+    "records are bytes or UTF-8 text; the program converts other types, in Python with topic(name, value=...)";
+inline constexpr std::string_view kPlainSerializers =
+    "org.apache.kafka.common.serialization.ByteArraySerializer "
+    "org.apache.kafka.common.serialization.StringSerializer";
+inline constexpr std::string_view kPlainDeserializers =
+    "org.apache.kafka.common.serialization.ByteArrayDeserializer "
+    "org.apache.kafka.common.serialization.StringDeserializer";
+inline constexpr std::string_view kConsumersCreateNothing = "a consumer never creates a topic, so create it first";
+inline constexpr std::string_view kExactJobLimit = "a worker always has an exact job limit";
+inline constexpr std::string_view kStoreFormats =
+    "the file shows whether it is PEM or PKCS12, and may be either with JKS";
+
 // Parts that will be built.
 inline constexpr std::string_view kOneNode = "the nodes of a cluster do not use it yet";
 inline constexpr std::string_view kNoClient = "Ottla's client does not use it yet";
@@ -92,6 +113,13 @@ struct Row : Setting {
   constexpr Row only(std::string_view these, std::string_view why) const {
     Row r = *this;
     r.allowed = these, r.allowed_reason = why;
+    return r;
+  }
+
+  // A setting that nothing reads. The values that describe what happens anyway pass, and all others are refused.
+  constexpr Row fixed(std::string_view these, std::string_view why) const {
+    Row r = refused(why).only(these, why);
+    r.ignore_case = true;
     return r;
   }
 
@@ -176,7 +204,7 @@ constexpr Row client_metrics(std::string_view name, SettingType type, SettingDef
 constexpr Row quota(std::string_view name, SettingType type, SettingDefault value, std::string_view description) {
   return row(bit(SettingScope::quota), name, type, value, description).changed_by(SettingMutability::per_resource);
 }
-// Clients. Those settings that our client reads are marked as built().
+// Clients. Those settings that our client reads are marked as built(). It refuses all others (client_settings.h).
 constexpr Row client_row(uint8_t scopes, std::string_view name, SettingType type, SettingDefault value,
                          std::string_view description) {
   return row(scopes, name, type, value, description).not_yet(kNoClient);

@@ -1,4 +1,4 @@
-// TLS, SASL, authorization and delegation tokens, for nodes and clients. Of these, nodes have TLS, SASL and ACLs. Each setting of a node is supported or refused (SECURITY.md); only those of clients may be `not_yet`.
+// TLS, SASL, authorization and delegation tokens, for nodes and clients. Of these, nodes have TLS, SASL and ACLs. Each setting is supported or refused (SECURITY.md).
 
 node("authorizer.class.name", string, "", "The authorizer, which lets clients do only what ACLs allow.")
     .only("org.apache.kafka.metadata.authorizer.StandardAuthorizer", kNoJava),
@@ -34,14 +34,14 @@ everywhere("ssl.cipher.suites", list, "",
            "Cipher suites to use, by IANA name, such as TLS_AES_256_GCM_SHA384. A TLS version is disabled if none of "
            "them works with it. If empty, OpenSSL's defaults are used.").any_listener(),
 node("ssl.keystore.type", string, "JKS", "Format of the key store: PEM or PKCS12. With JKS, the file may be either.").any_listener(),
-clients("ssl.keystore.type", string, "JKS", "Format of the key store.").no_effect("the file shows whether it is PEM or PKCS12"),
+clients("ssl.keystore.type", string, "JKS", "Format of the key store.").fixed("PEM PKCS12 JKS", kStoreFormats),
 everywhere("ssl.keystore.location", string, nullptr, "File with the private key and the certificates.").any_listener(),
 everywhere("ssl.keystore.password", password, nullptr, "Password of the key store.").any_listener(),
 everywhere("ssl.key.password", password, nullptr, "Password of the private key.").any_listener(),
 everywhere("ssl.keystore.key", password, nullptr, "The private key itself, as PEM.").any_listener(),
 everywhere("ssl.keystore.certificate.chain", password, nullptr, "The certificate chain itself, as PEM.").any_listener(),
 node("ssl.truststore.type", string, "JKS", "Format of the trust store: PEM or PKCS12. With JKS, the file may be either.").any_listener(),
-clients("ssl.truststore.type", string, "JKS", "Format of the trust store.").no_effect("the file shows whether it is PEM or PKCS12"),
+clients("ssl.truststore.type", string, "JKS", "Format of the trust store.").fixed("PEM PKCS12 JKS", kStoreFormats),
 everywhere("ssl.truststore.location", string, nullptr,
            "File with the certificates to trust. Without it, a client uses the system's trust store.").any_listener(),
 everywhere("ssl.truststore.password", password, nullptr, "Password of the trust store.").any_listener(),
@@ -177,7 +177,7 @@ everywhere("sasl.oauthbearer.scope.claim.name", string, "scope", "The claim that
     .refused(kNoSaslToTune),
 node("sasl.oauthbearer.sub.claim.name", string, "sub", "The claim that holds the subject.").any_listener(),
 clients("sasl.oauthbearer.sub.claim.name", string, "sub", "The claim that holds the subject.")
-    .not_yet(kNoSaslToTune),
+    .refused(kNoSaslToTune),
 node("sasl.oauthbearer.token.endpoint.url", string, nullptr, "Address of the token issuer.").any_listener()
     .refused(kNoTokenRequests),
 clients("sasl.oauthbearer.token.endpoint.url", string, nullptr,
@@ -203,7 +203,7 @@ node("sasl.oauthbearer.clock.skew.seconds", int32, "30",
            "How far clocks may differ when a token's times are checked.").at_least(0).any_listener(),
 clients("sasl.oauthbearer.clock.skew.seconds", int32, "30",
            "How far clocks may differ when a token's times are checked.").at_least(0)
-    .not_yet(kNoSaslToTune),
+    .refused(kNoSaslToTune),
 everywhere("sasl.oauthbearer.allow.unverified.audience", boolean, "false", "Accepts tokens for other audiences.")
     .any_listener().refused(kNoSasl),
 node("sasl.oauthbearer.expected.audience", list, "", "Audiences that a token can have.").any_listener(),

@@ -144,7 +144,7 @@ TEST_F(OneBroker, a_full_disk_loses_nothing_and_works_again_when_it_has_space) {
     // Another program takes what the node frees of its reserve, too.
     machine().disk().set_capacity(has_reserve ? 1'000 : space.capacity - space.available);
     // A write that comes now is refused with an error that allows a retry.
-    Producer& no_retries = client().add_producer({.idempotent = false, .retries = false});
+    Producer& no_retries = client().add_producer({.idempotent = false, .retries_max = 0});
     write(no_retries, partition, 1);
     ASSERT_TRUE(until([&] { return no_retries.idle(); })) << "seed " << seed;
     for (const ErrorCode error : delivery_errors(no_retries)) {

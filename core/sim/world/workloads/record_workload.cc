@@ -180,7 +180,7 @@ void RecordWorkload::begin() {
   lingering.compression = static_cast<CompressionType>(prng_.below(kCompressionTypeCount));
   ProducerOptions simple = plain;  // without idempotence: a lost batch is not sent again
   simple.idempotent = false;
-  simple.retries = false;
+  simple.retries_max = 0;
   // A leader that has followers may lose what only it has.
   simple.acks = prng_.chance(1, 2) && profile_.replication_factor == 1 && !plan_.has(Fault::reassignment) ? 1 : -1;
   // Quick producers have more requests in flight at each fault, and slow ones meet more faults.
