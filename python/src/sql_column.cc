@@ -235,19 +235,33 @@ bool Column::add_number(std::string_view digits) {
              digits.find_first_not_of("0123456789", digits.starts_with('-') ? 1 : 0) == digits.npos &&
              add_bytes(digits);
     case Kind::float32: return add_cell(real_of<float>(digits));
-    case Kind::float64: return add_cell(real_of<double>(digits));
-    case Kind::decimal: return add_cell(decimal_of(digits, static_cast<int>(type_.low), static_cast<int>(type_.high)));
-    case Kind::date: return add_cell(date_cell(integer_of(digits)));
-    case Kind::time:
-    case Kind::timestamp: {
-      const std::optional<int64_t> ms = integer_of(digits);
-      if (!ms || (type_.kind == Kind::time && (*ms < 0 || *ms >= 1000 * kSecondsPerDay))) return false;
-      if (*ms < kMillisecondsMin || *ms >= kMillisecondsEnd)
-        return refuse("; as milliseconds it is outside the years 0 to 9999, so read it as a BIGINT and convert that");
-      return add_time(Int128{*ms} * kMillisecond);
+    case Kind::float64: {
+      const std::optional<double> number = real_of<double>(digits);
+      if (number && reading_->keeps_digits && !has_digits(*number, digits))
+        return refuse(
+            "; the inferred type would round it, so declare the column as a DECIMAL, or as a DOUBLE to round");
+      return add_cell(number);
     }
+    case Kind::decimal: return add_cell(decimal_of(digits, static_cast<int>(type_.low), static_cast<int>(type_.high)));
+    case Kind::date:
+      if (reading_->coerces || !integer_of(digits)) return add_cell(date_cell(integer_of(digits)));
+      return refuse("; a number does not say which day it means, so declare a BIGINT and convert that");
+    case Kind::time:
+    case Kind::timestamp: return add_time_in_units(digits);
     default: return false;
   }
+}
+
+bool Column::add_time_in_units(std::string_view digits) {
+  if (reading_->unit_exponent < 0) {
+    return real_of<double>(digits) &&
+           refuse("; a number does not say its unit, so declare it, as in WITH (timestamp_unit = 'ms')");
+  }
+  const std::optional<Int128> time = decimal_of(digits, 38, reading_->unit_exponent);
+  if (!time || (type_.kind == Kind::time && (*time < 0 || *time >= kDay))) return false;
+  if (*time < Int128{kMillisecondsMin} * kMillisecond || *time >= Int128{kMillisecondsEnd} * kMillisecond)
+    return refuse("; in the declared unit it is outside the years 0 to 9999");
+  return add_time(time);
 }
 
 bool Column::add_time(std::optional<Int128> nanoseconds) {

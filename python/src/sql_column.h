@@ -21,6 +21,8 @@ struct Reading {
   bool quotes_json = false;           // a value of the type JSON is a string
   bool is_printed = false;            // DuckDB has printed the JSON, so bytes are not in Base64
   bool refuses_placeholders = false;  // those of Debezium
+  bool keeps_digits = false;          // nobody has declared its DOUBLEs, so they may not round a number
+  int unit_exponent = -1;             // a time that is a number counts 10 to this power of nanoseconds; -1 if unknown
   std::map<std::string, std::string, std::less<>> small_letters;  // of the capitals beyond ASCII that names may have
   size_t cells_left = 0;                                          // of the record that is being read
   const char* hint = "";  // why a value is wrong, if the value does not show that
@@ -118,6 +120,7 @@ class Column {
   bool add_string(std::string_view characters);
   bool add_number(std::string_view digits);
   bool add_time(std::optional<Int128> nanoseconds);
+  bool add_time_in_units(std::string_view digits);
   bool add_array(std::string_view array, const Meaning& meaning);
   bool add_object(std::string_view object, const Meaning& meaning);
   // These return nothing if the column takes the value as it is written.

@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <cstring>
 #include <list>
+#include <span>
 #include <utility>
 
 #include "python/src/arrow_buffers.h"
@@ -63,15 +64,6 @@ std::string shown(std::string_view bytes, bool is_text) {
   return text;
 }
 
-bool is_numeral(std::string_view text) {
-  const auto is_digits = [](std::string_view part) {
-    return !part.empty() && part.find_first_not_of("0123456789") == part.npos;
-  };
-  if (text.starts_with('-') || text.starts_with('+')) text.remove_prefix(1);
-  const size_t point = text.find('.');
-  return is_digits(text.substr(0, point)) && (point == text.npos || is_digits(text.substr(point + 1)));
-}
-
 bool is_object(std::string_view text) { return text.starts_with("{\"") && sql::json_value(text); }
 
 size_t count_of_values(std::string_view object) {
@@ -100,6 +92,8 @@ class Payload {
         places_(given.attr("places").cast<std::vector<size_t>>()),
         place_count_(given.attr("place_count").cast<size_t>()),
         expects_(given.attr("expects").cast<std::vector<std::string>>()),
+        no_field_(given.attr("no_field").cast<std::string>()),
+        key_field_count_(given.attr("key_field_count").cast<size_t>()),
         is_key_(what_ == "key"),
         is_table_(given.attr("is_table").cast<bool>()),
         obeys_deleted_(given.attr("obeys_deleted").cast<bool>()),
@@ -109,8 +103,11 @@ class Payload {
                  .quotes_json = given.attr("quotes_json").cast<bool>(),
                  .is_printed = given.attr("is_printed").cast<bool>(),
                  .refuses_placeholders = !is_key_,
+                 .keeps_digits = given.attr("keeps_digits").cast<bool>(),
+                 .unit_exponent = given.attr("unit_exponent").cast<int>(),
                  .small_letters = given.attr("small_letters").cast<decltype(sql::Reading::small_letters)>()},
         row_(column_of(given.attr("row"), reading_)),
+        declared_(column_of(given.attr("declared"), reading_)),
         schemas_(row_, given.attr("logical_types").cast<sql::LogicalTypes>()) {}
   Payload(const Payload&) = delete;
   Payload& operator=(const Payload&) = delete;
@@ -173,8 +170,10 @@ class Payload {
       return read_object(text, meanings != nullptr ? meanings->of_object : sql::Meaning::kNone);
     }
     const std::optional<std::string_view> value = sql::json_value(text);
+    if (!value && is_key_ && layout_[0] == 'j' && !columns().empty()) return expects_[0] + shown(text, false);
     if (!value) return no_json(text);
     if (layout_[0] == 'o') return "the " + what_ + " is no object";
+    if (value->starts_with('{') && !has_declared_field(*value)) return no_field_ + shown(*value, true);
     if (columns().empty()) return {};
     return add_value(0, *value, meanings != nullptr ? meanings->of_bare : sql::Meaning::kNone);
   }
@@ -199,6 +198,22 @@ class Payload {
     return "the " + what_ + (sql::is_utf8(text) ? " is not JSON" : " is not UTF-8");
   }
 
+  static bool has_any(std::span<const std::string_view> values) {
+    return !std::ranges::all_of(values, &std::string_view::empty);
+  }
+
+  // Fields of the key count only if they are all that the object has, because a wrapper often has an `id` of its own.
+  bool has_declared_field(std::string_view object) {
+    if (declared_.parts().empty()) return true;
+    sql::JsonItems members(object);
+    const std::span<const std::string_view> values = declared_.find_parts(members);
+    if (has_any(values.first(values.size() - key_field_count_))) return true;
+    size_t others = 0;
+    for (sql::JsonItems all(object); all.next();) ++others;
+    for (const std::string_view value : values) others -= value.empty() ? 0U : 1U;
+    return has_any(values) && others == 0;
+  }
+
   std::string add_value(size_t column, std::string_view value, const sql::Meaning& meaning) {
     if (columns()[column].add_json(value, meaning)) return {};
     return expects_[column] + shown(value, true) + reading_.hint;
@@ -209,6 +224,7 @@ class Payload {
     const std::vector<std::string_view>& values = row_.find_parts(members);
     if (!members.is_complete()) return no_json(text);
     is_deletion_ = obeys_deleted_ && sql::is_marked_as_deleted(text);
+    if (!is_deletion_ && !has_any(values) && !has_declared_field(text)) return no_field_ + shown(text, true);
     for (size_t at = 0; at < values.size() && !is_deletion_; ++at) {
       // Keys that differ would become the same.
       if (values[at].empty() && is_key_) return "the key lacks " + columns()[at].type().name;
@@ -235,6 +251,9 @@ class Payload {
     // The old row of a delete only tells which columns are the row's. Most of its values may be made up.
     sql::JsonItems members(has_row ? envelope.after : envelope.before.starts_with('{') ? envelope.before : "{}");
     const std::vector<std::string_view>& values = row_.find_parts(members);
+    if (has_row && !has_any(values) && !has_declared_field(envelope.after) &&
+        (envelope_ != Layer::also || !has_declared_field(text)))
+      return no_field_ + shown(envelope.after, true);
     for (size_t at = 0; at < values.size(); ++at) {
       std::string problem = values[at].empty() ? add_value(at, outer_[at], meanings.of_object.part(at))
                                                : add_value(at, has_row ? values[at] : "", meanings.of_after.part(at));
@@ -243,12 +262,13 @@ class Payload {
     return {};
   }
 
-  // formats.py writes the escapes of NULL and of numbers that look like texts. ksqlDB has neither.
+  // formats.py writes NULL and its escape. ksqlDB has neither.
   std::string read_kafka(std::string_view bytes) {
     constexpr std::string_view kNull("\0null", 5);
     Column& column = columns()[0];
     const bool has_escapes = !reading_.coerces;
     if (has_escapes && bytes == kNull) return column.add_null() ? std::string() : expects_[0];
+    if (layout_ == "kafka number") return column.add_big_endian(bytes) ? "" : expects_[0] + shown(bytes, false);
     if (has_escapes && bytes.starts_with(kNull) && bytes.substr(kNull.size()).starts_with(kNull))
       bytes.remove_prefix(kNull.size());
     const Column::Kind kind = column.type().kind;
@@ -256,16 +276,8 @@ class Payload {
                                kind == Column::Kind::json || !column.parts().empty();
     if (!takes_objects && is_object(bytes))
       return is_key_ && has_escapes ? read_json(bytes) : expects_[0] + shown(bytes, true);
-    bool is_right = false;
-    if (layout_ == "kafka number") {
-      const bool is_escaped = bytes.size() % 4 == 1 && bytes[0] == '\0' &&
-                              (is_numeral(bytes.substr(1)) || bytes.substr(1).starts_with("{\""));
-      is_right = !(has_escapes && is_numeral(bytes)) && column.add_big_endian(bytes.substr(is_escaped ? 1 : 0));
-    } else if (kind == Column::Kind::bytes) {
-      is_right = column.add_bytes(bytes);
-    } else {
-      is_right = sql::is_utf8(bytes) && column.add_unquoted(bytes);
-    }
+    const bool is_right =
+        kind == Column::Kind::bytes ? column.add_bytes(bytes) : sql::is_utf8(bytes) && column.add_unquoted(bytes);
     return is_right ? std::string() : expects_[0] + shown(bytes, false);
   }
 
@@ -310,6 +322,8 @@ class Payload {
   const std::vector<size_t> places_;
   const size_t place_count_;
   const std::vector<std::string> expects_;
+  const std::string no_field_;
+  const size_t key_field_count_;
   const bool is_key_;
   const bool is_table_;
   const bool obeys_deleted_;
@@ -317,6 +331,7 @@ class Payload {
   const Layer envelope_;
   sql::Reading reading_;
   Column row_;
+  Column declared_;  // only finds names, and gets no rows
   sql::ConnectSchemas schemas_;
   bool is_from_connect_ = false;
   bool is_deletion_ = false;

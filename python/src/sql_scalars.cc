@@ -1,7 +1,9 @@
 #include "python/src/sql_scalars.h"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
+#include <cmath>
 #include <limits>
 
 #ifdef OTTLA_FAST_FLOAT  // as in core/foundation/base/real_chars.h
@@ -182,6 +184,33 @@ std::optional<Real> real_of(std::string_view text) {
 
 template std::optional<float> real_of(std::string_view);
 template std::optional<double> real_of(std::string_view);
+
+bool has_digits(double value, std::string_view text) {
+  constexpr size_t kSafeDigitsMax = std::numeric_limits<double>::digits10;
+  constexpr size_t kExactDigitsMax = 767;  // no double has more
+  if (!std::isfinite(value) || (text.size() <= kSafeDigitsMax && std::isnormal(value))) return true;
+  const std::optional<Number> number = number_of(text);
+  if (!number) return false;
+  std::array<char, kExactDigitsMax> digits;
+  std::string_view whole = number->whole;
+  std::string_view fraction = number->fraction.substr(0, number->fraction.find_last_not_of('0') + 1);
+  const bool is_integer = text.find_first_of(".eE") == text.npos;
+  if (!is_integer && fraction.empty()) whole = whole.substr(0, whole.find_last_not_of('0') + 1);
+  const size_t count = whole.size() + fraction.size();
+  if (count == 0 || count > digits.size()) return count == 0;
+  std::ranges::copy(fraction, std::ranges::copy(whole, digits.begin()).out);
+
+  std::array<char, kExactDigitsMax + 16> printed;
+  const auto is_printed_with = [&](auto... precision) {
+    char* const first = printed.data();
+    char* end =
+        std::to_chars(first, first + printed.size(), std::abs(value), std::chars_format::scientific, precision...).ptr;
+    end = std::remove(first, std::find(first, end, 'e'), '.');
+    return std::string_view(first, end) == std::string_view(digits.data(), count);
+  };
+  // The shortest text of a power of two is not always the nearest one with as many digits.
+  return (!is_integer && is_printed_with()) || is_printed_with(static_cast<int>(count) - 1);
+}
 
 std::optional<int64_t> days_of_date(std::string_view text) {
   TextReader reader(text);

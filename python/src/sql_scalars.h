@@ -22,6 +22,9 @@ std::optional<Int128> decimal_of(std::string_view text, int precision, int scale
 // The nearest float or double. Also NaN, Infinity and -Infinity.
 template <class Real>
 std::optional<Real> real_of(std::string_view text);
+// Whether the double that real_of() gave for this text can be printed with the same digits. For an integer those
+// include the zeros at its end.
+bool has_digits(double value, std::string_view text);
 
 // These read ISO 8601, and DuckDB's texts of years before 1. A timestamp may be only a date, and may have an offset.
 std::optional<int64_t> days_of_date(std::string_view text);

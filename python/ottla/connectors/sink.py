@@ -24,7 +24,7 @@ from ottla.sql.database import quote
 from ottla.sql.model import REGISTRY_FORMATS, SECOND, Column, Relation
 from ottla.sql.rows import Rows, Store
 from ottla.sql.runtime import snapshot
-from ottla.sql.runtime.catalog import Connector, typed
+from ottla.sql.runtime.catalog import Connector, as_json, typed
 from ottla.sql.runtime.feed import Link, identity_of, topic_settings
 from ottla.sql.runtime.pipeline import Paused, dead_letter_headers
 from ottla.sql.serialization import connect, formats, json_values
@@ -59,7 +59,7 @@ class _Position:
     loss: str = ""  # says which records before `offsets` the cluster has lost
 
     def to_json(self) -> Any:
-        return json.loads(json.dumps(dataclasses.asdict(self)))
+        return json.loads(json.dumps(as_json(self)))
 
     def at(self, offsets: dict[int, int]) -> _Position:
         """The position without an unfinished step."""

@@ -42,6 +42,7 @@ class Context:
         self.watches: dict[str, Watch] = {}
         self.pumps: weakref.WeakSet[Background] = weakref.WeakSet()
         self._warned_counts: dict[str, int] = {}  # by query id: how many dead letters were already reported
+        self._warned_texts: dict[str, str] = {}  # by query id: the last warning of its status that was reported
         self._lock = threading.Lock()
 
     def close(self) -> None:
@@ -89,13 +90,17 @@ class Context:
         return worker.status(self.link, self.catalog, query, self.local)
 
     def warn_of_dead_letters(self, queries: Iterable[Job]) -> None:
-        """Warns once each time that a query has new dead letters."""
+        """Warns once each time that a query has new dead letters, or a new warning in its status."""
         for query in queries:
             tasks = worker.task_statuses(self.catalog, query, self.local)
             late, bad = sum(task.late for task in tasks), sum(task.bad for task in tasks)
             if late + bad > self._warned_counts.get(query.id, 0):
                 self._warned_counts[query.id] = late + bad
                 warn(f"{query.noun} {query.name}: {dead_letters_text(query, late, bad)}")
+            text = next((task.warning for task in tasks if task.warning), None)
+            if text and isinstance(query, Definition) and text != self._warned_texts.get(query.id):
+                self._warned_texts[query.id] = text
+                warn(f"query {query.name}: {text}")
 
     def warn_of_gaps(self, relations: Iterable[Relation]) -> None:
         """Warns if these relations are missing rows because an upstream query is not running or has skipped records."""

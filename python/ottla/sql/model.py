@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import re
 from collections.abc import Mapping
 from typing import Literal, NamedTuple
 
@@ -12,6 +13,9 @@ Format = Literal["json", "kafka", "delimited", "none", "avro", "protobuf", "json
 """`kafka` is one value without an envelope, and `none` is for keys that have no columns."""
 
 REGISTRY_FORMATS = ("avro", "protobuf", "json_sr")
+
+Unit = Literal["s", "ms", "us", "ns"]
+UNIT_EXPONENTS: dict[Unit, int] = {"s": 9, "ms": 6, "us": 3, "ns": 0}  # a unit has 10 to this power of nanoseconds
 
 SECOND = 1_000_000  # event times and their differences are microseconds
 GRACE = 5 * SECOND  # the default
@@ -41,6 +45,10 @@ class Column(NamedTuple):
     type: str  # as DuckDB writes it
 
 
+def is_number(type: str) -> bool:
+    return bool(re.fullmatch(r"U?(TINYINT|SMALLINT|INTEGER|BIGINT|HUGEINT)|BIGNUM|FLOAT|DOUBLE|DECIMAL\(.*\)", type))
+
+
 @dataclasses.dataclass(frozen=True)
 class Relation:
     """A stream or a table: a topic, and how its records become rows."""
@@ -58,7 +66,10 @@ class Relation:
     lost_time: str | None = None  # the event time that its query has not selected; `rowtime` is then another time
     renamed: tuple[str, ...] = ()  # the column `x_1` holds the field `x`, if no column can have that name
     dialect: Dialect = "duckdb"  # how its records hold keys and times
-    inferred: tuple[str, ...] = ()  # in ksqlDB's dialect: the names of its "key" or "value" stand for capitals
+    inferred: tuple[str, ...] = ()
+    """Whether nobody has declared the columns of its "key" or "value". A DOUBLE then rounds no number, and in ksqlDB's
+    dialect the names stand for capitals."""
+    timestamp_unit: Unit | None = None  # of the times that are numbers; readers use `unit`
     timestamp_format: str | None = None  # Java's pattern for a `timestamp` that is a text
     wraps: bool = True  # False: a value is its only column, without an object or a record around it
     key_delimiter: str = ","
@@ -71,6 +82,25 @@ class Relation:
     def pseudocolumns(self) -> tuple[Column, ...]:
         own = {column.name.lower() for column in self.columns}
         return tuple(Column(*item) for item in PSEUDOCOLUMNS.items() if item[0] not in own)
+
+    @property
+    def has_number_key(self) -> bool:
+        return len(self.key) == 1 and is_number(dict(self.columns)[self.key[0]])
+
+    @property
+    def has_number_time(self) -> bool:
+        return is_number(dict(self.columns).get(self.timestamp or "", ""))
+
+    @property
+    def unit(self) -> Unit | None:
+        """CREATE demands a unit for an event time that is a number, but the catalog may have older definitions."""
+        return self.timestamp_unit or ("ms" if self.dialect == "ksqldb" or self.has_number_time else None)
+
+    def read_like(self, other: Relation) -> Relation:
+        """With the parts of another version that a declaration may change while queries read it, besides columns."""
+        if other.dialect != self.dialect or self.dialect == "ksqldb":
+            return self
+        return dataclasses.replace(self, inferred=other.inferred, timestamp_unit=other.timestamp_unit)
 
     @property
     def event_time(self) -> str:

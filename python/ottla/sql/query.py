@@ -7,10 +7,13 @@ import dataclasses
 import datetime
 import itertools
 import math
+import pathlib
 import queue
 import re
+import shutil
+import tempfile
 import weakref
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING, Any
 
 from ottla._common.clock import monotonic
@@ -21,6 +24,8 @@ from ottla.sql import database, syntax
 from ottla.sql.background import Background, Screen, Watch
 from ottla.sql.context import Context, dead_letters_text
 from ottla.sql.database import quote
+from ottla.sql.model import Relation
+from ottla.sql.planning import replacing
 from ottla.sql.planning.plan import Plan
 from ottla.sql.pull import warn_of_records
 from ottla.sql.rows import Arrow, Message, Row, Rows, Store
@@ -53,7 +58,7 @@ class Status(Displayable):
     late          the number of records that it sent to the NAME_dead_letters topic because they were late
     bad           the number of records that it sent there for any other reason
     state_size    the size of its state in bytes
-    warning       a note that its result is missing late or bad records, or None
+    warning       what its result is missing, such as late or bad records, and why; or None
 
     >>> _ = kafka.sql("CREATE STREAM orders (id BIGINT); INSERT INTO orders VALUES (1), (2)")
     >>> status = kafka.sql("CREATE STREAM copied AS SELECT * FROM orders", run=False).status()
@@ -85,7 +90,8 @@ class Status(Displayable):
 def status_of(context: Context, definition: Definition) -> Status:
     """Returns the status as of the last time that the catalog was read."""
     found = context.status(definition)
-    known = {**vars(found), "warning": dead_letters_text(definition, found.late, found.bad)}
+    warnings = [dead_letters_text(definition, found.late, found.bad), found.warning]
+    known = {**vars(found), "warning": "; ".join(filter(None, warnings)) or None}
     fields = {field.name: known[field.name] for field in dataclasses.fields(Status)}
     if found.watermark is not None:
         earliest, latest = ((bound - _EPOCH) // bound.resolution for bound in (_EPOCH.min, _EPOCH.max))
@@ -254,11 +260,27 @@ def _deadline(seconds: float | None) -> float:
     return monotonic() + (math.inf if seconds is None else seconds)
 
 
+Widen = Callable[[Plan, Relation, Iterable[bytes]], Plan | None]
+"""Returns a plan that can continue from this one, and reads these values of a source with wider types; or None."""
+
+
+class _WiderPlanError(Exception):
+    """Discards a step of a push query, which then continues with `plan`."""
+
+    def __init__(self, plan: Plan) -> None:
+        self.plan = plan
+
+
 class Pump(Background):
     """Runs a push query. Its queue receives `Rows` and warnings, and finally an exception or None."""
 
-    def __init__(self, context: Context, plan: Plan, offsets: Offsets, ends: Offsets, limit: int | None) -> None:
+    def __init__(
+        self, context: Context, plan: Plan, offsets: Offsets, ends: Offsets, limit: int | None, widen: Widen
+    ) -> None:
         super().__init__()
+        self._widen = widen
+        self._is_present = False  # the current rows of a table were emitted
+        self._has_rows = False  # the table _rows has the last change of each key that is not deleted
         self.queue: queue.Queue[Any] = queue.Queue(_BATCHES_AHEAD_MAX)
         self._connection, self._plan, self._offsets, self._ends = context.link, plan, offsets, ends
         self._store: Store = context.store
@@ -273,8 +295,8 @@ class Pump(Background):
     def run(self) -> None:
         try:
             with Link(self._connection, self.stopping) as link, self._store.cursor() as db:
-                with Feed(link, self._catalog, self._plan, self._offsets, self._portable) as feed:
-                    self._follow(feed, db)
+                with tempfile.TemporaryDirectory(prefix="ottla-sql-") as directory:
+                    self._run_plans(link, db, pathlib.Path(directory))
             self._put(None)
         except Paused as reason:
             self._put(Error(ErrorCode.INVALID_STATE, f"the push query has ended: {reason}"))
@@ -282,6 +304,28 @@ class Pump(Background):
             self._put(error)
         finally:
             self.notify()
+
+    def _run_plans(self, link: Link, db: database.Connection, directory: pathlib.Path) -> None:
+        def on_misfits(source: Relation, values: Iterable[bytes]) -> None:
+            if (wider := self._widen(self._plan, source, values)) is not None:
+                raise _WiderPlanError(wider)
+
+        former, saved, offsets, is_new = None, {}, self._offsets, True
+        files = directory / "former"
+        while True:
+            with Feed(link, self._catalog, self._plan, offsets, self._portable, directory=directory) as feed:
+                pipeline = feed.pipeline
+                pipeline.on_misfits = on_misfits
+                if former is not None:
+                    pipeline.load(str(files), saved, former)
+                    shutil.rmtree(files, ignore_errors=True)
+                    pipeline.rewrites |= not is_new and replacing.changes_rows(former, self._plan)
+                    feed.is_new = is_new or pipeline.rewrites
+                try:
+                    return self._follow(feed, db)
+                except _WiderPlanError as wider:
+                    saved, offsets, is_new = pipeline.save(str(files)), feed.offsets, feed.is_new
+                    former, self._plan = self._plan, wider.plan
 
     def _portable(self, rows: str) -> str:
         """Arrow would change the values of some types, so they are passed as strings."""
@@ -298,8 +342,10 @@ class Pump(Background):
                 return self.notify()
 
     def _follow(self, feed: Feed, db: database.Connection) -> None:
-        is_table, is_present = self._plan.kind == "table", False
-        has_rows = False  # the table _rows has the last change of each key that is not deleted
+        is_table = self._plan.kind == "table"
+        typed = ", ".join(f"{quote(name)}::{type} AS {quote(name)}" for name, type in self._plan.columns)
+        if self._has_rows:  # of an earlier plan
+            db.execute(f"CREATE OR REPLACE TEMP TABLE _rows AS SELECT {typed}, _key, _deleted FROM _rows")
         while self._left > 0 and not self.stopping.is_set():
             for step in feed.steps():
                 for source, records in step.dead_letters.items():
@@ -313,15 +359,14 @@ class Pump(Background):
                 if not step.output_count:
                     continue
                 db.register("_step", Arrow(step.output))
-                typed = ", ".join(f"{quote(name)}::{type} AS {quote(name)}" for name, type in self._plan.columns)
                 if not is_table:
                     self._emit(db, f"SELECT {typed} FROM _step")
                     continue
                 db.execute(f"CREATE OR REPLACE TEMP TABLE _new AS SELECT {typed}, _key, _deleted FROM _step")
-                if not has_rows:
+                if not self._has_rows:
                     db.execute("CREATE TEMP TABLE _rows AS FROM _new LIMIT 0")
-                    has_rows = True
-                if is_present:  # a deletion has the values that its row had last
+                    self._has_rows = True
+                if self._is_present:  # a deletion has the values that its row had last
                     gone = "_rows SEMI JOIN (FROM _new WHERE _deleted) n ON _rows._key IS NOT DISTINCT FROM n._key"
                     self._emit(
                         db,
@@ -334,11 +379,11 @@ class Pump(Background):
                 )
             if (
                 is_table
-                and not is_present
+                and not self._is_present
                 and all(feed.offsets[partition] >= end for partition, end in self._ends.items())
             ):
-                is_present = True
-                if has_rows:
+                self._is_present = True
+                if self._has_rows:
                     self._emit(db, f"SELECT {self._listed}, false AS {self.columns[-1]} FROM _rows")
 
     def _emit(self, db: database.Connection, select: str) -> None:

@@ -23,13 +23,23 @@ from ottla.sql.context import Context
 from ottla.sql.database import quote_if_needed
 from ottla.sql.dialects import options, parser, tokens
 from ottla.sql.dialects.parameters import bind
-from ottla.sql.model import PSEUDOCOLUMNS, REGISTRY_FORMATS, Column, Dialect, Options, Relation, Select
+from ottla.sql.model import (
+    PSEUDOCOLUMNS,
+    REGISTRY_FORMATS,
+    Column,
+    Dialect,
+    Format,
+    Options,
+    Relation,
+    Select,
+    is_number,
+)
 from ottla.sql.planning import replacing
 from ottla.sql.planning.batch import batch_query
 from ottla.sql.planning.builder import backlog_note
 from ottla.sql.planning.plan import Plan, plan_query
 from ottla.sql.pull import OnMisfits, warn
-from ottla.sql.query import Changes, Message, Pump, Query, Rows, status_of
+from ottla.sql.query import Changes, Message, Pump, Query, Rows, Widen, status_of
 from ottla.sql.rows import Arrow
 from ottla.sql.runtime import evolution, worker
 from ottla.sql.runtime.catalog import TASKS_MAX, TOPIC, Connector, Definition
@@ -211,14 +221,32 @@ class Session:
         return self._changes(plan_query(select, lambda name: relation, start), statement.limit)
 
     def _push(self, query: parser.Query, names: _Names) -> Changes:
-        return self._changes(plan_query(query.select(names), names, query.options(self._defaults), None), query.limit)
+        given = query.options(self._defaults)
+        plan = plan_query(query.select(names), names, given, None)
+        undeclared = {source.relation.name for source in plan.sources if names.is_sampled(source.relation)}
 
-    def _changes(self, plan: Plan, limit: int | None) -> Changes:
+        def widen(old: Plan, source: Relation, values: Iterable[bytes]) -> Plan | None:
+            if source.name not in undeclared or (wider := widened(source, values)) == source:
+                return None
+            sources = {it.name.lower(): it for it in (*(it.relation for it in old.sources), wider)}
+
+            def lookup(name: str) -> Relation | None:
+                return sources.get(name.lower())
+
+            try:
+                new = plan_query(query.select(lookup), lookup, given, None)
+            except SqlError:
+                return None
+            return None if replacing.obstacle(old, new, "json") else new
+
+        return self._changes(plan, query.limit, widen)
+
+    def _changes(self, plan: Plan, limit: int | None, widen: Widen = lambda plan, source, values: None) -> Changes:
         sources = [source.relation for source in plan.sources]
         self.context.warn_of_gaps(sources)
         offsets = first_offsets(self.link, sources, self._starts(plan))
         ends = {(source.name, at): end for source in sources for at, end in self.link.ends(source.topic).items()}
-        pump = Pump(self.context, plan, offsets, {key: ends[key] for key in offsets}, limit)
+        pump = Pump(self.context, plan, offsets, {key: ends[key] for key in offsets}, limit, widen)
         self.context.pumps.add(pump)
         return Changes(pump)
 
@@ -327,14 +355,14 @@ class Session:
                 kept = {name: getattr(first, name) for name in ("value_format", "value_delimiter", "key_delimiter")}
                 key_format = "kafka" if first.key_format == "none" else first.key_format
                 found = dataclasses.replace(found, key_format=key_format, window=select.window, **kept)
-            else:  # a JSON key can become wider when that of its source does
-                keyed = next((source.relation for source in plan.sources if source.relation.key), first)
+            else:
                 found = dataclasses.replace(
                     found,
-                    key_format="json" if keyed.key_format == "json" else "kafka",
+                    key_format=_key_format(found, plan),
                     value_format="avro" if first.value_format == "avro" else "json",
                 )
             definition = self._query(statement.name, statement.text, statement.relation(found), select, plan)
+        definition = _with_key_format_of(self.catalog.get(statement.name), definition, statement)
         formats.check(definition.relation, writes=not (statement.discovers or statement.infers_key))
         return definition
 
@@ -843,10 +871,13 @@ class _Names:
             raise SqlError(f"SQL cannot distinguish topic {topic} from {relation.topic}; declare one with another name")
         return relation
 
+    def is_sampled(self, relation: Relation) -> bool:
+        """Whether it is an undeclared topic of JSON."""
+        return relation.value_format == "json" and self._discovered.get(relation.topic.lower()) == relation
+
     def widen(self, relation: Relation, values: Iterable[bytes]) -> None:
         """Raises _WidenedError if an undeclared topic needs wider types for these values, and has them from now on."""
-        is_sampled = relation.value_format == "json" and self._discovered.get(relation.topic.lower()) == relation
-        if is_sampled and (wider := widened(self._session.link, relation, values)) != relation:
+        if self.is_sampled(relation) and (wider := widened(relation, values, self._session.link)) != relation:
             self._discovered[relation.topic.lower()] = wider
             raise _WidenedError
 
@@ -903,13 +934,35 @@ class _StoredNames(_Names):
             return found
         stored, needed = self._stored[found.name]
         had, has = dict(stored.columns), dict(found.columns)
-        is_same = dataclasses.replace(found, columns=stored.columns) == stored
+        is_same = dataclasses.replace(found, columns=stored.columns, inferred=stored.inferred) == stored
         has_all = all(column in has and _is_same_kind(type, has[column]) for column, type in had.items())
         return stored if is_same and has_all and needed.isdisjoint(map(str.lower, has.keys() - had)) else found
 
 
 class _WidenedError(Exception):
     """A pull query must start again, because an undeclared topic needs wider types."""
+
+
+def _key_format(result: Relation, plan: Plan) -> Format:
+    """The default for a query. A key is written like that of the first source with key columns, if both are numbers or
+    both are not. So equal keys stay in equal partitions."""
+    has_number = result.has_number_key or (plan.unnamed_key is not None and is_number(plan.unnamed_key.type))
+    keyed = next((source.relation for source in plan.sources if source.relation.key), None)
+    if keyed is not None and keyed.has_number_key == has_number and keyed.key_format in ("kafka", "json"):
+        return keyed.key_format
+    return "json" if has_number else "kafka"
+
+
+def _with_key_format_of(old: Definition | None, new: Definition, statement: parser.Create) -> Definition:
+    """A statement without a key_format does not change how the keys that its topic already has are read."""
+    if old is None or "key_format" in statement.given or old.relation.topic != new.relation.topic:
+        return new
+    is_alike = (old.is_query and new.is_query) or (old.relation.has_number_key and new.relation.has_number_key)
+    if not is_alike or not {old.relation.key_format, new.relation.key_format} <= {"kafka", "json"}:
+        return new
+    if old.relation.dialect != "duckdb" or new.relation.dialect != "duckdb":
+        return new
+    return dataclasses.replace(new, relation=dataclasses.replace(new.relation, key_format=old.relation.key_format))
 
 
 def _is_same_kind(first: str, second: str) -> bool:

@@ -229,7 +229,8 @@ def _decoded(db: database.Connection, rows: list[_Row], is_csv: bool, wanted: Wa
         "offset": pyarrow.array(range(len(rows)), "int64"),
         "timestamp": pyarrow.nulls(len(rows), pyarrow.timestamp("ms")),
     }
-    select = Decoder(relation, [numbered[name] for name in types]).rows(db, pyarrow.table(records), "_decoded")
+    decoder = Decoder(relation, [numbered[name] for name in types], is_projection=True)
+    select = decoder.rows(db, pyarrow.table(records), "_decoded")
     shown = [text.decode(errors="backslashreplace").rstrip("\r\n") for text in originals]
     db.register(
         "_batch",

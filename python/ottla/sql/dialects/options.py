@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, NamedTuple, get_args
 
 from ottla.sql.dialects.tokens import Reader, Token
-from ottla.sql.model import SECOND, Format, Options
+from ottla.sql.model import SECOND, UNIT_EXPONENTS, Format, Options
 from ottla.sql.serialization import patterns
 
 UNITS = {"millisecond": 1000, "second": SECOND, "minute": 60 * SECOND, "hour": 3600 * SECOND, "day": 86400 * SECOND}
@@ -116,6 +116,7 @@ OPTIONS = {
     "format": Option(("key_format", "value_format"), _format),
     "timestamp": Option(("timestamp",), lambda text: text.strip('`"')),
     "timestamp_format": Option(("timestamp_format",), _pattern),
+    "timestamp_unit": Option(("timestamp_unit",), one_of(*UNIT_EXPONENTS)),
     "wrap_single_value": Option(("wraps",), lambda text: one_of("true", "false")(text) == "true"),
     "key_delimiter": Option(("key_delimiter",), _delimiter),
     "value_delimiter": Option(("value_delimiter",), _delimiter),

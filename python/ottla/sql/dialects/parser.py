@@ -114,6 +114,19 @@ class Create(Statement):
             relation = dataclasses.replace(relation, timestamp=names.get(wanted))
         if relation.timestamp_format and dict(relation.columns).get(relation.timestamp or "") != "VARCHAR":
             raise SqlError("timestamp_format needs a timestamp that names a VARCHAR column", self.text)
+        if relation.dialect == "ksqldb":
+            if relation.unit != "ms":
+                raise SqlError("in ksqlDB's dialect, times are milliseconds; remove timestamp_unit", self.text)
+            return dataclasses.replace(relation, timestamp_unit=None)
+        if relation.has_number_time and relation.timestamp_unit is None:
+            raise SqlError(
+                f"the event time {relation.timestamp} is a number, which does not say its unit; add timestamp_unit = "
+                "'s', 'ms', 'us' or 'ns'",
+                self.text,
+            )
+        has_default_key = self.query is None and "key_format" not in self.given and relation.key_format == "kafka"
+        if has_default_key and relation.has_number_key:  # any eight bytes would be a number in the format kafka
+            return dataclasses.replace(relation, key_format="json")
         return relation
 
     def _completed(self, found: Relation) -> tuple[Column, ...]:

@@ -249,6 +249,8 @@ def _table(relation: Relation, columns: list[str], options: Mapping[str, str]) -
         raise Refusal(f"the format {wrong} of {relation.name}", instead="use json")
     if relation.dialect == "ksqldb" or relation.timestamp_format or relation.headers or not relation.wraps:
         raise Refusal(f"ksqlDB's dialect, timestamp_format, HEADERS or wrap_single_value in {relation.name}")
+    if relation.unit not in (None, "ms"):
+        raise Refusal(f"timestamp_unit = '{relation.unit}' in {relation.name}")
     is_table = relation.kind == "table"
     head = {"connector": "upsert-kafka" if is_table else "kafka", "topic": relation.topic, "value.format": "json"}
     if any(column.startswith("`_key` ") for column in columns):
@@ -315,7 +317,10 @@ class _Source:
             own += [Field(column, term, is_hidden=True) for column, term in zip(PASSED, passed)]
         elif bare == self._key or not relation.key:
             key = next((field.term for field in own if (field.name,) == relation.key), terms["rowkey"])
-            self.input.versions = (key, name(f"{relation.name}_versions"))
+            self.input.versions = (key, name(f"{relation.name}_versions"), "`_key`")
+        elif len(relation.key) == 1 and dict(relation.columns)[relation.key[0]] in ("INTEGER", "BIGINT"):
+            [key] = (field.term for field in own if (field.name,) == relation.key)
+            self.input.versions = (key, name(f"{relation.name}_versions"), name(relation.key[0]))
 
     @staticmethod
     def _term(column: str, type: str) -> Term:
@@ -347,12 +352,12 @@ class _Source:
         return [], _parsed(text, type)
 
     def declarations(self, select: str, definition: Definition, client: Mapping[str, str], group: str) -> Iterator[str]:
-        relation, view = self._relation, self.input.versions and self.input.versions[1]
+        relation, (_, view, key) = self._relation, self.input.versions or (None, "", "")
         if view and f"{view} FOR SYSTEM_TIME" in select:
             # In upsert-kafka a tombstone gets the time of the version that it deletes, so that version would be lost.
             records = dataclasses.replace(relation, name=f"{relation.name}_records", kind="stream")
             yield self._declaration(records, select, definition, client, group)
-            rank = "ROW_NUMBER() OVER (PARTITION BY `_key` ORDER BY `_event_time` DESC)"
+            rank = f"ROW_NUMBER() OVER (PARTITION BY {key} ORDER BY `_event_time` DESC)"
             ranked = f"SELECT *, {rank} AS `_rank` FROM {name(records.name)}"
             yield f"CREATE TEMPORARY VIEW {view} AS SELECT * FROM (\n  {ranked}\n) WHERE `_rank` = 1"
         if re.search(f"(FROM|JOIN|TABLE) {re.escape(self.input.sql)}", select):
@@ -418,9 +423,7 @@ def _key(relation: Relation, parts: Sequence[Term]) -> tuple[str, str]:
     """The type and the value of the bytes that formats.py makes of a key."""
     bare = _bare_key(relation)
     if bare in ("INTEGER", "BIGINT"):
-        digits = _hexadecimal(parts[0].sql, bare)
-        escaped = f"CASE WHEN REGEXP({digits}, '^(2D)?(3[0-9])+(2E(3[0-9])+)?$') THEN '00' ELSE '' END || {digits}"
-        return "BYTES", f"UNHEX(COALESCE({escaped}, '006E756C6C'))"
+        return "BYTES", f"UNHEX(COALESCE({_hexadecimal(parts[0].sql, bare)}, '006E756C6C'))"
     if bare:
         return "STRING", f"COALESCE({_text(parts[0])}, {_NULL_KEY})"
     texts = [f"COALESCE({_json(part)}, 'null')" for part in parts]

@@ -31,7 +31,8 @@ class Input:
 
     sql: str
     fields: list[Field]
-    versions: tuple[Term, str] | None = None  # for a table that ASOF can read: its key, and the view of its versions
+    versions: tuple[Term, str, str] | None = None
+    """For a table that ASOF can read: its key, the view of its versions, and the column that is that view's key."""
     key: tuple[Term, ...] = ()  # what identifies a row of a group or a rank
     is_grouped: bool = False
 
@@ -231,7 +232,7 @@ class _Block:
             (value, column), is_column = pairs[0], later.time and later.time.startswith("`")
             if is_column and column.sql == key.sql and earlier.time == f"{table}.`_event_time`":
                 if self._expressions.common([value, column])[0].type == key.type:
-                    on = f"{self._expressions.cast(value, key.type).sql} = {table}.`_key`"
+                    on = f"{self._expressions.cast(value, key.type).sql} = {table}.{found.versions[2]}"
                     on += f" AND {table}.`_value` IS NOT NULL"  # a tombstone is a version that matches nothing
                     return f"{view} FOR SYSTEM_TIME AS OF {later.time} AS {table} ON {on}"
         instead = "use ASOF JOIN t ON s.k = t.key AND s.time >= t.time, where t is a table with a text or integer key"

@@ -229,8 +229,10 @@ def unreadable(
     is_by_place = old.value_format == "delimited" or not old.wraps
     if is_by_place and list(types) != [name.lower() for name, _ in new.columns]:
         return "its format has no field names, so its columns cannot change"
+    if old.unit not in (None, new.unit):
+        return f"its timestamp_unit is {new.unit or 'not set'}, but was {old.unit}"
     for field in dataclasses.fields(Relation):
-        before, after = (getattr(it, field.name) for it in (old, new))
+        before, after = (getattr(it, field.name) for it in (old.read_like(new), new))
         if before != after and field.name not in ignored:
             return f"its {field.name} is {after}, but was {before}"
     for what, format in (("key", new.key_format), ("value", new.value_format)):

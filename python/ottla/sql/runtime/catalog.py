@@ -47,6 +47,15 @@ _STALE_SECONDS = 3600  # after this time all is read again, long before compacti
 _log = logging.getLogger("ottla")
 
 
+def as_json(value: Any) -> dict[str, Any]:
+    """The fields of a dataclass. An earlier release refuses a field that it does not know, so those need a value."""
+
+    def known(fields: list[tuple[str, Any]]) -> dict[str, Any]:
+        return {name: member for name, member in fields if name != "timestamp_unit" or member is not None}
+
+    return dataclasses.asdict(value, dict_factory=known)
+
+
 class _Stored:
     """What definitions and connectors have in common. Each has a name space of its own."""
 
@@ -57,7 +66,7 @@ class _Stored:
         return other is not None and bool(dataclasses.replace(other, paused=self.paused) == self)
 
     def to_json(self: Any) -> bytes:
-        return json.dumps({"version": _VERSION, **dataclasses.asdict(self)}).encode()
+        return json.dumps({"version": _VERSION, **as_json(self)}).encode()
 
     @classmethod
     def from_json(cls, data: bytes) -> Self:

@@ -87,13 +87,13 @@ def followers(link: Link, catalog: Catalog, changed: Definition) -> list[Definit
 
 
 def _widened(relation: Relation, wider: Relation) -> Relation:
-    """The same columns, each with its type in `wider` if it can follow that."""
+    """The same columns, each with its type in `wider` if it can follow that, and with the unit that `wider` adds."""
     types = dict(wider.columns)
     columns = (
         Column(name, types[name] if widening.follows(type, types.get(name, "")) else type)
         for name, type in relation.columns
     )
-    return dataclasses.replace(relation, columns=tuple(columns))
+    return dataclasses.replace(relation.read_like(wider), columns=tuple(columns))
 
 
 def _revision(link: Link, old: Definition, sources: Sequence[Relation], target: Relation) -> Definition:
@@ -169,7 +169,7 @@ def is_restated(own: Definition, other: Definition) -> bool:
         return False
     pairs = [*zip(own.sources, other.sources), *[(own.relation, other.relation)] * own.is_insert]
     for mine, theirs in pairs:
-        is_same = dataclasses.replace(mine, columns=theirs.columns) == theirs
+        is_same = dataclasses.replace(mine.read_like(theirs), columns=theirs.columns) == theirs
         if not is_same or not dict(theirs.columns).keys() <= dict(mine.columns).keys():
             return False
     try:

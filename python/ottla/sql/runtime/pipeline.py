@@ -121,6 +121,7 @@ class Pipeline:
         self._encode = encode or "FROM {}".format
         self._output = self._encode(plan.output())
         self.rewrites = False  # the next step has no records, and writes all rows of a table whose columns are new
+        self.warnings: list[str] = []  # for the status; they are saved with the state
         # It sees a source's values that do not fit their columns before they become dead letters, and may raise.
         self.on_misfits: Callable[[Relation, Iterable[bytes]], None] = lambda relation, values: None
         self._decodes = {name: self._decoding(source) for name, source in self._sources.items()}
@@ -526,6 +527,7 @@ class Pipeline:
             "tables": self._fingerprint,
             "is_first": self._is_first,
             "rewrites": self.rewrites,
+            "warnings": list(self.warnings),
             "marks": dict(self._store.marks),
             "watermark": self.watermarks.current,
             "watermarks": [[*key, mark] for key, mark in self.watermarks.marks.items()],
@@ -546,31 +548,53 @@ class Pipeline:
         except duckdb.Error as error:
             raise Paused(f"the state cannot be loaded: {reason_of(error)}; {advice}") from error
         self._is_first, self.rewrites, self._store.marks = saved["is_first"], saved["rewrites"], dict(saved["marks"])
+        self.warnings = [str(text) for text in saved.get("warnings", ())]
         marks = {(name, number): mark for name, number, mark in saved["watermarks"]}
         self.watermarks.marks = {key: marks.get(key, NEVER) for key in self.watermarks.marks}
         self.watermarks.current = saved["watermark"]
 
-    def fill(self, source: Source, columns: Collection[str], batches: Iterable[Any]) -> int:
-        """Fills new columns of a table's rows from its earlier records, and returns how many of those are bad.
+    def fill(self, source: Source, former: Source, columns: Collection[str], batches: Iterable[Any]) -> int:
+        """Fills new columns of a table's rows from its earlier records. Returns how many rows it could not fill.
+
+        A row only takes them from the record that it came from: the last one that gives this very row when it is read
+        as `former` did. If that record is gone, or bad in a new column, they are NULL.
 
         It adds and deletes no row: compaction may have removed the record behind a row whose effect is written.
         """
-        store, batch, bad = self._store, f"{source.name}_batch", 0
-        values = listed(f"{source.slots[name]} = r.{source.slots[name]}" for name in columns)
-        newest = f"""FROM {batch} WHERE _problem ISNULL AND NOT _deleted
-            QUALIFY row_number() OVER (PARTITION BY {listed(source.key)} ORDER BY rowid DESC) = 1"""
+        store, batch, key = self._store, f"{source.name}_batch", listed(source.key)
+        decoder, items = self._decoding(former)
+        types = {source.slots[name]: type for name, type in source.types.items()}
+        is_same = " AND ".join(
+            f"TRY_CAST(o.{id} AS {types[id]}) IS NOT DISTINCT FROM s.{id}"
+            for id in sorted((former.needed & source.needed) - {"_arrival"})
+        )
+        new = [source.slots[name] for name in columns]
+        row_key = listed(f"s.{id}" for id in source.key)
+        found = listed(f"if(r._problem ISNULL, r.{id}, NULL) AS {id}" for id in new)
+        origins = f"""SELECT {row_key}, {found}, r._problem ISNULL AS _is_filled
+            FROM _former AS o JOIN {source.rows()} AS s ON {is_same}
+            JOIN {batch} AS r ON r._partition = o._partition AND r._offset = o._offset
+            WHERE o._problem ISNULL AND NOT o._deleted
+            QUALIFY row_number() OVER (PARTITION BY {row_key} ORDER BY r.rowid DESC) = 1"""
+        matches = same_key(source.key, "s", "r")
+        store.put("_filled", f"SELECT {key} FROM {source.rows()} LIMIT 0")
         for records in batches:
             self._load(source, records)
-            bad += store.fetch(f"SELECT count(_problem) FROM {batch}")[0][0]
-            store.fetch(
-                f"UPDATE {source.rows()} AS s SET {values} FROM ({newest}) AS r WHERE {same_key(source.key, 's', 'r')}"
-            )
+            store.put("_former", f"SELECT {items} FROM ({decoder.rows(self._db, records, '_former_raw')})")
+            store.put("_origins", origins)
+            values = listed(f"{id} = r.{id}" for id in new)
+            store.fetch(f"UPDATE {source.rows()} AS s SET {values} FROM _origins AS r WHERE {matches}")
+            store.delete("_filled", f"EXISTS (FROM _origins AS r WHERE {matches})")
+            store.insert("_filled", f"SELECT {key} FROM _origins WHERE _is_filled")
+        missed = store.counts[source.rows()] - store.counts["_filled"]
+        for table in {"_former", "_origins", "_filled"} & store.counts.keys():
+            store.clear(table)
         store.put(source.delta(), f"SELECT *, NULL::BIGINT AS _row, true AS _new FROM {source.rows()}")
         store.counts[source.records] = 1
         for stage in self.plan.stages:
             if isinstance(stage, Recompute) and not isinstance(stage, Accumulate):
                 stage.run(rules.Step(store, self.watermarks.current, self.watermarks.current, False))
-        return bad
+        return missed
 
 
 def _joined(parts: list[_Part]) -> list[_Part]:

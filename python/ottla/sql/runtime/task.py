@@ -7,6 +7,7 @@ import contextlib
 import dataclasses
 import functools
 import logging
+import math
 import pathlib
 import shutil
 import tempfile
@@ -18,6 +19,7 @@ from typing import Any
 from ottla._common.clock import monotonic
 from ottla._common.error_codes import ErrorCode
 from ottla._common.sync import run_blocking
+from ottla._display.render import count as counted
 from ottla.errors import Error, FencedError, RegistryError, SqlError
 from ottla.sql import database
 from ottla.sql.database import literal, quote
@@ -50,8 +52,11 @@ _REPORT_SECONDS = 1  # between the reports of a busy task
 _QUIET_SECONDS = 0.02  # a task without records for this long reports at once
 _BACKOFF_SECONDS = 0.1, 5  # the first and the longest
 _REASON_SIZE_MAX = 2000  # characters
+_WARNINGS_MAX = 3  # in a status; the log has all
 _WRITTEN_MAX = 32  # earlier watermarks in a status, with which a later reader works off the result
 _WRITTEN_OFFSETS_MAX = 2000  # in all of them
+
+_NOT_WIDENED = "it skips numbers that do not fit the inferred types"  # the next revision may read them
 
 PAUSED = "%s is paused: %s"  # a log line
 STATES = ("paused", "stopped", "recovering", "starting", "running")  # the worst first
@@ -100,7 +105,7 @@ class Status:
     failures: int = 0  # errors that have made it recover or pause
     answered: int = 0  # of a connector: the last request of `Catalog.request_wait` that it has caught up with
     progress: str | None = None  # of a source's copy
-    warning: str | None = None  # of a connector
+    warning: str | None = None  # what needs attention, besides the dead letters
     wal_size: int | None = None  # the bytes of WAL that a source's replication slot holds
 
     @staticmethod
@@ -413,10 +418,17 @@ class _Attempt:
         self.feed = self._open_feed(self._offsets)
         pipeline = self.feed.pipeline
         pipeline.load(directory, state, former)
+        pipeline.warnings = [text for text in pipeline.warnings if not text.startswith(_NOT_WIDENED)]
         for source, columns in replacing.gained(former, self._plan).items():
-            if columns and source.keeps_rows and (bad := pipeline.fill(source, columns, self._reread(source.relation))):
-                message = "query %s: %d bad records of %s have not filled its new columns"
-                _log.warning(message, self._definition.name, bad, source.relation.name)
+            name = source.relation.name
+            [before] = (it for it in former.sources if it.relation.name == name)
+            if not (columns and source.keeps_rows):
+                continue
+            if missed := pipeline.fill(source, before, columns, self._reread(source.relation)):
+                self._warn(
+                    f"when it gained {', '.join(sorted(columns))}, that stayed NULL in {counted(missed, 'row')} of "
+                    f"{name}, whose record was gone or bad there; the next record of a key repairs its row"
+                )
         pipeline.rewrites |= self.number > 0 and replacing.changes_rows(former, self._plan)
         self._origin = dataclasses.replace(self._origin, definition=self._definition.to_json().decode())
         self._snapshot()
@@ -460,21 +472,25 @@ class _Attempt:
         """Stops the task for a revision that can read these values, if the source's types come from a sample."""
         if source.value_format != "json" or self._catalog.get(source.name) is not None:
             return
-        wider = discovery.widened(self._link, source, values)
+        wider = discovery.widened(source, values)
         if wider == source or wider in self._refused:
             return
         try:
             evolution.widen_source(self._link, self._catalog, self._definition, wider)
         except SqlError as error:
             self._refused.add(wider)
-            _log.warning("%s", error.reason)
+            self._warn(f"{_NOT_WIDENED} of {source.name}: {error.reason}")
         else:
-            for old, (name, type) in zip(source.columns, wider.columns):
-                if type.count("DOUBLE") > old.type.count("DOUBLE"):
-                    text = "query %s now reads %s.%s as %s. If it has had integers beyond 2^53, they are rounded"
-                    _log.warning(text, self._definition.name, source.name, name, type)
             self._link.stop()
             self._link.check()
+
+    def _warn(self, text: str) -> None:
+        """Shows a warning in the status. A snapshot becomes due, because a replay would not repeat the warning."""
+        pipeline, text = self.feed.pipeline, text[:_REASON_SIZE_MAX]
+        if text not in pipeline.warnings:
+            _log.warning("query %s: %s", self._definition.name, text)
+            pipeline.warnings = [*pipeline.warnings, text][-_WARNINGS_MAX:]
+            self._replay_cost = math.inf
 
     def _encoder(self) -> Callable[[str], str]:
         relation, plan = self._definition.relation, self._plan
@@ -696,6 +712,7 @@ class _Attempt:
             **{name: self._totals[name] for name in ("records_in", "records_out", "late", "bad")},
             "state": "running",
             "reason": None,
+            "warning": "; ".join(pipeline.warnings) or None,
             "lag": self.feed.lag,
             "watermark": None if pipeline.watermarks.current == NEVER else pipeline.watermarks.current,
             "written": self._written(last),

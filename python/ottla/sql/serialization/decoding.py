@@ -7,13 +7,14 @@ from typing import Any, NamedTuple
 
 from ottla import _native
 from ottla.sql.database import Connection, literal, quote
-from ottla.sql.model import KEY_BYTES, WINDOW_BOUNDS, Column, Relation
+from ottla.sql.model import KEY_BYTES, UNIT_EXPONENTS, WINDOW_BOUNDS, Column, Relation, Unit, is_number
 from ottla.sql.serialization import connect, formats, json_values, patterns
 from ottla.sql.serialization.formats import NULL, NUMBER_SIZES, field_name, is_typed, parts_of
 
 _REASON_MAX = 300  # characters; a reason ends with the wrong value
 _TYPE_SHOWN_MAX = 100
-_MS_END = 253_402_300_800_000  # the year 10,000; a number from here on is in another unit
+_SECONDS = -62_167_219_200, 253_402_300_800  # the years 0 and 10,000; a number beyond them is in another unit
+_INFERRED = "; that type is inferred, so declare the topic's columns to change it"
 _IS_EMPTY = '("value" IS NULL OR _is_deletion)'
 _LOGICAL_TYPES = {name: (logical.meaning, logical.unit_ns) for name, logical in connect.LOGICAL.items()}
 _INTEGER_BITS = {"TINYINT": 8, "SMALLINT": 16, "INTEGER": 32, "BIGINT": 64}
@@ -46,6 +47,9 @@ class Payload(NamedTuple):
     layout: str  # "object", "json" for one bare value, "kafka", "kafka number" or "delimited"
     row: Field
     expects: list[str]  # for each column, how the reason for a wrong value begins
+    declared: Field  # an object must have one of these fields, unless there are none
+    key_field_count: int  # so many at the end of `declared` are the key's
+    no_field: str  # how the reason for any other object begins
     places: list[int]  # of the columns among all fields
     place_count: int
     delimiter: str
@@ -53,6 +57,8 @@ class Payload(NamedTuple):
     is_ksqldb: bool
     quotes_json: bool
     is_printed: bool
+    keeps_digits: bool
+    unit_exponent: int
     small_letters: dict[str, str]
     is_table: bool
     obeys_deleted: bool  # a field `__deleted` that is true makes the record a tombstone
@@ -81,8 +87,12 @@ def _field(name: str, type: str, has_bytes: bool) -> Field:
     return Field(name, _KINDS[kind], -1 if size is None else size, parts=fields)
 
 
+def _shortened(text: str) -> str:
+    return text if len(text) <= _TYPE_SHOWN_MAX else text[:_TYPE_SHOWN_MAX] + "..."
+
+
 def _expects(name: str, type: str) -> str:
-    return f"{name}: expects {type if len(type) <= _TYPE_SHOWN_MAX else type[:_TYPE_SHOWN_MAX] + '...'}, not "
+    return f"{name}: expects {_shortened(type)}, not "
 
 
 class Decoder:
@@ -91,17 +101,22 @@ class Decoder:
     Its columns are `_partition`, `_offset`, `_timestamp`, `_deleted`, `_problem` (why the record is bad, or NULL), and
     then `columns`. Those may be pseudocolumns and KEY_BYTES. No other column is checked. `_deleted` marks a record
     without a value, and a delete of Debezium. In a stream of the default dialect, those are rows of NULLs instead.
+
+    A value that has none of the relation's fields is bad, unless the caller has chosen them and sets `is_projection`.
     """
 
-    def __init__(self, relation: Relation, columns: Sequence[str]) -> None:
+    def __init__(self, relation: Relation, columns: Sequence[str], *, is_projection: bool = False) -> None:
         formats.check(relation, writes=False)
         self._relation = relation
+        self._is_projection = is_projection
         self._columns = columns
         self._payloads: list[Payload] = []
         self._printed: dict[str, str] = {}  # the JSON of the key or the value, if a schema decodes it
         no_key = """if("key" IS NULL, coalesce(if(_is_from_connect, _reason, NULL), 'the record has no key'), NULL)"""
         self._problems = [no_key] * (relation.kind == "table")  # Debezium's record of a TRUNCATE has none
-        self._problems += ["problem"] * (is_typed(relation, "key") or is_typed(relation, "value")) + ["_reason"]
+        self._problems += ["problem"] * (is_typed(relation, "key") or is_typed(relation, "value"))
+        advice = f"if(contains(_reason, ': expects ') AND NOT contains(_reason, 'declare'), {literal(_INFERRED)}, '')"
+        self._problems += [f"_reason || {advice}" if _is_sampled(relation, "value") else "_reason"]
         time = 'make_timestamp(nullif(epoch_us("timestamp"), -1000))'  # a record without a timestamp has -1 ms
         self._values = {"_timestamp": time, **_record_columns(relation, time)}
         sets_time = "rowtime" in columns and relation.event_time == "rowtime"
@@ -112,8 +127,9 @@ class Decoder:
                 self._add(what, needed)
         for name, type in timed:
             value = self._values[name]
-            event = _time_of(type, value, relation.timestamp_format)
-            self._check(event, value, _expects(name, "a time"))
+            event = _time_of(type, value, relation.timestamp_format, relation.unit)
+            hint = "" if relation.unit or relation.timestamp_format else " (a number needs timestamp_unit)"
+            self._check(event, value, _expects(name, f"a time{hint}"))
             self._values["rowtime"] = f"CASE WHEN {_IS_EMPTY} THEN coalesce({event}, {time}) ELSE {event} END"
 
     def _check(self, value: str, given: str, expects: str) -> None:
@@ -132,7 +148,10 @@ class Decoder:
         elif layout == "kafka" and columns and (size := NUMBER_SIZES.get(columns[0].type)):
             layout, hint = "kafka number", f" as {size} bytes, big-endian"
             hint += " (key_format = 'json' reads digits)" * (what == "key")
-        elif (what, layout, relation.dialect, every[0].type if every else "") == ("key", "kafka", "duckdb", "VARCHAR"):
+        elif (what, layout) == ("key", "json") and is_number(every[0].type):
+            hint = " as digits (key_format = 'kafka' reads a binary number, and 'avro' one with a schema)"
+        takes_any_bytes = layout == "kafka number" or (layout == "kafka" and every[0].type == "VARCHAR")
+        if (what, relation.dialect) == ("key", "duckdb") and takes_any_bytes:
             advice = literal(f"the key is a JSON object; set key_format = 'json' to read its field {every[0].name}")
             self._problems.append(f"""if(_is_from_connect AND "key"[1:2] = '{{"'::BLOB, {advice}, NULL)""")
         # A column that holds a whole key or value must get any JSON as it is.
@@ -143,7 +162,12 @@ class Decoder:
         has_bytes = is_printed and getattr(relation, f"{what}_format") != "json_sr"  # JSON has them in Base64
         fields = [_field(field_name(relation, name), type, has_bytes) for name, type in columns]
         row = Field("", "structure", parts=[it._replace(minds_case=it.name.lower() in twins) for it in fields])
-        letters = {letter for field in row.walk() for letter in field.name if not letter.isascii()}
+        is_row = layout == "object" or (layout == "json" and every[0].type.startswith("STRUCT"))
+        is_checked = what == "value" and is_row and not self._is_projection
+        names = [field_name(relation, name) for name, _ in fields_read] if is_checked else []
+        keys = [field_name(relation, name) for name in relation.key] if names and layout == "object" else []
+        declared = [Field(name, "json", minds_case=name.lower() in twins) for name in (*names, *keys)]
+        letters = {letter for field in (*row.walk(), *declared) for letter in field.name if not letter.isascii()}
         self._payloads.append(
             Payload(
                 source,
@@ -151,6 +175,10 @@ class Decoder:
                 layout,
                 row,
                 expects=[_expects(name, type + hint) for name, type in columns],
+                declared=Field("", "structure", parts=declared),
+                key_field_count=len(keys),
+                no_field=f"the value has none of the fields {_shortened(', '.join(names))}; if they are in a wrapper, "
+                "declare the field around them as a STRUCT: ",
                 places=[at for at, column in enumerate(every) if column in columns],
                 place_count=len(every),
                 delimiter=formats.delimiter_of(relation, what),
@@ -158,6 +186,8 @@ class Decoder:
                 is_ksqldb=relation.dialect == "ksqldb",
                 quotes_json=is_printed or what == "key",
                 is_printed=is_printed,
+                keeps_digits=_is_sampled(relation, what),
+                unit_exponent=UNIT_EXPONENTS[relation.unit] if relation.unit else -1,
                 small_letters={form: letter.lower() for letter in letters for form in (letter, letter.upper())},
                 is_table=relation.kind == "table",
                 obeys_deleted=(relation.kind, what) == ("table", "value") and not has_mark,
@@ -183,6 +213,10 @@ class Decoder:
             *(f"{self._values[name]} AS {quote(name)}" for name in self._columns),
         ]
         return f"SELECT {', '.join(selected)} FROM {table}"
+
+
+def _is_sampled(relation: Relation, what: str) -> bool:
+    return what in relation.inferred and not is_typed(relation, what)
 
 
 def misfits(db: Connection, rows: str, records: str) -> Iterator[bytes]:
@@ -246,12 +280,17 @@ def _record_columns(relation: Relation, time: str) -> dict[str, str]:
     return found
 
 
-def _time_of(type: str, value: str, pattern: str | None) -> str:
-    """A number is milliseconds since 1970. A text has the pattern, or else is ISO 8601 or such a number."""
-    if json_values.is_integer(type):
-        return f"try(epoch_ms(if({value}::BIGINT < {_MS_END}, {value}::BIGINT, NULL)))"
-    if type.startswith(("DOUBLE", "FLOAT", "DECIMAL")):
-        return f"try(make_timestamp((if({value}::DOUBLE < {_MS_END}, {value}::DOUBLE, NULL) * 1000)::BIGINT))"
+def _time_of(type: str, value: str, pattern: str | None, unit: Unit | None) -> str:
+    """A number counts the unit since 1970. A text has the pattern, or else is ISO 8601 or such a number."""
+    if is_number(type):
+        if unit is None:
+            return "NULL::TIMESTAMP"
+        nanoseconds = 10 ** UNIT_EXPONENTS[unit]
+        number = f"{value}::{'BIGINT' if json_values.is_integer(type) else 'DOUBLE'}"
+        first, end = (seconds * 10**9 // nanoseconds for seconds in _SECONDS)
+        micros = f"{number} // 1000" if unit == "ns" else f"{number} * {nanoseconds // 1000}"
+        is_inside = "true" if unit == "ns" else f"{number} >= {first} AND {number} < {end}"
+        return f"try(make_timestamp(if({is_inside}, {micros}, NULL)::BIGINT))"
     if type.startswith("TIMESTAMP"):
         return f"{value}::TIMESTAMP"
     text = f"{value}::VARCHAR"
@@ -260,4 +299,4 @@ def _time_of(type: str, value: str, pattern: str | None) -> str:
     iso = r"\d{4,}-\d\d-\d\d([T ]\d\d:\d\d(:\d\d(\.\d*)?)?"  # DuckDB's casts accept much else, and TIMESTAMPTZ is slow
     return f"""CASE WHEN regexp_full_match({text}, '{iso}Z?)?') THEN try_cast({text} AS TIMESTAMP)
         WHEN regexp_full_match({text}, '{iso}[-+]\\d\\d(:?\\d\\d)?)') THEN try({text}::TIMESTAMPTZ::TIMESTAMP)
-        WHEN regexp_full_match({text}, '-?\\d+') THEN {_time_of("BIGINT", text, None)} END"""
+        WHEN regexp_full_match({text}, '-?\\d+') THEN {_time_of("BIGINT", text, None, unit)} END"""

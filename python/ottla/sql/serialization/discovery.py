@@ -21,7 +21,7 @@ from ottla.sql.database import concrete, quote
 from ottla.sql.model import INTERNAL_COLUMNS, Column, Format, Kind, Relation
 from ottla.sql.serialization import connect
 from ottla.sql.serialization.json_values import shape
-from ottla.sql.widening import follows, scale, widens
+from ottla.sql.widening import follows, widens
 
 _SAMPLE_MAX = 500  # records from the beginning, and as many from the end
 _SAMPLE_SIZE_MAX = 4 << 20  # bytes, likewise
@@ -76,14 +76,18 @@ def discover(
             columns = [Column(name, type_of(found, 1)) for name, found in fields.items()]
             if kind == "table" and (key := _key_schema(connection, topic, sample)) is not None:
                 keys, pairs = _key_columns(connection, topic, key), _pairs(connection, topic, "json", sample)
-                return _keyed(topic, kind, keys, columns, pairs, FORMATS[key.type], "json")
-            return _relation(topic, kind, columns, "json")
+                return _sampled(_keyed(topic, kind, keys, columns, pairs, FORMATS[key.type], "json"))
+            return _sampled(_relation(topic, kind, columns, "json"))
         type = "JSON"
     else:
         type = "VARCHAR" if all(map(_is_text, values)) else "BLOB"
     if value_format == "json":
         raise SqlError(f"the values of topic {topic} are not JSON objects that columns can be inferred from; {declare}")
     return _relation(topic, kind, [Column("value", type)], "kafka")
+
+
+def _sampled(relation: Relation) -> Relation:
+    return dataclasses.replace(relation, inferred=("value",))
 
 
 def ksqldb_key(connection: Any, topic: str, format: Format) -> tuple[Column, ...]:
@@ -100,12 +104,16 @@ def ksqldb_key(connection: Any, topic: str, format: Format) -> tuple[Column, ...
     return (Column("ROWKEY", schema_columns(connection, topic, "key", is_bare=True)[0].type),)
 
 
-def widened(connection: Any, relation: Relation, values: Iterable[bytes]) -> Relation:
-    """A relation that was inferred from JSON, with wider numbers if these values need them."""
+def widened(relation: Relation, values: Iterable[bytes], reader: Any = None) -> Relation:
+    """A relation that was inferred from JSON, with wider numbers if these values need them.
+
+    A running query has kept or written numbers that nobody can check anymore, so it only gets types that hold any of
+    them. `reader` is the connection of a query that will read all records again, and so may change from or to DOUBLE.
+    """
 
     def holding(values: list[bytes]) -> Relation:
         documents = [*map(_parsed, values)]
-        columns = _holding_fields(relation.columns, documents)
+        columns = _holding_fields(relation.columns, documents, rereads=reader is not None)
         for schema, _ in itertools.groupby(connect.unwrapped(document)[0] for document in documents):
             given = dict(connect.columns_of(schema)) | dict(connect.columns_of(connect.row_of(schema)))
             wider = {name: given[name] for name, old in columns if name in given and widens(old, given[name])}
@@ -113,25 +121,34 @@ def widened(connection: Any, relation: Relation, values: Iterable[bytes]) -> Rel
         return dataclasses.replace(relation, columns=columns)
 
     values = list(values)
-    if holding(values) == relation:
-        return relation
-    return holding(values + [value for value, _ in _sample(connection, relation.topic)])  # a DOUBLE may not hold those
+    if (found := holding(values)) == relation or reader is None:
+        return found
+    return holding(values + [value for value, _ in _sample(reader, relation.topic)])  # each read again is costly
 
 
-def _holding_fields(columns: Sequence[Column], values: list[Any]) -> tuple[Column, ...]:
+def _holding_fields(columns: Sequence[Column], values: list[Any], *, rereads: bool) -> tuple[Column, ...]:
     objects = [{name.lower(): member for name, member in it.items()} for it in values if isinstance(it, dict)]
-    return tuple(Column(name, _holding(type, [it.get(name.lower()) for it in objects])) for name, type in columns)
+    return tuple(
+        Column(name, _holding(type, [it.get(name.lower()) for it in objects], rereads=rereads))
+        for name, type in columns
+    )
 
 
-def _holding(old: str, values: list[Any]) -> str:
+def _holding(old: str, values: list[Any], *, rereads: bool) -> str:
     kind, parts, _ = shape(old)
     if kind == "LIST":
-        return _holding(parts[0].type, [item for value in values if isinstance(value, list) for item in value]) + "[]"
+        items = [item for value in values if isinstance(value, list) for item in value]
+        return _holding(parts[0].type, items, rereads=rereads) + "[]"
     if kind == "STRUCT":
-        return _struct(_holding_fields(parts, values))
-    new = type_of([value for value in values if type(value) in (int, decimal.Decimal)], 0)
-    is_safe = old == "BIGINT" if new == "DOUBLE" else (scale(new) or 0) <= _WIDENED_SCALE_MAX
-    return new if is_safe and follows(old, new) else old
+        return _struct(_holding_fields(parts, values, rereads=rereads))
+    numbers = [value for value in values if type(value) in (int, decimal.Decimal)]
+    if rereads and old == "BIGINT" and type_of(numbers, 0) == "DOUBLE":
+        return "DOUBLE"
+    if rereads and old == "DOUBLE" and not all(map(is_double, numbers)):
+        new = _exact_type([*numbers, decimal.Decimal("0.5")])  # it has had a fraction
+        return old if new == "JSON" else new
+    numbers = [number for number in numbers if rereads or _places(number) <= _WIDENED_SCALE_MAX]
+    return new if numbers and follows(old, new := _exact_type(numbers)) else old
 
 
 def _struct(fields: Iterable[tuple[str, str]]) -> str:
@@ -196,6 +213,16 @@ def _key_schema(connection: Any, topic: str, sample: _Sample) -> Schema | None:
     keys = [record.key for _, record in sample if record.key is not None]
     have_ids = keys and all(len(key) > 5 and key[0] == 0 and any(key[1:5]) for key in keys)
     return latest_schema(connection, f"{topic}-key") if have_ids else None
+
+
+def sampled_key_schema(connection: Any, topic: str) -> Schema | None:
+    """The schema that the keys refer to. Returns None if the topic is missing, or if the user may not read it."""
+    try:
+        return _key_schema(connection, topic, _sample(connection, topic))
+    except Error as error:
+        if error.code not in (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.TOPIC_AUTHORIZATION_FAILED):
+            raise
+    return None
 
 
 def _key_columns(connection: Any, topic: str, schema: Schema) -> list[Column]:
@@ -272,7 +299,8 @@ def _from_connect(
         return None
     keys = connect.columns_of(key_schema) or _inferred([key for _, key in key_documents])
     pairs = [(key, value) for (_, key), (_, value) in zip(key_documents, documents) if not is_change]
-    return _keyed(topic, kind, keys[:_COLUMNS_MAX], values, pairs, "json", "json")
+    relation = _keyed(topic, kind, keys[:_COLUMNS_MAX], values, pairs, "json", "json")
+    return _sampled(relation) if schema is None else relation
 
 
 def _inferred(documents: Sequence[Any]) -> list[Column]:
@@ -358,16 +386,10 @@ def type_of(found: Sequence[Any], depth: int) -> str:
     kinds = {type(value) for value in values}
     if kinds == {bool}:
         return "BOOLEAN"
-    if kinds == {int}:
-        bits = max((value if value >= 0 else ~value).bit_length() for value in values)
-        return "BIGINT" if bits < 64 else "HUGEINT" if bits < 128 else "JSON"
     if kinds & {float, decimal.Decimal} and all(map(is_double, values)):
         return "DOUBLE"
     if kinds and kinds <= {int, decimal.Decimal}:
-        numbers = [decimal.Decimal(value) for value in values]
-        places = max(0, *(-int(number.as_tuple().exponent) for number in numbers))
-        whole = max(0, *(number.adjusted() + 1 for number in numbers))
-        return f"DECIMAL(38,{places})" if whole + places <= 38 else "JSON"
+        return _exact_type(values)
     if kinds == {str}:
         times = {_time_type(value) for value in values}
         if "VARCHAR" in times or ("DATE" in times and len(times) > 1):
@@ -382,8 +404,24 @@ def type_of(found: Sequence[Any], depth: int) -> str:
     return "JSON"
 
 
+def _exact_type(numbers: Sequence[int | decimal.Decimal]) -> str:
+    integers = [number for number in numbers if isinstance(number, int)]
+    if len(integers) == len(numbers):
+        bits = max((number if number >= 0 else ~number).bit_length() for number in integers)
+        return "BIGINT" if bits < 64 else "HUGEINT" if bits < 128 else "JSON"
+    places = max(map(_places, numbers))
+    whole = max(0, *(decimal.Decimal(number).adjusted() + 1 for number in numbers))
+    return f"DECIMAL(38,{places})" if whole + places <= 38 else "JSON"
+
+
+def _places(number: int | decimal.Decimal) -> int:
+    return max(0, -int(decimal.Decimal(number).as_tuple().exponent))
+
+
 def is_double(value: Any) -> bool:
-    if type(value) in (int, decimal.Decimal):  # a DOUBLE may have printed it, in its shortest form or with 17 digits
+    if type(value) is int:
+        return value.bit_length() < 1024 and float(value) == value
+    if type(value) is decimal.Decimal:  # a DOUBLE may have printed it, in its shortest form or with 17 digits
         number = float(str(value))
         return value in (decimal.Decimal(repr(number)), decimal.Decimal(f"{number:.17g}"))
     return type(value) is float or value in ("NaN", "Infinity", "-Infinity")

@@ -12,7 +12,7 @@ from ottla.errors import Error, SqlError
 from ottla.sql.database import Connection, for_types, literal, quote
 from ottla.sql.model import INTERNAL_COLUMNS, REGISTRY_FORMATS, Column, Format, Relation
 from ottla.sql.serialization import avro, connect, json_schema, json_values, protobuf
-from ottla.sql.serialization.discovery import FORMATS, latest_schema, schema_columns
+from ottla.sql.serialization.discovery import FORMATS, latest_schema, sampled_key_schema, schema_columns
 from ottla.sql.serialization.json_values import Form
 
 if TYPE_CHECKING:
@@ -116,15 +116,10 @@ def _unquoted(type: str, value: str, form: Form, is_ksqldb: bool) -> str:
 def _write_kafka(type: str, value: str, form: Form, is_ksqldb: bool) -> str:
     if type in NUMBER_SIZES:
         data = f"{json_values.normal(type, value) if form == 'key' else value}::BIT::BLOB"
-        # Nobody can tell the text 12345678 or {"id":1} from a number of eight bytes. So that number gets a zero first.
-        is_numeral = f"regexp_full_match({data}::VARCHAR, '[-+]?[0-9]+([.][0-9]+)?')"
-        is_object = f"""CASE WHEN ({data})[1:2] = '{{"'::BLOB THEN json_valid(try(decode({data}))) END"""
-        is_large = f"{value} >= {ord('+') << 8 * NUMBER_SIZES[type] - 8}" if json_values.is_integer(type) else "true"
-        escape = f"WHEN CASE WHEN {is_large} THEN {is_numeral} OR {is_object} END THEN '\\x00'::BLOB"
-    else:
-        data = f"({value})" if type == "BLOB" else f"encode({_unquoted(type, value, form, is_ksqldb)})"
-        escape = f"WHEN {data}[1:5] = {NULL} THEN {NULL}"
-    return data if is_ksqldb else f"CASE {escape} || {data} ELSE coalesce({data}, {NULL}) END"
+        return data if is_ksqldb else f"coalesce({data}, {NULL})"
+    data = f"({value})" if type == "BLOB" else f"encode({_unquoted(type, value, form, is_ksqldb)})"
+    escaped = f"CASE WHEN {data}[1:5] = {NULL} THEN {NULL} || {data} ELSE coalesce({data}, {NULL}) END"
+    return data if is_ksqldb else escaped
 
 
 def _write(relation: Relation, what: str, values: dict[Column, str]) -> str:
@@ -236,13 +231,18 @@ class _WithSchemas:
 
 def check_key(connection: Any, relation: Relation) -> None:
     """Raises SqlError if it would take a key's bytes as they are, although they begin with the id of a schema."""
-    if is_typed(relation, "value") and not is_typed(relation, "key") and (relation.key or relation.kind == "table"):
-        if (schema := latest_schema(connection, f"{relation.topic}-key")) is not None:
-            raise SqlError(
-                f"the keys of topic {relation.topic} have a schema; declare their fields as the key of "
-                f"{relation.name}, with key_format = '{FORMATS[schema.type]}'. If they are plain bytes, set "
-                "key_format = 'kafka'"
-            )
+    if is_typed(relation, "key") or not (relation.key or relation.kind == "table"):
+        return
+    topic = relation.topic
+    if is_typed(relation, "value"):
+        schema = latest_schema(connection, f"{topic}-key")
+    else:
+        schema = sampled_key_schema(connection, topic)
+    if schema is not None:
+        raise SqlError(
+            f"the keys of topic {topic} have a schema; declare their fields as the key of {relation.name}, with "
+            f"key_format = '{FORMATS[schema.type]}'. If they are plain bytes, set key_format = 'kafka'"
+        )
 
 
 class Codec:
