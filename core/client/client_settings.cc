@@ -140,6 +140,21 @@ Result<void, SettingError> check_support(const Setting& row, std::string_view va
   return Failure(SettingError{ErrorCode::unsupported_setting, checked.error().text + ". Remove the setting"});
 }
 
+// The name in "SSL://host:port" chooses no protocol, as in Kafka's clients. But whoever writes it expects TLS.
+Result<void, SettingError> check_protocols_in_addresses(const SettingValues& values) {
+  const std::string_view protocol = values.get(settings::kSecurityProtocol);
+  SettingList servers = values.get(settings::kBootstrapServers);
+  while (const auto server = servers.next()) {
+    const std::string_view named = protocol_in_name(read_broker_address(*server)->name);
+    const auto lacks = [&](std::string_view word) { return has_word(named, word) && !has_word(protocol, word); };
+    if (!lacks("SSL") && !lacks("SASL")) continue;
+    return bad_setting("the address " + std::string(*server) + " asks for " + std::string(named) +
+                       ", but security.protocol is " + std::string(protocol) +
+                       "; set security.protocol, or write the address as host:port");
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<void, SettingError> ClientSettings::set(std::string_view name, std::string_view value) {
@@ -181,6 +196,7 @@ Result<void, SettingError> ClientSettings::check() const {
   if (!is_set(settings::kBootstrapServers.name)) {
     return bad_setting("bootstrap.servers is missing; expects the addresses of some brokers, each as host:port");
   }
+  OTTLA_TRY_DONE(check_protocols_in_addresses(producer_));
   if (const int64_t idle_ms = producer_.get(settings::kClientIdleMaxMs); idle_ms >= 0 && idle_ms < kIdleMinMs) {
     return bad_setting("connections.max.idle.ms would close connections before their first request; expects at least " +
                        std::to_string(kIdleMinMs) + ", or -1 for never");
@@ -382,7 +398,7 @@ Client::Options ClientSettings::client() const {
   Client::Options options;
   SettingList servers = producer_.get(settings::kBootstrapServers);
   while (const auto server = servers.next()) {
-    const auto endpoint = read_endpoint(*server);
+    const auto endpoint = read_broker_address(*server);
     OTTLA_ASSERT(endpoint.has_value(), *server);
     options.network.bootstrap.push_back({std::string(endpoint->host), endpoint->port});
   }

@@ -19,6 +19,31 @@ bool contains(SettingList list, std::string_view name) {
   return false;
 }
 
+constexpr std::string_view kLinksAreOpen =
+    "the nodes do not authenticate each other or encrypt their links, so anyone who can reach their ports for each "
+    "other can act as a node";
+
+std::string_view mapped_protocol(const SettingValues& node, std::string_view listener) {
+  SettingList map = node.get(settings::kListenerSecurityProtocolMap);
+  while (const auto pair = map.next()) {
+    const size_t colon = pair->find(':');
+    if (same_listener(pair->substr(0, colon), listener)) return pair->substr(colon + 1);
+  }
+  return {};
+}
+
+bool is_protected(std::string_view protocol) { return !protocol.empty() && protocol != "PLAINTEXT"; }
+
+bool offers_plain(const SettingValues& node, std::string_view listener) {
+  return listener_protocol(node, listener).starts_with("SASL_") &&
+         contains(node.get(settings::kSaslEnabledMechanisms, listener), "PLAIN");
+}
+
+// A secure cluster keeps its promises about passwords and links, whatever ottla.insecure.listeners says.
+bool waives_security(const SettingValues& node) {
+  return node.get(settings::kInsecureListeners) && !node.get(settings::kSecure);
+}
+
 void check_listener(const SettingValues& node, const ParsedListener& listener, std::vector<SettingError>& errors) {
   const std::string name(listener.name);
   const std::string_view protocol = listener_protocol(node, listener.name);
@@ -28,11 +53,12 @@ void check_listener(const SettingValues& node, const ParsedListener& listener, s
   }
   const bool uses_sasl = protocol.starts_with("SASL_");
   const bool is_encrypted = protocol.ends_with("SSL");
-  if (protocol != "PLAINTEXT" && contains(node.get(settings::kControllerListenerNames), listener.name)) {
-    errors.push_back({ErrorCode::unsupported_setting, "listeners: " + name + " is refused: its protocol is " +
-                                                          std::string(protocol) +
-                                                          "; allowed: PLAINTEXT. `ottla node --secure` encrypts the "
-                                                          "links between nodes, and needs no such listener"});
+  if (const std::string_view mapped = mapped_protocol(node, name);
+      is_protected(mapped) && mapped != protocol && !waives_security(node)) {
+    errors.push_back({ErrorCode::unsupported_setting,
+                      "listeners: " + name + " is refused: its protocol is " + std::string(mapped) +
+                          "; allowed: PLAINTEXT. `ottla node --secure` encrypts the links between nodes, and needs no "
+                          "such listener. Otherwise ottla.insecure.listeners=true opens it as PLAINTEXT"});
     return;
   }
   if (uses_sasl && !node.get(settings::kSaslEnabledMechanisms, listener.name).next().has_value()) {
@@ -40,12 +66,14 @@ void check_listener(const SettingValues& node, const ParsedListener& listener, s
         config_error("listeners: clients authenticate with SASL at " + name +
                      ", but sasl.enabled.mechanisms names no mechanism; expects SCRAM-SHA-512 or SCRAM-SHA-256"));
   }
-  const bool sends_secrets = contains(node.get(settings::kSaslEnabledMechanisms, name), "PLAIN") ||
-                             contains(node.get(settings::kSaslEnabledMechanisms, name), "OAUTHBEARER");
-  if (uses_sasl && sends_secrets && !is_encrypted && !is_loopback(listener.host)) {
-    errors.push_back(config_error("listeners: " + name +
-                                  " has no TLS and is not on loopback, so PLAIN and OAUTHBEARER would expose secrets "
-                                  "to anyone on the network path; expects SASL_SSL"));
+  const bool is_exposed = uses_sasl && !is_encrypted && !is_loopback(listener.host);
+  // A token is usually valid at other services, too, so its exposure is never the cluster's own risk alone.
+  const bool takes_tokens = contains(node.get(settings::kSaslEnabledMechanisms, name), "OAUTHBEARER");
+  if (is_exposed && (takes_tokens || (offers_plain(node, name) && !waives_security(node)))) {
+    errors.push_back(config_error(
+        "listeners: " + name + " has no TLS and is not on loopback, so " + (takes_tokens ? "OAUTHBEARER" : "PLAIN") +
+        " would expose secrets to anyone on the network path; expects SASL_SSL" +
+        (takes_tokens || node.get(settings::kSecure) ? "" : ", or ottla.insecure.listeners=true")));
     return;
   }
   const bool authenticates_clients =
@@ -121,18 +149,42 @@ void check_console_listener(const SettingValues& node, std::vector<SettingError>
                         "SASL_SSL is safe, and ottla.insecure.listeners=true allows the others"});
 }
 
-// Other nodes call a broker at one of its listeners for clients, if it is no controller.
+// Other nodes call a broker at one of its listeners for clients, if it is no controller. Where they cannot, the broker
+// may open a port for them, which they find by the name of a controller's listener.
 void check_inter_broker_listener(const SettingValues& node, std::vector<SettingError>& errors) {
-  SettingList list = node.get(settings::kListeners);
-  const auto first = list.next();
-  if (!first.has_value()) return;
-  const std::string_view name = node.find(settings::kInterBrokerListenerName).value_or(read_listener(*first)->name);
+  const std::string_view name = inter_broker_listener(node);
   const std::string_view protocol = listener_protocol(node, name);
-  if (protocol.empty() || protocol == "PLAINTEXT") return;
+  if (!is_protected(protocol)) return;
+  if (waives_security(node) && node.get(settings::kControllerListenerNames).next().has_value()) return;
   errors.push_back({ErrorCode::unsupported_setting,
                     "listeners: other nodes would connect to this broker at " + std::string(name) + ", which is " +
                         std::string(protocol) +
-                        "; inter.broker.listener.name must name a PLAINTEXT listener, unless the cluster is secure"});
+                        "; inter.broker.listener.name must name a PLAINTEXT listener, unless the cluster is secure. "
+                        "With ottla.insecure.listeners=true and controller.listener.names, the broker opens one"});
+}
+
+// These ask for a protection that the links between nodes lack. Kafka's defaults ask for none.
+void check_link_settings(const SettingValues& node, std::vector<SettingError>& errors) {
+  if (node.get(settings::kInsecureListeners)) return;
+  for (const std::string_view name : {"security.inter.broker.protocol", "sasl.mechanism.inter.broker.protocol",
+                                      "sasl.mechanism.controller.protocol"}) {
+    const Setting& row = *find_setting(SettingScope::node, name);
+    if (node.describe(row).value == row.kafka_default.text()) continue;
+    errors.push_back({ErrorCode::unsupported_setting, std::string(name) +
+                                                          " is refused: " + std::string(row.support_reason) +
+                                                          "; remove it, or set ottla.insecure.listeners=true"});
+  }
+}
+
+// Only a secure node connects to other nodes with TLS.
+void check_join_protocols(const SettingValues& node, std::vector<SettingError>& errors) {
+  SettingList list = node.get(settings::kJoin);
+  while (const auto address = list.next()) {
+    if (node.get(settings::kSecure) || !is_protected(protocol_in_name(read_broker_address(*address)->name))) continue;
+    errors.push_back(config_error("ottla.join: " + std::string(*address) +
+                                  " has TLS or SASL, but this node would connect without; a secure cluster is joined "
+                                  "by invitation (ottla invite), and any other at a PLAINTEXT or controller listener"));
+  }
 }
 
 // Kafka refuses such listeners, too. The default names one of each kind, so the node opens what it needs of it.
@@ -195,6 +247,8 @@ size_t count(SettingList list) {
 void check_quorum(const SettingValues& node, std::vector<SettingError>& errors) {
   check_listener_roles(node, errors);
   check_voters(node, errors);
+  check_link_settings(node, errors);
+  check_join_protocols(node, errors);
   const size_t servers = count(node.get(settings::kControllerQuorumBootstrapServers));
   const bool bootstraps = count(node.get(settings::kControllerQuorumVoters)) + servers > 0;
   const bool joins = count(node.get(settings::kJoin)) > 0;
@@ -232,12 +286,13 @@ void check_listener_prefixes(const SettingValues& node, std::vector<SettingError
 bool same_listener(std::string_view a, std::string_view b) { return equals_ignore_case(a, b); }
 
 std::string_view listener_protocol(const SettingValues& node, std::string_view listener) {
-  SettingList map = node.get(settings::kListenerSecurityProtocolMap);
-  while (const auto pair = map.next()) {
-    const size_t colon = pair->find(':');
-    if (same_listener(pair->substr(0, colon), listener)) return pair->substr(colon + 1);
-  }
-  return contains(node.get(settings::kControllerListenerNames), listener) ? "PLAINTEXT" : std::string_view();
+  return contains(node.get(settings::kControllerListenerNames), listener) ? "PLAINTEXT"
+                                                                          : mapped_protocol(node, listener);
+}
+
+std::string_view inter_broker_listener(const SettingValues& node) {
+  const auto first = node.get(settings::kListeners).next();
+  return node.find(settings::kInterBrokerListenerName).value_or(first ? read_listener(*first)->name : "");
 }
 
 bool has_role(const SettingValues& node, std::string_view role) {
@@ -257,8 +312,8 @@ Result<std::string, SettingError> set_static(SettingValues& values, std::string_
   OTTLA_TRY_DONE(values.set(name, clamped ? *clamped : value, ConfigSource::static_broker));
   if (!clamped) return setting_warning(*parsed.setting, name);
   const std::string_view why = parsed.setting->allowed_reason;
-  return std::string(name) + " is reduced to " + *clamped + ": " +
-         std::string(why.empty() ? "a node supports no more" : why);
+  return std::string(name) + " has no effect beyond " + *clamped +
+         ", which is used instead: " + std::string(why.empty() ? "a node supports no more" : why);
 }
 
 SettingReport load_settings(SettingValues& values, const std::vector<Property>& properties) {
@@ -290,6 +345,38 @@ std::vector<SettingError> check_node_settings(const SettingValues& node) {
     errors.push_back(config_error("broker.id: differs from node.id; expects the same number, or no broker.id"));
   }
   return errors;
+}
+
+std::vector<std::string> find_ineffective_settings(const SettingValues& node) {
+  std::vector<std::string> found;
+  bool has_plain = false;
+  SettingList listeners = node.get(settings::kListeners);
+  while (const auto part = listeners.next()) {
+    const std::string name(read_listener(*part)->name);
+    has_plain |= offers_plain(node, name);
+    if (const auto mapped = mapped_protocol(node, name);
+        is_protected(mapped) && mapped != listener_protocol(node, name))
+      found.push_back("listeners: " + name + " is PLAINTEXT, not " + std::string(mapped) + ": " +
+                      std::string(kLinksAreOpen));
+  }
+  const std::string_view inner = inter_broker_listener(node);
+  const bool is_meant_for_nodes = node.find(settings::kInterBrokerListenerName) || !has_role(node, "controller");
+  if (is_meant_for_nodes && is_protected(listener_protocol(node, inner)) && !node.get(settings::kSecure)) {
+    found.push_back("inter.broker.listener.name: nodes use a PLAINTEXT port instead of " + std::string(inner) + ": " +
+                    std::string(kLinksAreOpen));
+  }
+  if (node.find(settings::kJaasFile) && !has_plain)
+    found.emplace_back(
+        "ottla.jaas.file has no effect: only PLAIN users are read from it, and no listener offers PLAIN");
+  for (const auto& [name, value] : node.values_from(ConfigSource::static_broker)) {
+    const SettingName read = *parse_setting_name(SettingScope::node, name);
+    if (read.setting->name != settings::kListenerJaasConfig.name) continue;
+    if (read.mechanism == "plain" && offers_plain(node, read.listener)) continue;
+    found.push_back(name +
+                    " has no effect: only listener.name.<listener>.plain.sasl.jaas.config defines users, and only for "
+                    "the clients of a listener that offers PLAIN. SCRAM users are created with `ottla user add`");
+  }
+  return found;
 }
 
 }  // namespace ottla

@@ -32,8 +32,14 @@ SettingReport load_settings(SettingValues& values, const std::vector<Property>& 
 //   - the node's roles do not fit its listeners, or the nodes with which it is to bootstrap a cluster or to join one.
 std::vector<SettingError> check_node_settings(const SettingValues& node);
 
-// The listener's security protocol; empty if the settings do not name one.
+// Finds the settings that have no effect because of other settings. The values must have passed check_node_settings.
+std::vector<std::string> find_ineffective_settings(const SettingValues& node);
+
+// The listener's security protocol; empty if the settings do not name one. A controller's listener is always PLAINTEXT.
 std::string_view listener_protocol(const SettingValues& node, std::string_view listener);
+
+// The listener that inter.broker.listener.name names, or else the first one.
+std::string_view inter_broker_listener(const SettingValues& node);
 
 // Whether process.roles names the role: "broker" or "controller".
 bool has_role(const SettingValues& node, std::string_view role);

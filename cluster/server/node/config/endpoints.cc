@@ -95,7 +95,22 @@ bool listens_at(const SettingValues& node, const ParsedEndpoint& at) {
 }  // namespace
 
 std::vector<Endpoint> client_endpoints(const SettingValues& node) { return endpoints(node, false); }
-std::vector<Endpoint> controller_endpoints(const SettingValues& node) { return endpoints(node, true); }
+
+std::vector<Endpoint> controller_endpoints(const SettingValues& node) {
+  if (has_role(node, "controller") || node.get(settings::kSecure)) return endpoints(node, true);
+  // Links that nobody authenticates would be a way around the TLS or SASL of that listener, whose port may be public.
+  for (const Endpoint& inner : client_endpoints(node)) {
+    if (!same_listener(inner.name, inter_broker_listener(node)) || listener_protocol(node, inner.name) == "PLAINTEXT")
+      continue;
+    Endpoint own;
+    own.name = node.get(settings::kControllerListenerNames).next().value_or("CONTROLLER");
+    std::transform(own.name.begin(), own.name.end(), own.name.begin(), to_upper);
+    own.host = inner.host;
+    own.advertised_host = inner.advertised_host;
+    return {own};
+  }
+  return {};
+}
 
 std::optional<std::string> find_foreign_voter(const SettingValues& node) {
   SettingList voters = node.get(settings::kControllerQuorumVoters);
@@ -116,7 +131,10 @@ std::vector<std::string> join_addresses(const SettingValues& node) {
   std::vector<std::string> addresses;
   const auto add = [&](const ParsedEndpoint& at) { addresses.push_back(address_text(std::string(at.host), at.port)); };
   SettingList join = node.get(settings::kJoin);
-  while (const auto part = join.next()) add(*read_endpoint(*part));
+  while (const auto part = join.next()) {
+    const ParsedListener at = *read_broker_address(*part);
+    add({at.host, at.port});
+  }
   if (!addresses.empty() || has_role(node, "controller")) return addresses;
   // A broker that never votes joins those that do.
   SettingList voters = node.get(settings::kControllerQuorumVoters);

@@ -28,7 +28,8 @@ struct Endpoint {
 };
 
 // The listeners for clients, in the order of `listeners`, and those of the controller, where other nodes connect. A
-// node has only those that its process.roles need. The settings must have passed check_node_settings.
+// node has only those that its process.roles need, except that a broker whose inter-broker listener has TLS or SASL
+// gets one of the second kind, at a free port. The settings must have passed check_node_settings.
 std::vector<Endpoint> client_endpoints(const SettingValues& node);
 std::vector<Endpoint> controller_endpoints(const SettingValues& node);
 

@@ -2,9 +2,9 @@
 
 producer_and_consumer("bootstrap.servers", list, kRequired,
                       "Brokers that the client contacts first, each as host:port.")
-    .follows(setting_validators::kEndpoints).built(),
+    .follows(setting_validators::kBrokerAddresses).built(),
 admin("bootstrap.servers", list, "", "Brokers that the client contacts first, each as host:port.")
-    .follows(setting_validators::kEndpoints),
+    .follows(setting_validators::kBrokerAddresses),
 admin("bootstrap.controllers", list, "", "Controllers that the client contacts instead of brokers.")
     .refused("requests for controllers go through a broker"),
 clients("bootstrap.resolve.timeout.ms", int64, "0",

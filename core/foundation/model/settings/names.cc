@@ -152,9 +152,10 @@ Result<SettingName, SettingError> read_listener_setting(std::string_view whole, 
   if (!setting->per_listener) {
     return Failure(SettingError{ErrorCode::unknown_setting, std::string(name) + " cannot be set for one listener"});
   }
-  // Of the supported settings, only those of tokens belong to a mechanism.
+  // Of the supported settings, only those of tokens and of JAAS belong to a mechanism.
   const bool is_of_tokens = mechanism == "oauthbearer" && name.starts_with("sasl.oauthbearer.");
-  if (!mechanism.empty() && !is_of_tokens && setting->support == SettingSupport::supported) {
+  if (!mechanism.empty() && !is_of_tokens && name != "sasl.jaas.config" &&
+      setting->support == SettingSupport::supported) {
     return Failure(SettingError{ErrorCode::unknown_setting,
                                 std::string(name) + " cannot be set for the mechanism " + std::string(mechanism)});
   }

@@ -17,7 +17,8 @@ node("socket.send.buffer.bytes", int32, "102400", "Send buffer of a client conne
 node("socket.receive.buffer.bytes", int32, "102400",
      "Receive buffer of a client connection; -1 uses the system default.").at_least(-1)
     .ours("-1", "the system adapts buffers to each connection; a fixed size would limit its speed"),
-node("socket.request.max.bytes", int32, "104857600", "Maximum size of a request.").between(1, limits::kFrameSizeMax),
+node("socket.request.max.bytes", int32, "104857600", "Maximum size of a request.").between(1, limits::kFrameSizeMax)
+    .clamped(),
 node("socket.listen.backlog.size", int32, "50", "Number of connections that can wait to be accepted.").at_least(1)
     .ours("4096", "a client that finds the backlog full waits a second before it tries again, and so would another node"),
 node("max.connections", int32, kUnlimited, "Maximum number of client connections to the node, or to one listener.")
@@ -48,7 +49,7 @@ node("queued.max.requests", int32, "500", "Number of requests that can wait for 
 node("queued.max.request.bytes", int64, "-1", "Number of bytes in requests that can wait for a thread.")
     .no_effect(kOneLoop),
 node("message.max.bytes", int32, "1048588", "Maximum batch size for topics that do not set max.message.bytes.")
-    .between(0, limits::kBatchSizeMax).cluster_wide(),
+    .between(0, limits::kBatchSizeMax).clamped().cluster_wide(),
 node("request.timeout.ms", int32, "30000", "How long the node waits for a response from another node.").at_least(1)
     .not_yet(kOneNode),
 node("socket.connection.setup.timeout.ms", int64, "10000", "Timeout for the first connection attempt.")

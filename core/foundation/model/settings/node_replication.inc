@@ -57,7 +57,7 @@ node("unclean.leader.election.interval.ms", int64, "300000", "Time between uncle
 node("security.inter.broker.protocol", string, "PLAINTEXT",
      "Security protocol between nodes, if inter.broker.listener.name is not set.")
     .one_of("PLAINTEXT SSL SASL_PLAINTEXT SASL_SSL")
-    .refused("`ottla node --secure` encrypts the links between nodes"),
+    .no_effect(kNoProtocolBetweenNodes),
 node("inter.broker.listener.name", string, nullptr,
      "The listener that other nodes connect to if this node is only a broker; by default the first. Nodes with the "
      "controller role are reached on the listener in controller.listener.names."),

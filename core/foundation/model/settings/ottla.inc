@@ -61,13 +61,14 @@ node("ottla.initial.version", int32, nullptr,
     .between(0, 32767),
 node("ottla.insecure.listeners", boolean, "false",
      "Allows listeners without TLS or authentication on addresses other than loopback. Anyone who can reach them can "
-     "read and write. It also allows a token issuer's keys to be fetched over plain HTTP."),
+     "read and write. It also allows a token issuer's keys to be fetched over plain HTTP, and Kafka's settings for the "
+     "security between nodes to be ignored. Unless the cluster is secure, it allows PLAIN without TLS."),
 node("ottla.jaas.file", string, nullptr,
      "A JAAS file. Its section <listener>.KafkaServer, or else KafkaServer, has the PLAIN users of a listener without "
      "sasl.jaas.config. It is read at the start. -Djava.security.auth.login.config in KAFKA_OPTS sets it."),
 node("ottla.join", list, "",
      "Nodes of a running cluster, each as host:port. This node joins that cluster, and never bootstraps one.")
-    .follows(setting_validators::kEndpoints),
+    .follows(setting_validators::kBrokerAddresses),
 node("ottla.log.format", string, "logfmt", "Format of the program's log lines.")
     .one_of("logfmt json"),
 node("ottla.journal.file.bytes", int64, "67108864",

@@ -58,13 +58,16 @@ inline constexpr std::string_view kOneNode = "the nodes of a cluster do not use 
 inline constexpr std::string_view kNoClient = "Ottla's client does not use it yet";
 
 // Only a part of security is built. A node refuses the settings of the other parts.
-inline constexpr std::string_view kNoTls =
-    "this part of TLS is not implemented yet; the value would suggest a protection that does not exist";
 inline constexpr std::string_view kNoSasl =
     "this part of SASL is not implemented yet; the value would suggest an authentication that never happens";
 inline constexpr std::string_view kNoSaslToTune = "this part of SASL is not implemented yet";
 inline constexpr std::string_view kNoTokenRequests =
     "a node requests no tokens; nodes authenticate each other by certificates";
+inline constexpr std::string_view kAnyNewCertificate = "a node takes any new certificate from its key store";
+// check_node_settings() accepts such a setting only with ottla.insecure.listeners.
+inline constexpr std::string_view kNoProtocolBetweenNodes =
+    "the nodes do not authenticate each other or encrypt their links, except in a secure cluster (`ottla node "
+    "--secure`), where they use certificates";
 inline constexpr std::string_view kNoTokens = "delegation tokens are not implemented; nothing would check them";
 
 struct Row : Setting {

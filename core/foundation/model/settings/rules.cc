@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "core/foundation/base/ascii.h"
 #include "core/foundation/base/parse_integer.h"
 #include "core/foundation/base/pattern.h"
 #include "core/foundation/base/split.h"
@@ -106,6 +107,13 @@ std::optional<ParsedListener> read_broker_address(std::string_view text) {
   std::optional<ParsedListener> address = read_listener(text);
   if (const auto endpoint = read_endpoint(text)) address = ParsedListener{{}, endpoint->host, endpoint->port};
   return address && !address->host.empty() && address->port != 0 ? address : std::nullopt;
+}
+
+std::string_view protocol_in_name(std::string_view name) {
+  const std::string lower = lower_case(name);
+  const bool has_tls = lower.contains("ssl") || lower.contains("tls") || lower == "https";
+  if (lower.contains("sasl")) return has_tls ? "SASL_SSL" : "SASL_PLAINTEXT";
+  return has_tls ? "SSL" : "PLAINTEXT";
 }
 
 std::optional<ParsedVoter> read_voter(std::string_view text) {

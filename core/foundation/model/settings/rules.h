@@ -30,6 +30,9 @@ std::optional<ParsedEndpoint> read_endpoint(std::string_view text);
 // may not, and the port is not 0.
 std::optional<ParsedListener> read_broker_address(std::string_view text);
 
+// The weakest security protocol that the name in an address promises: "SSL" for "SSL-INTERNAL", "PLAINTEXT" for "HOST".
+std::string_view protocol_in_name(std::string_view name);
+
 // "id@host:port".
 struct ParsedVoter {
   int32_t id;

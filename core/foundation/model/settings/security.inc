@@ -1,4 +1,4 @@
-// TLS, SASL, authorization and delegation tokens, for nodes and clients. Of these, nodes have TLS, SASL and ACLs. Each setting is supported or refused (SECURITY.md).
+// TLS, SASL, authorization and delegation tokens, for nodes and clients. Of these, nodes have TLS, SASL and ACLs. Each setting is supported or refused (SECURITY.md), unless a node loses no protection by ignoring it.
 
 node("authorizer.class.name", string, "", "The authorizer, which lets clients do only what ACLs allow.")
     .only("org.apache.kafka.metadata.authorizer.StandardAuthorizer", kNoJava),
@@ -20,14 +20,15 @@ node("ssl.principal.mapping.rules", string, "DEFAULT",
      "How a certificate's subject becomes a user name, such as RULE:^CN=([^,]+).*$/$1/L,DEFAULT. The first rule that "
      "matches decides. Patterns use RE2 syntax.").any_listener(),
 node("ssl.allow.dn.changes", boolean, "false", "Accepts a new certificate with a different name.").any_listener()
-    .refused(kNoTls),
+    .no_effect(kAnyNewCertificate),
 node("ssl.allow.san.changes", boolean, "false", "Accepts a new certificate with different host names.").any_listener()
-    .refused(kNoTls),
+    .no_effect(kAnyNewCertificate),
 everywhere("ssl.protocol", string, "TLSv1.3", "Newest version of TLS to use.").one_of("TLSv1.3 TLSv1.2 TLS")
     .any_listener(),
 everywhere("ssl.provider", string, nullptr, "The Java provider of TLS.").per_broker().any_listener().refused(kNoJava),
 node("ssl.enabled.protocols", list, "TLSv1.2,TLSv1.3", "Versions of TLS to use.")
-    .one_of("TLSv1.2 TLSv1.3 TLSv1.1 TLSv1").any_listener().only("TLSv1.2 TLSv1.3", "older versions are broken"),
+    .one_of("TLSv1.2 TLSv1.3 TLSv1.1 TLSv1").any_listener().only("TLSv1.2 TLSv1.3", "older versions are broken")
+    .clamped(),
 clients("ssl.enabled.protocols", list, "TLSv1.2,TLSv1.3", "Versions of TLS to use. Those before 1.2 are never used.")
     .one_of("TLSv1.2 TLSv1.3 TLSv1.1 TLSv1").built(),
 everywhere("ssl.cipher.suites", list, "",
@@ -52,7 +53,8 @@ everywhere("ssl.trustmanager.algorithm", string, "PKIX", "Java's way to check a 
     .refused(kNoJava),
 node("ssl.endpoint.identification.algorithm", string, "https",
      "How host names are compared with certificates; empty turns the check off.")
-    .per_broker().any_listener().refused(kNoTls),
+    .per_broker().any_listener()
+    .no_effect("a node connects to no listener as a client, and always checks the name of a token's issuer"),
 clients("ssl.endpoint.identification.algorithm", string, "https",
         "How host names are compared with certificates; empty turns the check off.").built(),
 everywhere("ssl.secure.random.implementation", string, nullptr, "Java's source of randomness.").per_broker()
@@ -67,18 +69,19 @@ clients("sasl.mechanism", string, "GSSAPI", "The client's SASL mechanism.")
 node("sasl.enabled.mechanisms", list, "GSSAPI", "SASL mechanisms that clients of SASL listeners can use.")
     .any_listener().ours("SCRAM-SHA-512,SCRAM-SHA-256", "Kerberos is not implemented")
     .only("SCRAM-SHA-512 SCRAM-SHA-256 PLAIN OAUTHBEARER", "Kerberos is not implemented"),
-node("sasl.mechanism.inter.broker.protocol", string, "GSSAPI", "SASL mechanism between nodes.").per_broker()
-    .refused(kNoSasl),
+node("sasl.mechanism.inter.broker.protocol", string, "GSSAPI", "SASL mechanism between nodes.")
+    .no_effect(kNoProtocolBetweenNodes),
 node("sasl.mechanism.controller.protocol", string, "GSSAPI", "SASL mechanism from nodes to the controller.")
-    .refused(kNoSasl),
+    .no_effect(kNoProtocolBetweenNodes),
 node("connections.max.reauth.ms", int64, "0",
      "Maximum lifetime of a SASL authentication. A client must re-authenticate before then, or its next request "
      "closes the connection. With 0, a password is valid indefinitely, and a token until it expires.")
     .at_least(0).any_listener(),
 node("sasl.server.max.receive.size", int32, "524288", "Maximum size of a request before a client is authenticated.")
-    .between(1, limits::kUnauthenticatedFrameSizeMax),
-node("sasl.jaas.config", password, nullptr, "The identity and the secret for SASL.").per_broker().any_listener()
-    .refused(kNoSasl),
+    .between(1, limits::kUnauthenticatedFrameSizeMax).clamped(),
+node("sasl.jaas.config", password, nullptr,
+     "The PLAIN users of a listener, if set as `listener.name.LISTENER.plain.sasl.jaas.config`: "
+     "`...PlainLoginModule required user_alice=\"...\";`. A secure cluster refuses them.").any_listener(),
 clients("sasl.jaas.config", password, nullptr,
         "The user and the password: `...ScramLoginModule required username=\"alice\" password=\"...\";`. With OAUTHBEARER, "
         "`token=\"...\";`, or `clientId`, `clientSecret`, `scope` and `ssl.truststore.location` for the token endpoint.").built(),
@@ -122,8 +125,9 @@ node("sasl.login.retry.backoff.ms", int64, "100", "Initial delay between attempt
 clients("sasl.login.retry.backoff.ms", int64, "100", "Initial delay between attempts to reach a token's issuer.")
     .at_least(1).built(),
 
-everywhere("sasl.kerberos.service.name", string, nullptr, "The service's name in Kerberos.").per_broker().any_listener()
-    .refused(kNoSasl),
+node("sasl.kerberos.service.name", string, nullptr, "The service's name in Kerberos.").per_broker().any_listener()
+    .no_effect("no listener offers Kerberos, which is not implemented"),
+clients("sasl.kerberos.service.name", string, nullptr, "The service's name in Kerberos.").refused(kNoSasl),
 everywhere("sasl.kerberos.kinit.cmd", string, "/usr/bin/kinit", "The program that fetches tickets.").per_broker()
     .any_listener().refused(kNoSaslToTune),
 everywhere("sasl.kerberos.ticket.renew.window.factor", float64, "0.8",
