@@ -25,18 +25,12 @@ constexpr Duration kRequestMax = Duration::from_s(60);
 
 Client::Options options_of(const ConnectionOptions& connection_options, std::string& bootstrap) {
   Client::Options options;
-  bool has_timeout = false;
   const ClientConfig config = find_client_config(connection_options.bootstrap, connection_options.config);
   bootstrap = config.bootstrap;
-  if (!config.file.empty()) {
-    ClientSettings settings = config.settings();
-    expect_ok(settings.set("bootstrap.servers", bootstrap));
-    expect_ok(settings.check(), config.file + ": ");
-    options = settings.client();
-    has_timeout = settings.is_set("request.timeout.ms");
-  }
+  const ClientSettings settings = config.checked_settings();
+  if (!config.file.empty()) options = settings.client();
   options.network.bootstrap = read_addresses(bootstrap);
-  if (!has_timeout) options.network.connection.request_timeout = kRequestMax;
+  if (!settings.is_set("request.timeout.ms")) options.network.connection.request_timeout = kRequestMax;
   return with_sasl_support(std::move(options));
 }
 
@@ -67,8 +61,8 @@ std::vector<ClientEndpoint> read_addresses(const std::string& text, const char* 
   std::vector<ClientEndpoint> addresses;
   SettingList list(text);
   while (const auto address = list.next()) {
-    const auto endpoint = read_endpoint(*address);
-    if (!endpoint || endpoint->host.empty() || endpoint->port == 0) {
+    const auto endpoint = read_broker_address(*address);
+    if (!endpoint) {
       addresses.clear();
       break;
     }
@@ -101,6 +95,14 @@ ClientSettings ClientConfig::settings() const {
   ClientSettings all;
   for (const Property& property : properties)
     expect_ok(all.set(property.name, property.value), line_prefix(file, property.line));
+  return all;
+}
+
+ClientSettings ClientConfig::checked_settings() const {
+  ClientSettings all = settings();
+  (void)read_addresses(bootstrap);
+  expect_ok(all.set("bootstrap.servers", bootstrap));
+  expect_ok(all.check(), file.empty() ? "" : file + ": ");
   return all;
 }
 

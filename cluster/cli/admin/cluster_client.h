@@ -25,7 +25,8 @@ inline constexpr const char* kDefaultBootstrap = "127.0.0.1:9092";
 inline constexpr const char* kDefaultData = "ottla-data";
 inline constexpr const char* kBootstrapOption = "-b,--bootstrap-server,--bootstrap";
 
-// Reads the addresses that an option has, with commas between them. Throws a CommandError if one is wrong.
+// Reads the addresses that an option has, with commas between them. Throws a CommandError if one is wrong. It drops
+// the name in "SSL://host:port", so whoever connects must have checked its settings against that.
 std::vector<ClientEndpoint> read_addresses(const std::string& text, const char* option = "--bootstrap-server");
 
 // The options --bootstrap-server, --command-config, --profile and --json.
@@ -62,6 +63,8 @@ struct ClientConfig {
 
   // Those of the file. Throws a CommandError that names the line of a wrong one.
   [[nodiscard]] ClientSettings settings() const;
+  // Also has the addresses, and throws a CommandError if the settings do not fit them or each other.
+  [[nodiscard]] ClientSettings checked_settings() const;
 };
 // The first leaves references such as ${env:NAME} as they are, and the second resolves them.
 std::vector<Property> read_client_properties(const std::string& file, const std::string& option = "--command-config");

@@ -47,6 +47,7 @@ std::unique_ptr<EmbeddedCluster> open_cluster() {
 }
 
 Client::Options client_options(const std::string& servers) {
+  (void)ClientConfig{servers, "", {}}.checked_settings();
   return {.network = {.bootstrap = read_addresses(servers),
                       .backoff_min = Duration::from_ms(10),
                       .backoff_max = Duration::from_ms(200)},

@@ -11,6 +11,7 @@
 #include "cluster/cli/output.h"
 #include "cluster/cli/text_table.h"
 #include "cluster/clients/admin/access.h"
+#include "cluster/clients/admin/cluster.h"
 #include "cluster/server/node/security/client_config_file.h"
 #include "cluster/server/node/security/members.h"
 #include "cluster/server/node/security/security_setup.h"
@@ -51,8 +52,33 @@ std::array<ScramMechanism, 2> mechanisms_in_order(const UserOptions& options) {
                                                                            : std::array{sha256, sha512};
 }
 
-// The user's client configuration, without a password. It names the listener of --at, or else the administrator's. The
-// administrator's own keys are not copied.
+// The administrator's own addresses come first, because they are known to work.
+std::string addresses_of_cluster(const UserOptions& options, const std::string& own) {
+  std::vector<std::string> addresses;
+  for (const ClientEndpoint& at : read_addresses(own)) addresses.push_back(address_text(at.host, at.port));
+  const admin::ClusterDescription cluster = ClusterClient(options).call(admin::describe_brokers);
+  for (const auto& [id, broker] : cluster.brokers)
+    addresses.push_back(address_text(broker.endpoint.host, broker.endpoint.port));
+  return address_list(addresses);
+}
+
+void use_listeners(const std::string& list, ClientConfigFile& config) {
+  config.address.clear();
+  SettingList parts(list);
+  while (const auto part = parts.next()) {
+    const auto listener = read_listener(*part);
+    if (!listener || !listener->name.starts_with("SASL_"))
+      throw CommandError("--at " + list + ": expects a SASL listener, such as SASL_SSL://kafka.example:9094");
+    const bool is_encrypted = protocol_in_name(listener->name) == "SASL_SSL";
+    if (!config.address.empty() && is_encrypted != config.is_encrypted)
+      throw CommandError("--at " + list + ": expects listeners of one protocol");
+    config.is_encrypted = is_encrypted;
+    config.address += (config.address.empty() ? "" : ",") + address_text(std::string(listener->host), listener->port);
+  }
+}
+
+// The user's client configuration, without a password. It names the listeners of --at, or else the administrator's
+// listener of several nodes. The administrator's own keys are not copied.
 ClientConfigFile base_client_config(const UserOptions& options) {
   ClientConfigFile config{.user = options.name, .password = {}, .address = {}, .is_encrypted = false};
   const std::map<std::string, std::string> own = own_settings(options);
@@ -65,12 +91,10 @@ ClientConfigFile base_client_config(const UserOptions& options) {
     if (name.starts_with("ssl.endpoint.") || (name.starts_with("ssl.truststore.") && !trusts_pem))
       config.settings += name + "=" + value + "\n";
   }
-  if (!options.at.empty()) {
-    const auto listener = read_listener(options.at);
-    if (!listener || !listener->name.starts_with("SASL_"))
-      throw CommandError("--at " + options.at + ": expects a SASL listener, such as SASL_SSL://kafka.example:9094");
-    config.address = address_text(std::string(listener->host), listener->port);
-    config.is_encrypted = listener->name == "SASL_SSL";
+  if (trim_whitespace(options.at).empty()) {
+    config.address = addresses_of_cluster(options, config.address);
+  } else {
+    use_listeners(options.at, config);
   }
   if (!options.trust.empty()) {
     config.is_encrypted = true;
@@ -219,7 +243,7 @@ void add_user_command(CLI::App& program) {
                           "Where to write the settings; - means standard output. Defaults to NAME.properties.");
   add_command->add_option(
       "--at", options->at,
-      "The listener that the user connects to, such as SASL_SSL://kafka.example:9094. Defaults to your own.");
+      "The listeners that the user connects to, such as SASL_SSL://a.example:9094,SASL_SSL://b.example:9094. Defaults to your own, on up to five nodes.");
   add_command->add_option("--trust", options->trust,
                           "A PEM file with the nodes' CA certificate, if it is not in the system trust store.");
   CLI::App* reset_command =

@@ -9,6 +9,7 @@
 #include <cstring>
 #include <string_view>
 
+#include "core/foundation/model/limits.h"
 #include "core/foundation/os/file_descriptor.h"
 #include "core/foundation/os/os_error.h"
 #include "core/foundation/os/system.h"
@@ -57,6 +58,26 @@ std::optional<std::string> with_trusted_pem(const std::string& text, const std::
   const size_t end = std::min(text.find_first_of("\r\n", begin), text.size());
   if (text[end - 1] == '\\') return std::nullopt;  // somebody has continued the value in the next line
   return text.substr(0, begin) + in_one_line(pem) + text.substr(end);
+}
+
+std::string address_list(const std::vector<std::string>& addresses) {
+  std::string list;
+  size_t count = 0;
+  for (auto at = addresses.begin(); at != addresses.end() && count < limits::kClientFileAddressesMax; ++at) {
+    if (std::find(addresses.begin(), at, *at) == at) list += (count++ == 0 ? "" : ",") + *at;
+  }
+  return list;
+}
+
+std::optional<std::string> with_addresses(const std::string& text, const std::string& addresses) {
+  constexpr std::string_view kKey = "\nbootstrap.servers=";
+  const size_t key = text.find(kKey);
+  if (key == text.npos) return std::nullopt;
+  const size_t begin = key + kKey.size();
+  const std::string before = text.substr(begin, text.find_first_of("\r\n", begin) - begin);
+  const auto first = [](const std::string& list) { return list.substr(0, list.find(',')); };
+  if (before == addresses || first(before) != first(addresses) || before.ends_with('\\')) return std::nullopt;
+  return std::string(text).replace(begin, before.size(), addresses);
 }
 
 std::string make_password(Entropy& entropy) {

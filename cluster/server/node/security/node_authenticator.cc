@@ -138,6 +138,7 @@ void NodeAuthenticator::turn(Instant now) {
   if (now >= check_at_) {
     check_at_ = now + (awaits_ca_keys() ? kCaKeysRetryInterval : kCheckInterval);
     request_from_voter();
+    update_admin_addresses();
   }
   if (is_writing_ || !may_write || pending_writes_.empty()) return;
   is_writing_ = true;
@@ -151,9 +152,23 @@ void NodeAuthenticator::update_members() {
   Members now{.end = image.end(), .admitted = {}, .is_sole_voter = node_->broker().voters() == std::vector{self_.id}};
   for (const auto& [id, broker] : image.brokers()) now.admitted.emplace(id, broker->admitted);
   const Members before = std::exchange(members_, std::move(now));
-  if (members_.admitted != before.admitted || members_.is_sole_voter != before.is_sole_voter)
+  if (members_.admitted != before.admitted || members_.is_sole_voter != before.is_sole_voter) {
     pending_writes_[secure_file::kMembers] = members_.text();
+    update_admin_addresses();
+  }
   if (members_.end != before.end) links_.drop_former_members();
+}
+
+// The first node writes the admin's file before any other has joined.
+void NodeAuthenticator::update_admin_addresses() {
+  if (!node_->ready() || next_keys_ || is_writing_) return;
+  std::string addresses = admin_addresses(*node_);
+  // A file with a new password is about to replace this one, and a late write must not bring the old password back.
+  if (addresses == admin_addresses_ || files_.secrets().has(secure_file::kNewPassword)) return;
+  admin_addresses_ = std::move(addresses);
+  const auto before = files_.secrets().read(secure_file::kAdminConfig);
+  if (!before.ok()) return;
+  if (auto text = with_addresses(*before, admin_addresses_)) pending_writes_[secure_file::kAdminConfig] = std::move(*text);
 }
 
 void NodeAuthenticator::request_from_voter() {

@@ -76,6 +76,7 @@ class NodeAuthenticator final : public PeerAuthenticator, private EventHandler {
   [[nodiscard]] bool wants_turn() const override;
   [[nodiscard]] Instant next_deadline() const override { return check_at_; }
   void update_members();
+  void update_admin_addresses();
   void request_from_voter();
   void warn_once(std::string_view what, const std::string& why);
   [[nodiscard]] bool votes(BrokerId node) const;
@@ -107,6 +108,7 @@ class NodeAuthenticator final : public PeerAuthenticator, private EventHandler {
   Members members_;
   std::string removal_reason_;
   std::string server_file_;
+  std::string admin_addresses_;  // those that the admin's file was last compared with
   std::map<std::string, PendingInvitation> invitations_;  // by their hashes
 
   Instant check_at_ = Instant::never();

@@ -101,6 +101,15 @@ std::string first_directory(const SettingValues& node) {
   return std::string(node.get(settings::kLogDirs).next().value_or("."));
 }
 
+std::string admin_addresses(const Node& node) {
+  std::vector<std::string> addresses{node.bootstrap()};
+  for (const auto& [id, broker] : node.broker().image()->brokers()) {
+    if (const ListenerImage* at = broker->listener(node.first_client_listener()->endpoint.name))
+      addresses.push_back(address_text(at->host, at->port));
+  }
+  return address_list(addresses);
+}
+
 bool SecuritySetup::is_enabled(const SettingValues& node) {
   return node.get(settings::kSecure) || node.find(settings::kBootstrapSecretFile).has_value() ||
          SecretsDirectory(first_directory(node)).exists();
@@ -227,7 +236,7 @@ Result<void, std::string> SecuritySetup::finish(SecuritySetup* files, const Node
   for (const std::string& directory : files->directories_) OTTLA_TRY_DONE(make_private(directory, true));
   if (files->password_.empty()) return {};
   ClientConfigFile config{
-      .user = std::string(kAdmin), .password = std::exchange(files->password_, ""), .address = node.bootstrap()};
+      .user = std::string(kAdmin), .password = std::exchange(files->password_, ""), .address = admin_addresses(node)};
   if (files->has_own_certificate_) {
     OTTLA_TRY(config.trusted_pem, secrets.read(secure_file::kClientTruststore));
   }

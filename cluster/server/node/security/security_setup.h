@@ -19,6 +19,9 @@ inline constexpr int kServerCertificateValidityDays = 365;
 
 std::string first_directory(const SettingValues& node);
 
+// The addresses for the admin's file: the node's first listener, and that listener of other nodes.
+std::string admin_addresses(const Node& node);
+
 class SecuritySetup {
  public:
   // Whether the node is to be secure, or was made so before.
