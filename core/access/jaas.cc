@@ -10,11 +10,12 @@
 namespace ottla {
 namespace {
 
+constexpr std::string_view kKafkaModules = "org.apache.kafka.common.security.";
 constexpr std::string_view kPlainLoginModule = "org.apache.kafka.common.security.plain.PlainLoginModule";
 constexpr std::string_view kServerSection = "KafkaServer";
 constexpr std::string_view kUserOption = "user_";
 
-// By user. Nothing: there is no PlainLoginModule.
+// By user. Nothing if no login module is one of Kafka's, so that the users are expected from elsewhere, such as LDAP.
 using JaasPasswords = std::optional<std::map<std::string, std::string>>;
 
 class JaasParser {
@@ -38,7 +39,7 @@ class JaasParser {
   // A word, or a text in quotes.
   Result<std::string, std::string> word(std::string_view what) {
     if (!is_at_end() && (text_[at_] == '"' || text_[at_] == '\'')) return quoted_text();
-    const size_t end = std::min(text_.find_first_of(" \t\r\n\f=;{}\"'/", at_), text_.size());
+    const size_t end = std::min(text_.find_first_of(" \t\r\n\f=;{}\"'/\\", at_), text_.size());
     if (end == at_) return expects(what);
     std::string found(text_.substr(at_, end - at_));
     at_ = end;
@@ -52,9 +53,8 @@ class JaasParser {
     while (!is_at_end() && text_[at_] != '}') {
       OTTLA_TRY(const std::string name, word("the class of a login module"));
       OTTLA_TRY(auto users, users_of_module());
-      if (name != kPlainLoginModule) continue;
-      if (!passwords) passwords.emplace();
-      passwords->merge(users);
+      if (!passwords && name.starts_with(kKafkaModules)) passwords.emplace();
+      if (name == kPlainLoginModule) passwords->merge(users);
     }
     return passwords;
   }
@@ -89,11 +89,16 @@ class JaasParser {
     return found;
   }
 
-  // Comments count as blanks.
+  // Comments count as blanks. So does a backslash before one: Kafka's image pastes variables into a properties file,
+  // where it continues the line.
   void skip_blanks() {
     while (true) {
       at_ = std::min(text_.find_first_not_of(" \t\r\n\f", at_), text_.size());
       const std::string_view begin = text_.substr(at_, 2);
+      if (begin == "\\ " || begin == "\\\n" || begin == "\\\r") {
+        ++at_;
+        continue;
+      }
       if (begin != "//" && begin != "/*") return;
       const std::string_view closing = begin == "//" ? "\n" : "*/";
       const size_t end = text_.find(closing, at_ + begin.size());

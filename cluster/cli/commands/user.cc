@@ -243,7 +243,8 @@ void add_user_command(CLI::App& program) {
                           "Where to write the settings; - means standard output. Defaults to NAME.properties.");
   add_command->add_option(
       "--at", options->at,
-      "The listeners that the user connects to, such as SASL_SSL://a.example:9094,SASL_SSL://b.example:9094. Defaults to your own, on up to five nodes.");
+      "The listeners that the user connects to, such as SASL_SSL://a.example:9094,SASL_SSL://b.example:9094. Defaults "
+      "to your own, on up to five nodes.");
   add_command->add_option("--trust", options->trust,
                           "A PEM file with the nodes' CA certificate, if it is not in the system trust store.");
   CLI::App* reset_command =

@@ -45,15 +45,18 @@ Result<SettingValues, ClusterError> read_settings(const ClusterOptions& options,
   SettingValues settings(SettingScope::node, SettingProfile::embedded);
   std::vector<SettingError> errors;
   for (const auto& [name, value] : options.settings) {
-    const auto row = settings.set(trim_whitespace(name), trim_whitespace(value), ConfigSource::static_broker);
-    if (!row.ok()) {
-      errors.push_back(row.error());
-    } else if (std::string warning = setting_warning(**row, name); !warning.empty()) {
-      warnings.push_back(std::move(warning));
+    auto warning = set_static(settings, trim_whitespace(name), trim_whitespace(value));
+    if (!warning.ok()) {
+      errors.push_back(warning.error());
+    } else if (!warning->empty()) {
+      warnings.push_back(std::move(*warning));
     }
   }
   if (errors.empty()) errors = check_node_settings(settings);
-  if (errors.empty()) return settings;
+  if (errors.empty()) {
+    for (std::string& warning : find_ineffective_settings(settings)) warnings.push_back(std::move(warning));
+    return settings;
+  }
   // Reports all errors at once, with the code of the first.
   std::string text;
   for (const SettingError& error : errors) text += (text.empty() ? "" : "; ") + error.text;

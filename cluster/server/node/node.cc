@@ -144,10 +144,11 @@ Result<void, StartError> Node::open(Loop& loop, const NodeOptions& options) {
   broker.has_secure_links = !is_reachable || options.links->authenticates_peers();
   for (const BoundListener& listener : clients) {
     const auto session_max = Duration::from_ms(settings.get(settings::kConnectionsMaxReauthMs, listener.endpoint.name));
-    broker.listeners.push_back(
-        {listener.endpoint.name, listener.endpoint.advertised_host, listener.endpoint.advertised_port, false,
-         listener.endpoint.mechanisms, listener.keys.tokens,
-         session_max > Duration() ? std::optional(session_max) : std::nullopt, listener.keys.map_subject});
+    broker.listeners.push_back({listener.endpoint.name, listener.endpoint.advertised_host,
+                                listener.endpoint.advertised_port, false, listener.endpoint.mechanisms,
+                                listener.keys.tokens,
+                                session_max > Duration() ? std::optional(session_max) : std::nullopt,
+                                listener.keys.map_subject, listener.keys.jaas_users});
   }
   for (const BoundListener& controller : controllers) {
     const Endpoint& endpoint = controller.endpoint;

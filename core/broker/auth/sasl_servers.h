@@ -1,4 +1,4 @@
-// The server side of the SASL mechanisms, on the users of the cluster.
+// The server side of the SASL mechanisms, on the users of the cluster and the JAAS users of a listener.
 #pragma once
 
 #include <memory>

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <sstream>
 
 #include "core/foundation/base/split.h"
 #include "core/foundation/model/quoted.h"
@@ -19,6 +20,30 @@ constexpr std::string_view kOttlaPrefix = "OTTLA_";
 constexpr std::string_view kVariablesOfCommands[] = {
     "OTTLA_TOKEN",   "OTTLA_BOOTSTRAP",   "OTTLA_COMMAND_CONFIG",   "OTTLA_PROFILE",
     "OTTLA_PROGRAM", "OTTLA_CONSOLE_URL", "KAFKA_BOOTSTRAP_SERVERS"};
+
+// Each names a file in kImageSecrets. For a password, the setting is the content of that file.
+constexpr std::string_view kImageSecrets = "/etc/kafka/secrets/";
+constexpr std::pair<std::string_view, settings::TextSetting> kVariablesOfFiles[] = {
+    {"KAFKA_SSL_KEYSTORE_FILENAME", settings::kSslKeystoreLocation},
+    {"KAFKA_SSL_KEYSTORE_CREDENTIALS", settings::kSslKeystorePassword},
+    {"KAFKA_SSL_KEY_CREDENTIALS", settings::kSslKeyPassword},
+    {"KAFKA_SSL_TRUSTSTORE_FILENAME", settings::kSslTruststoreLocation},
+    {"KAFKA_SSL_TRUSTSTORE_CREDENTIALS", settings::kSslTruststorePassword}};
+
+// As in Java, the last option counts, and it may have a second = or be a URL.
+std::optional<DerivedSetting> jaas_file_in(std::string_view java_options) {
+  constexpr std::string_view kOption = "-Djava.security.auth.login.config=";
+  std::optional<DerivedSetting> found;
+  std::istringstream words{std::string(java_options)};
+  for (std::string word; words >> word;) {
+    if (!word.starts_with(kOption)) continue;
+    for (const std::string_view prefix : {kOption, std::string_view("="), std::string_view("file:")}) {
+      if (word.starts_with(prefix)) word.erase(0, prefix.size());
+    }
+    found = DerivedSetting{settings::kJaasFile.name, word};
+  }
+  return found;
+}
 
 bool has_part(std::string_view text, std::string_view part) { return text.find(part) != std::string_view::npos; }
 
@@ -81,10 +106,23 @@ std::optional<std::string> setting_of_variable(std::string_view variable, std::s
                                                                                                                : own;
 }
 
+std::optional<DerivedSetting> derive_setting(std::string_view variable, std::string_view value) {
+  if (variable == "KAFKA_OPTS") return jaas_file_in(value);
+  for (const auto& [name, setting] : kVariablesOfFiles) {
+    if (variable != name) continue;
+    const std::string path = std::string(value.starts_with('/') ? "" : kImageSecrets) + std::string(value);
+    return DerivedSetting{setting.name, variable.ends_with("_CREDENTIALS") ? "${file:" + path + "}" : path};
+  }
+  return std::nullopt;
+}
+
 UnknownVariable explain_unknown_variable(std::string_view variable, std::string_view setting) {
   const std::string_view nearest = nearest_setting(SettingScope::node, setting);
   const bool is_for_java = variable.ends_with("_OPTS") || has_part(variable, "_JMX_") || has_part(variable, "LOG4J");
   if (is_for_java) return {std::string(variable) + " has no effect: it configures the JVM, which Ottla does not use"};
+  // Kafka's examples have KAFKA_SECURITY_PROTOCOL, which its brokers ignore, too.
+  if (find_setting(SettingScope::producer, setting) != nullptr)
+    return {std::string(variable) + " has no effect: " + std::string(setting) + " is a setting of clients"};
   const std::string hint = nearest.empty() ? "" : "; the nearest is " + variable_of(nearest);
   return {std::string(variable) + ": there is no setting " + quoted(setting) + hint,
           is_about_security(setting) || (has_part(setting, ".") && is_about_security(nearest))};

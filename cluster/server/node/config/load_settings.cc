@@ -52,13 +52,12 @@ class SettingsLoader {
     if (declares_built_in_provider(name, text)) return;
     const auto value = resolve_references(text, &referenced_);
     if (!value.ok()) return loaded_.errors.push_back(where + std::string(name) + ": " + value.error());
-    const auto row = loaded_.values.set(name, *value, ConfigSource::static_broker);
-    if (!row.ok() && *value != text && row.error().code != ErrorCode::unknown_setting)
-      return loaded_.errors.push_back(where + without_value(row.error().text, name, *value, text));
-    if (!row.ok()) return loaded_.errors.push_back(where + row.error().text);
+    const auto warning = set_static(loaded_.values, name, *value);
+    if (!warning.ok() && *value != text && warning.error().code != ErrorCode::unknown_setting)
+      return loaded_.errors.push_back(where + without_value(warning.error().text, name, *value, text));
+    if (!warning.ok()) return loaded_.errors.push_back(where + warning.error().text);
     loaded_.given.emplace_back(name, *value);
-    if (const std::string warning = setting_warning(**row, name); !warning.empty())
-      loaded_.warnings.push_back(where + warning);
+    if (!warning->empty()) loaded_.warnings.push_back(where + *warning);
   }
 
   void load_file(const std::string& path) {
@@ -74,6 +73,7 @@ class SettingsLoader {
 
   void load_environment(const std::map<std::string, std::string>& environment) {
     for (const auto& [variable, value] : environment) {
+      if (derive_setting(variable, value)) continue;
       const std::optional<std::string> name = setting_of_variable(variable, value);
       if (!name.has_value() || declares_built_in_provider(*name, value)) continue;
       const auto known = parse_setting_name(SettingScope::node, *name);
@@ -81,6 +81,25 @@ class SettingsLoader {
         set(variable + ": ", *name, trim_whitespace(value));
       } else {
         unknown_.emplace_back(variable, *name);
+      }
+    }
+    load_derived_settings(environment);
+  }
+
+  // Kafka's image uses its variables for key stores only if an advertised listener's name ends in SSL. Otherwise a
+  // setting that is given directly applies there, and so it does here.
+  void load_derived_settings(const std::map<std::string, std::string>& environment) {
+    const auto advertised = environment.find("KAFKA_ADVERTISED_LISTENERS");
+    const bool names_tls = advertised != environment.end() && advertised->second.contains("SSL://");
+    for (const auto& [variable, value] : environment) {
+      const std::optional<DerivedSetting> derived = derive_setting(variable, trim_whitespace(value));
+      if (!derived) continue;
+      const bool has_more = variable == "KAFKA_OPTS" && trim_whitespace(value).find_first_of(" \t\n") != value.npos;
+      if (has_more) loaded_.warnings.emplace_back("KAFKA_OPTS has no effect, except that it names the JAAS file");
+      if (!is_set(*derived) || (names_tls && derived->name.starts_with("ssl."))) {
+        set(variable + ": ", derived->name, derived->value);
+      } else {
+        loaded_.warnings.push_back(variable + " does not set " + std::string(derived->name) + ", which has a value");
       }
     }
   }
@@ -159,6 +178,8 @@ LoadedSettings read_node_settings(const SettingsSource& source) { return Setting
 void validate_combined_settings(LoadedSettings& loaded) {
   if (!loaded.errors.empty()) return;
   for (const SettingError& error : check_node_settings(loaded.values)) loaded.errors.push_back(error.text);
+  if (!loaded.errors.empty()) return;
+  for (std::string& warning : find_ineffective_settings(loaded.values)) loaded.warnings.push_back(std::move(warning));
 }
 
 }  // namespace ottla

@@ -2,8 +2,10 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <utility>
 
+#include "core/access/plain.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/settings_load.h"
@@ -83,6 +85,10 @@ Result<std::vector<BoundListener>, StartError> bind_listeners(const SettingValue
       sink.warn(
           "a listener lacks TLS or authentication, and is not on loopback; ottla.insecure.listeners allows that",
           {{"listener", added.endpoint.name}, {"address", address_text(added.endpoint.host, added.endpoint.port)}});
+      if (added.keys.tls == nullptr && std::ranges::count(added.endpoint.mechanisms, kPlainMechanism) != 0) {
+        sink.warn("a listener offers PLAIN without TLS, so anyone on the network path can read the passwords",
+                  {{"listener", added.endpoint.name}});
+      }
     }
   }
   return bound;

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "cluster/transport/net/certificates.h"
+#include "core/access/plain.h"
+#include "core/foundation/base/ascii.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/settings_load.h"
@@ -142,6 +144,27 @@ class KeyReader {
   ListenerKeys& keys_;
 };
 
+// The listener's own setting comes before the file. A wrong one is an error also where PLAIN is not offered.
+Result<std::shared_ptr<const JaasUsers>, std::string> read_jaas_users(const SettingValues& node,
+                                                                      const Endpoint& endpoint) {
+  const bool offers_plain = std::ranges::count(endpoint.mechanisms, kPlainMechanism) != 0;
+  const auto given = node.values_from(ConfigSource::static_broker);
+  const auto own = given.find("listener.name." + lower_case(endpoint.name) + ".plain." +
+                              std::string(settings::kListenerJaasConfig.name));
+  const std::string path(offers_plain ? node.find(settings::kJaasFile).value_or("") : "");
+  if (own == given.end() && path.empty()) return std::shared_ptr<const JaasUsers>();
+  const std::string name = own != given.end() ? own->first : std::string(settings::kJaasFile.name);
+  // Otherwise one node's settings could give a password to the admin, which the cluster could not take away.
+  if (node.get(settings::kSecure))
+    return Failure(name + " is refused: a secure cluster has only the users that `ottla user add` creates");
+  using Text = Result<std::string, std::string>;
+  const Text text = own != given.end() ? Text(own->second) : read_user_file(path, limits::kPropertiesSizeMax);
+  if (!text.ok()) return Failure(name + ": " + text.error());
+  auto users = own != given.end() ? read_jaas_setting(*text) : read_jaas_file(*text, endpoint.name);
+  if (!users.ok()) return Failure(name + ": " + (own != given.end() ? "" : path + ": ") + users.error());
+  return offers_plain ? std::make_shared<const JaasUsers>(std::move(*users)) : std::shared_ptr<const JaasUsers>();
+}
+
 // The server has taken these certificates, so the first one can be read.
 Timestamp expiry_of(const TlsServer::Options& options) {
   const auto info = read_certificate(options.certificates);
@@ -178,6 +201,7 @@ Result<ListenerKeys, std::string> ListenerKeys::read(const SettingValues& node, 
     if (!keys.jwks) OTTLA_TRY_DONE(reader.load_token_keys());
   }
   OTTLA_TRY(keys.map_subject, reader.mapper());
+  OTTLA_TRY(keys.jaas_users, read_jaas_users(node, endpoint));
   return keys;
 }
 

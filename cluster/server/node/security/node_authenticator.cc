@@ -168,7 +168,8 @@ void NodeAuthenticator::update_admin_addresses() {
   admin_addresses_ = std::move(addresses);
   const auto before = files_.secrets().read(secure_file::kAdminConfig);
   if (!before.ok()) return;
-  if (auto text = with_addresses(*before, admin_addresses_)) pending_writes_[secure_file::kAdminConfig] = std::move(*text);
+  if (auto text = with_addresses(*before, admin_addresses_))
+    pending_writes_[secure_file::kAdminConfig] = std::move(*text);
 }
 
 void NodeAuthenticator::request_from_voter() {

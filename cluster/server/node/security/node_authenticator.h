@@ -108,7 +108,7 @@ class NodeAuthenticator final : public PeerAuthenticator, private EventHandler {
   Members members_;
   std::string removal_reason_;
   std::string server_file_;
-  std::string admin_addresses_;  // those that the admin's file was last compared with
+  std::string admin_addresses_;                           // those that the admin's file was last compared with
   std::map<std::string, PendingInvitation> invitations_;  // by their hashes
 
   Instant check_at_ = Instant::never();
