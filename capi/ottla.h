@@ -222,13 +222,18 @@ OTTLA_API ottla_options* ottla_options_create(void) OTTLA_NOEXCEPT;
 
 /* Sets a setting, using Kafka's name for it. A later value replaces an earlier one. The name and the value are not
  * validated until the options are used. The error from that call names the setting, its value and what was expected.
- * (since 0.1) */
+ *
+ * For a cluster, a name such as node.2.broker.rack gives that node a value of its own. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_options_set(ottla_options* options, const char* name,
                                                          const char* value) OTTLA_NOEXCEPT;
 
 /* Whether a scope, such as "node", "topic", "producer" or "consumer", has a setting with exactly this name. Returns
  * false if either argument is NULL. (since 0.1) */
 OTTLA_API bool ottla_setting_exists(const char* scope, const char* name) OTTLA_NOEXCEPT;
+
+/* Whether the value of a setting is a list, with commas between its items. Returns false if the scope has no such
+ * setting, or if either argument is NULL. (since 0.1) */
+OTTLA_API bool ottla_setting_is_list(const char* scope, const char* name) OTTLA_NOEXCEPT;
 
 /* Sets the number of nodes in a cluster, from 1 (the default) to 100. With up to nine nodes, all of them are voters.
  * With more, the first five are.
@@ -780,9 +785,10 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_close_async(ottla_consumer
                                                                   uint64_t tag) OTTLA_NOEXCEPT;
 
 /* Creates a Kafka-style consumer, which reads nothing until ottla_consumer_subscribe or ottla_consumer_assign is
- * called. `group` may be NULL, in which case the consumer can neither commit nor subscribe. With `auto_commit` it
- * commits acknowledged records automatically, like librdkafka with enable.auto.offset.store=false. Otherwise only
- * ottla_consumer_commit_acked and ottla_consumer_commit_offset_async commit. (since 0.1) */
+ * called. If `group` is NULL, the setting group.id names it. Without a group the consumer can neither commit nor
+ * subscribe. With `auto_commit` it commits acknowledged records automatically, like librdkafka with
+ * enable.auto.offset.store=false. Otherwise only ottla_consumer_commit_acked and ottla_consumer_commit_offset_async
+ * commit. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_create(ottla_client* client, const char* group, bool auto_commit,
                                                              ottla_consumer** consumer) OTTLA_NOEXCEPT;
 

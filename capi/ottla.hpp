@@ -64,6 +64,9 @@ enum class LogLevel : int32_t {
 inline bool setting_exists(const std::string& scope, const std::string& name) noexcept {
   return ottla_setting_exists(scope.c_str(), name.c_str());
 }
+inline bool setting_is_list(const std::string& scope, const std::string& name) noexcept {
+  return ottla_setting_is_list(scope.c_str(), name.c_str());
+}
 
 class Queue;
 

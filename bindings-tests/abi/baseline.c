@@ -58,6 +58,7 @@ SIGNATURE(ottla_options_set_log_queue, ottla_error*, ottla_options*, ottla_queue
 SIGNATURE(ottla_options_set_node_count, ottla_error*, ottla_options*, int32_t);
 SIGNATURE(ottla_options_destroy, void, ottla_options*);
 SIGNATURE(ottla_setting_exists, bool, const char*, const char*);
+SIGNATURE(ottla_setting_is_list, bool, const char*, const char*);
 
 SIGNATURE(ottla_cluster_open, ottla_error*, const ottla_options*, ottla_cluster**);
 SIGNATURE(ottla_cluster_bootstrap_servers, ottla_error*, const ottla_cluster*, const char**);

@@ -5,6 +5,7 @@
 
 #include "capi/src/client.h"
 #include "core/foundation/model/settings.h"
+#include "core/foundation/model/settings/rules.h"
 
 // The header's levels are those of the log.
 static_assert(OTTLA_LOG_DEBUG == static_cast<int>(ottla::LogLevel::debug));
@@ -26,6 +27,19 @@ bool ottla_setting_exists(const char* scope, const char* name) noexcept {
   if (scope == nullptr || name == nullptr) return false;
   return std::ranges::any_of(ottla::kSettingScopes, [&](ottla::SettingScope candidate) {
     return ottla::scope_name(candidate) == scope && ottla::find_setting(candidate, name) != nullptr;
+  });
+}
+
+bool ottla_setting_is_list(const char* scope, const char* name) noexcept {
+  if (scope == nullptr || name == nullptr) return false;
+  return std::ranges::any_of(ottla::kSettingScopes, [&](ottla::SettingScope candidate) {
+    if (ottla::scope_name(candidate) != scope) return false;
+    const auto parsed = ottla::parse_setting_name(candidate, name);
+    if (!parsed.ok()) return false;
+    // Kafka gives these two lists the type string.
+    const ottla::SettingValidator* rule = parsed->setting->rule;
+    return parsed->setting->type == ottla::SettingType::list || rule == &ottla::setting_validators::kProtocolMap ||
+           rule == &ottla::setting_validators::kCountPerAddress;
   });
 }
 

@@ -16,7 +16,7 @@ from typing import Any
 
 from ottla import _native
 from ottla._client.base_connection import close_connections
-from ottla._client.settings import SettingValue, is_only_for_clients, pairs_of
+from ottla._client.settings import SettingValue, is_only_for_clients, pairs_of, values_of_nodes
 from ottla._client.summaries import cluster_page
 from ottla._cluster.console import Console
 from ottla._cluster.copies import Archive
@@ -83,7 +83,9 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
                credentials are in `config`
     path       the log directory (the log.dirs setting). It is created if its parent exists
     settings   settings under their Kafka names: {"log.retention.ms": 1000}. A value is a str, a number, a bool, a path,
-               or a list of these. None means the default. docs/reference/settings.md in the sources lists all settings
+               or a list of these. None means the default. docs/reference/settings.md in the sources lists all settings.
+               For a node setting that takes a single value, a list has the value of each node: ["a", "b", "c"] for
+               broker.rack. A name such as "node.2.broker.rack" sets any setting for that node alone
     log        a callable that receives each log line as (level, line). The level is a `logging` level, so you can pass
                logging.getLogger("ottla").log. The callable runs on one of the cluster's threads and blocks it, so keep
                it short and do not close the cluster from it. The ottla.log.level setting (default: info) is the lowest
@@ -126,7 +128,8 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
             raise TypeError(f"nodes must be an int, not {type(nodes).__name__}")
         if nodes > _FEW_NODES or sys.platform == "darwin":  # which gives a process only 256
             _raise_descriptor_limit()
-        pairs = list(pairs_of(path, settings, {"ottla_secure": secure or None, **keywords}))
+        divide = functools.partial(values_of_nodes, nodes)
+        pairs = list(pairs_of(path, settings, {"ottla_secure": secure or None, **keywords}, divide))
         if port is not None:
             pairs.append(_listener_at(port, dict(pairs)))
         self._first_topics = _partitions_by_name(topics)

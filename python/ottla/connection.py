@@ -248,7 +248,7 @@ class ClientApi(AttributeHints):
     ) -> Consumer[Any, Any]:
         """Returns a Kafka-style consumer with `subscribe()`, `assign()` and `poll()`. `Topic.consume` is simpler.
 
-        group        the group id; without one, no offsets are committed
+        group        the group id, by default the group.id setting; without one, no offsets are committed
         key, value   the key and value serdes, as for `topic()`
         auto_ack     if False, only `commit()` commits; the next `poll()` does not acknowledge the previous records
 

@@ -144,7 +144,8 @@ def ottla_cluster(pytestconfig: pytest.Config) -> Iterator[Cluster]:
     configure it:
 
     ottla_nodes      the number of its nodes; the default is 1
-    ottla_settings   its settings under their Kafka names, one per line: `log.retention.ms=1000`
+    ottla_settings   its settings under their Kafka names, one per line: `log.retention.ms=1000`, or for one node
+                     `node.2.broker.rack=b`
     ottla_restore    a backup to start from, relative to the ini file: `tests/recorded`
     ottla_scope      how long it lives: session (the default), package, module, class or function
     """

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, Literal
+from typing import Any, Literal, NoReturn
 
 from ottla import _native
 from ottla._client.settings import SettingValue, pairs_of
@@ -222,6 +222,10 @@ class SimulatedFault:
         self.heal()
 
 
+def _refuse_values_of_nodes(name: str, values: object) -> NoReturn:
+    raise TypeError(f"{name}: the nodes of a simulation share their settings; expects a single value, not a list")
+
+
 class Simulation:
     """A cluster with simulated time, network and disks. The brokers are the same, but time passes only when you say so.
 
@@ -270,7 +274,7 @@ class Simulation:
             raise ValueError("replication_factor needs a workload; without one, pass it to create_topic()")
         if not 0 <= seed < 2**64 or seed != int(seed):
             raise ValueError(f"a seed must be a whole number from 0 to 2**64 - 1, not {seed}")
-        pairs = list(pairs_of(None, settings, keywords))
+        pairs = list(pairs_of(None, settings, keywords, _refuse_values_of_nodes))
         self._set(_native.Simulation(pairs, nodes, seed), seed, nodes)
         if workload is not None:
             self._workload_result = self._do("workload", workload, replication_factor=replication_factor)

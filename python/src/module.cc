@@ -24,6 +24,7 @@ PYBIND11_MODULE(_native, module) {
   ottla::python::add_sql_decoder(module);
   module.def("version", &ottla::version);
   module.def("setting_exists", &ottla::setting_exists, pybind11::arg("scope"), pybind11::arg("name"));
+  module.def("setting_is_list", &ottla::setting_is_list, pybind11::arg("scope"), pybind11::arg("name"));
   module.def("defer_sigterm", &ottla::python::defer_sigterm, pybind11::arg("fd"), pybind11::arg("seconds"));
   module.def("detached_call_count", &ottla::python::detached_call_count);
   module.def("forget_detached_calls", &ottla::python::forget_detached_calls);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <optional>
+#include <set>
 #include <system_error>
 #include <utility>
 
@@ -36,6 +37,32 @@ bool is_configured(const SettingValues& settings, std::string_view name) {
   return settings.source(name) == ConfigSource::static_broker;
 }
 
+using SettingPairs = decltype(ClusterOptions::settings);
+
+// Sets the values that only this node has, which must have passed check_own_setting().
+void set_own_settings(const SettingPairs& all, size_t number, SettingValues& node) {
+  for (const auto& [name, value] : all) {
+    const auto own = parse_own_setting_name(trim_whitespace(name));
+    if (!own || own->number != number) continue;
+    const auto set = set_static(node, own->name, trim_whitespace(value));
+    OTTLA_ASSERT(set.ok(), name);
+  }
+}
+
+// Returns a warning, like set_static().
+Result<std::string, SettingError> check_own_setting(const OwnSettingName& own, std::string_view value,
+                                                    size_t node_count) {
+  const std::string prefix = "node " + std::to_string(own.number) + ": ";
+  SettingValues trial(SettingScope::node, SettingProfile::embedded);
+  auto warning = set_static(trial, own.name, value);
+  if (!warning.ok()) return Failure(SettingError{warning.error().code, prefix + warning.error().text});
+  OTTLA_TRY_DONE(check_may_differ(own.name));
+  if (own.number >= 1 && own.number <= node_count) return warning;
+  return Failure(SettingError{ErrorCode::bad_setting, prefix + std::string(own.name) +
+                                                          ": there is no such node; expects a number from 1 to " +
+                                                          std::to_string(node_count)});
+}
+
 Result<SettingValues, ClusterError> read_settings(const ClusterOptions& options, std::vector<std::string>& warnings) {
   if (options.node_count < 1 || options.node_count > int32_t{limits::kProcessNodesMax}) {
     return Failure(ClusterError{ErrorCode::bad_setting, "the number of nodes cannot be " +
@@ -44,8 +71,12 @@ Result<SettingValues, ClusterError> read_settings(const ClusterOptions& options,
   }
   SettingValues settings(SettingScope::node, SettingProfile::embedded);
   std::vector<SettingError> errors;
+  std::set<size_t> special_nodes;
   for (const auto& [name, value] : options.settings) {
-    auto warning = set_static(settings, trim_whitespace(name), trim_whitespace(value));
+    const auto own = parse_own_setting_name(trim_whitespace(name));
+    if (own) special_nodes.insert(own->number);
+    auto warning = own ? check_own_setting(*own, trim_whitespace(value), static_cast<size_t>(options.node_count))
+                       : set_static(settings, trim_whitespace(name), trim_whitespace(value));
     if (!warning.ok()) {
       errors.push_back(warning.error());
     } else if (!warning->empty()) {
@@ -53,6 +84,13 @@ Result<SettingValues, ClusterError> read_settings(const ClusterOptions& options,
     }
   }
   if (errors.empty()) errors = check_node_settings(settings);
+  for (const size_t number : special_nodes) {
+    if (!errors.empty()) break;
+    SettingValues node = settings;
+    set_own_settings(options.settings, number, node);
+    errors = check_node_settings(node);
+    for (SettingError& error : errors) error.text = "node " + std::to_string(number) + ": " + error.text;
+  }
   if (errors.empty()) {
     for (std::string& warning : find_ineffective_settings(settings)) warnings.push_back(std::move(warning));
     return settings;
@@ -84,6 +122,7 @@ struct EmbeddedCluster::Components {
 
   std::optional<EphemeralDirectory> directory;
   SettingValues settings;
+  SettingPairs given_settings;
   size_t node_count;
   LogSink& sink;
   PosixEntropy entropy;
@@ -143,6 +182,9 @@ Result<void, ClusterError> EmbeddedCluster::Components::start_nodes(const std::f
       options.entropy = &entropy;
       options.threads = &*jobs;
       options.is_embedded = true;
+      options.set_own_settings = [this](size_t number, SettingValues& node) {
+        set_own_settings(given_settings, number, node);
+      };
       if (directory) {
         options.ephemeral = true;
         options.open_disk = open_without_syncs;
@@ -236,6 +278,7 @@ Result<std::unique_ptr<EmbeddedCluster>, ClusterError> EmbeddedCluster::open(con
   OTTLA_TRY(SettingValues settings, read_settings(options, warnings));
   std::unique_ptr<EmbeddedCluster> cluster(new EmbeddedCluster(std::move(settings), options));
   cluster->components_->has_own_process = options.has_own_process;
+  cluster->components_->given_settings = options.settings;
   for (const std::string& warning : warnings) {
     cluster->sink_.warn("a setting has no effect", {{"text", warning}});
   }

@@ -23,8 +23,9 @@ namespace ottla {
 class JsonValue;
 
 struct ClusterOptions {
-  std::vector<std::pair<std::string, std::string>> settings;  // by Kafka's names; the last value for a name applies
-  CallbackSink::Callback log;                                 // empty: no log
+  // By Kafka's names; the last value for a name applies. A name such as node.2.broker.rack is for that node alone.
+  std::vector<std::pair<std::string, std::string>> settings;
+  CallbackSink::Callback log;  // empty: no log
   int32_t node_count = 1;
   // For `ottla node --test`. As with `ottla node --dev`, its console needs no token, and `ottla fault` finds it.
   bool has_own_process = false;

@@ -94,6 +94,8 @@ struct NodeOptions {
   // In place of `registry`: a node on another thread has the port of the process.
   std::optional<RegistryAddress> registry_elsewhere{};
   std::function<void(PrometheusPage&)> write_metrics = nullptr;  // of what the process has beside its nodes
+  // LocalNodes calls it once for each node, to set the values that only this node has.
+  std::function<void(size_t number, SettingValues&)> set_own_settings = nullptr;
 };
 
 class Node {

@@ -27,7 +27,7 @@ from ottla._common.error_codes import ErrorCode
 from ottla._common.sync import run_blocking
 from ottla._common.validation import NamedTopic, check_name, milliseconds
 from ottla._serialization.registry import Registry
-from ottla.errors import ClosedError, DeliveryError, Error, error_with
+from ottla.errors import ClosedError, DeliveryError, Error, SettingError, error_with
 
 Readable = _native.Reader | _native.Consumer | _native.Worker
 
@@ -100,6 +100,12 @@ class BaseConnection:
     _has_event_loop = False
 
     def __init__(self, settings: list[tuple[str, str]]) -> None:
+        if dict(settings).get("value.deserializer", "").strip().endswith(".StringDeserializer"):
+            raise SettingError(
+                ErrorCode.UNSUPPORTED_SETTING,
+                'value.deserializer: in Python, values are bytes unless you pass value="str" to topic() or consumer(). '
+                "Remove the setting",
+            )
         self._settings = settings
         self._block_ms = int(dict(settings).get("max.block.ms", "60000"))
         self._registry_wait_ms = self._block_ms

@@ -239,6 +239,8 @@ class Consumer[K, V](BaseConsumer):
     def __init__(
         self, connection: BaseConnection, group: str | None, key: SerdeSpec, value: SerdeSpec, auto_ack: bool
     ) -> None:
+        if group is None:
+            group = dict(connection._settings).get("group.id", "").strip() or None
         if group is not None:
             check_name("group", group)
         super().__init__(connection, group)

@@ -1,12 +1,11 @@
 """Translates a confluent-kafka (librdkafka) configuration into the settings of Kafka's Java clients.
 
-Names that are not in these tables are passed through. The library then applies, warns about or rejects them like any
-other setting.
+Names that are not in these tables are passed through. The library then applies or refuses them like any other
+setting.
 """
 
 from __future__ import annotations
 
-import logging
 import math
 import pathlib
 from collections.abc import Callable, Mapping
@@ -15,7 +14,7 @@ from typing import Any
 from ottla._common.error_codes import ErrorCode
 from ottla.errors import SettingError
 
-_log = logging.getLogger("ottla")
+_IDEMPOTENT_IN_FLIGHT_MAX = 5
 
 # The defaults of librdkafka that decide where a record goes, and which records a new group gets.
 DEFAULTS = {"partitioner.class": "consistent_random", "auto.offset.reset": "latest"}
@@ -37,6 +36,8 @@ _NAMES = {
     "sasl.mechanisms": "sasl.mechanism",
     "sasl.oauthbearer.client.id": "sasl.oauthbearer.client.credentials.client.id",
     "sasl.oauthbearer.client.secret": "sasl.oauthbearer.client.credentials.client.secret",
+    "socket.receive.buffer.bytes": "receive.buffer.bytes",
+    "socket.send.buffer.bytes": "send.buffer.bytes",
     "socket.timeout.ms": "request.timeout.ms",
     "ssl.ca.location": "ssl.truststore.location",
     "ssl.ca.pem": "ssl.truststore.certificates",
@@ -46,31 +47,66 @@ _NAMES = {
     "ssl.key.pem": "ssl.keystore.key",
     "topic.metadata.refresh.interval.ms": "metadata.max.age.ms",
 }
-# librdkafka also has the names that these become, as other settings. If both are given, Kafka's name wins.
-_NO_ALIASES = ("socket.timeout.ms", "topic.metadata.refresh.interval.ms")
-# They need the classic group protocol, which is librdkafka's default.
-_OF_CLASSIC_GROUPS = {"heartbeat.interval.ms", "partition.assignment.strategy", "session.timeout.ms"}
-
-# The beginnings of names that only tune librdkafka, or make it log.
-_WITHOUT_EFFECT = (
-    *("api.version.", "batch.num.messages", "broker.address.ttl", "broker.version.fallback", "compression.level"),
-    *("coordinator.query.interval.ms", "debug", "delivery.report.only.error", "error_cb", "fetch.error.backoff.ms"),
-    *("fetch.queue.backoff.ms", "log.connection.close", "log.queue", "log.thread.name", "log_level", "logger"),
-    *("message.copy.max.bytes", "queue.buffering.backpressure.threshold", "queue.buffering.max.messages", "queued."),
-    *("receive.message.max.bytes", "socket.keepalive.enable", "socket.max.fails", "socket.nagle.disable"),
-    *("socket.receive.buffer.bytes", "socket.send.buffer.bytes", "statistics.interval.ms", "stats_cb", "throttle_cb"),
-    *("sticky.partitioning.linger.ms", "topic.metadata.propagation.", "topic.metadata.refresh.fast."),
-    "topic.metadata.refresh.sparse",
-)
 
 _TRUE, _FALSE = ("true", "t", "1"), ("false", "f", "0")
-# The values that describe what this client does anyway, and the advice for all others.
+
+
+def _defaults(advice: str, values: Mapping[str, object]) -> dict[str, tuple[tuple[str, ...], str]]:
+    return {name: (() if value is None else (str(value),), advice) for name, value in values.items()}
+
+
+# The values that are librdkafka's default or describe what this client does anyway, and the advice for all others.
 _FIXED: dict[str, tuple[tuple[str, ...], str]] = {
+    **_defaults(
+        "the client asks each broker for its versions",
+        {"api.version.fallback.ms": 0, "api.version.request.timeout.ms": 10000, "broker.version.fallback": "0.10.0"},
+    ),
+    **_defaults(
+        "batch.size, linger.ms and buffer.memory limit a producer's records",
+        {
+            "batch.num.messages": 10000,
+            "message.copy.max.bytes": 65535,
+            "queue.buffering.backpressure.threshold": 1,
+            "queue.buffering.max.messages": 100000,
+            "sticky.partitioning.linger.ms": 10,
+        },
+    ),
+    **_defaults(
+        "fetch.max.bytes and max.partition.fetch.bytes limit a consumer's records",
+        {
+            "fetch.queue.backoff.ms": 1000,
+            "queued.max.messages.kbytes": 65536,
+            "queued.min.messages": 100000,
+            "receive.message.max.bytes": 100000000,
+        },
+    ),
+    **_defaults(
+        "after a failure the client looks brokers up again, and waits for retry.backoff.ms",
+        {
+            "broker.address.ttl": 1000,
+            "coordinator.query.interval.ms": 600000,
+            "fetch.error.backoff.ms": 500,
+            "socket.max.fails": 1,
+            "topic.metadata.propagation.max.ms": 30000,
+            "topic.metadata.refresh.fast.interval.ms": 100,
+        },
+    ),
+    **_defaults(
+        "the client logs only warnings, to logging.getLogger('ottla')",
+        {"debug": "", "log.connection.close": "false", "log.queue": "false", "log.thread.name": "false"}
+        | {"log_level": 4, "logger": None},
+    ),
+    **_defaults(
+        "the client reports no statistics", {"statistics.interval.ms": 0, "stats_cb": None, "throttle_cb": None}
+    ),
+    "api.version.request": (_TRUE, "the client asks each broker for its versions"),
     "broker.address.family": (("any",), "the client uses both IPv4 and IPv6"),
+    "delivery.report.only.error": (_FALSE, "every send() returns a delivery"),
     "enable.auto.offset.store": (_TRUE, "consume(auto_ack=False) commits only what you acknowledge"),
     "enable.gapless.guarantee": (_FALSE, "a transaction stores all of its records or none"),
     "enable.partition.eof": (_FALSE, "consume(follow=False) stops at the end"),
     "enable.ssl.certificate.verification": (_TRUE, "certificates are always verified; set ssl.ca.location"),
+    "error_cb": ((), "the call that fails raises an exception"),
     "oauth_cb": ((), "the client gets its tokens from sasl.oauthbearer.token.endpoint.url"),
     "on_commit": ((), "commit() raises an exception if it fails"),
     "on_delivery": ((), "pass it to send(...).add_done_callback()"),
@@ -79,6 +115,9 @@ _FIXED: dict[str, tuple[tuple[str, ...], str]] = {
         "the client gets its tokens with a client id and a secret",
     ),
     "sasl.oauthbearer.method": (("oidc",), "the client gets its tokens from sasl.oauthbearer.token.endpoint.url"),
+    "socket.keepalive.enable": (_TRUE, "the client always uses TCP keepalive"),
+    "socket.nagle.disable": (_TRUE, "the client never uses Nagle's algorithm; linger.ms collects records"),
+    "topic.metadata.refresh.sparse": (_TRUE, "the client asks only for the topics that it uses"),
     **{
         f"{part}.{role}": ((), f"topic(name, {part}=...) takes a serializer")
         for part in ("key", "value")
@@ -113,11 +152,14 @@ _VALUES: dict[str, Callable[[Any], Any]] = {
     ),
     "bootstrap.servers": _addresses,
     "check.crcs": _boolean,
+    "connections.max.idle.ms": _words({"0": -1}),
     "delivery.timeout.ms": _words({"0": 2**31 - 1}),  # for ever
     "enable.auto.commit": _boolean,
     "enable.idempotence": _boolean,
     "linger.ms": lambda ms: math.ceil(float(ms)),
     "queue.buffering.max.kbytes": lambda size: int(size) * 1024,
+    "socket.receive.buffer.bytes": _words({"0": -1}),
+    "socket.send.buffer.bytes": _words({"0": -1}),
     "ssl.ca.location": _words({"probe": None}),
     "ssl.certificate.location": _file_text,
     "ssl.endpoint.identification.algorithm": _words({"none": ""}),
@@ -150,22 +192,31 @@ def _add(settings: dict[str, Any], name: str, value: Any) -> None:
         )
 
 
+def _name_compression_level(settings: dict[str, Any]) -> None:
+    """librdkafka has one setting for the levels of all codecs."""
+    if str(level := settings.pop("compression.level", -1)) == "-1":
+        return
+    codec = settings.get("compression.type")
+    if codec not in ("gzip", "lz4", "zstd"):
+        raise SettingError(ErrorCode.BAD_SETTING, "compression.level needs compression.type=gzip, lz4 or zstd")
+    _add(settings, f"compression.{codec}.level", level)
+
+
 def translate(configuration: Mapping[str, Any]) -> dict[str, Any]:
-    """Returns the settings under Kafka's names. Logs those that have no effect, and rejects unsupported ones."""
+    """Returns the settings under Kafka's names. Refuses, in one error, all that could not take effect."""
     given = {**(configuration.get("default.topic.config") or {}), **configuration, "default.topic.config": None}
     given = {str(name): value for name, value in given.items() if value is not None}
     settings = _take_credentials(given)
+    refusals = []
     for name, value in given.items():
-        if name in _FIXED:
-            values, advice = _FIXED[name]
-            if str(value).lower() not in values:
-                raise SettingError(ErrorCode.UNSUPPORTED_SETTING, f"{name}: {value!r:.50} is not supported: {advice}")
-        elif name in _NO_ALIASES and _NAMES[name] in given:
-            _log.warning("%s has no effect: %s is used instead", name, _NAMES[name])
-        elif name.startswith(_WITHOUT_EFFECT):
-            _log.warning("%s has no effect: it is specific to librdkafka", name)
-        else:
+        if name not in _FIXED:
             _add(settings, name, value)
-    if _OF_CLASSIC_GROUPS & settings.keys():
-        settings.setdefault("group.protocol", "classic")
+        elif str(value).lower() not in _FIXED[name][0]:
+            refusals.append(f"{name}: {value!r:.50} is not supported: {_FIXED[name][1]}. Remove the setting")
+    if refusals:
+        raise SettingError(ErrorCode.UNSUPPORTED_SETTING, ". ".join(refusals))
+    _name_compression_level(settings)
+    in_flight = str(settings.get("max.in.flight.requests.per.connection"))
+    if in_flight.isdecimal() and int(in_flight) > _IDEMPOTENT_IN_FLIGHT_MAX:
+        settings.setdefault("enable.idempotence", False)  # librdkafka's default
     return settings

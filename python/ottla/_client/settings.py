@@ -5,19 +5,25 @@ from __future__ import annotations
 import os
 import pathlib
 import re
-from collections.abc import Iterable, Iterator, Mapping
-from typing import Union
+from collections.abc import Callable, Iterable, Iterator, Mapping, Set
+from typing import TypeGuard, Union
 
 from ottla import _native
 from ottla._client.librdkafka import DEFAULTS, translate
+from ottla._common.error_codes import ErrorCode
+from ottla.errors import SettingError
 
-SettingValue = Union[str, int, float, "os.PathLike[str]", Iterable[Union[str, int, "os.PathLike[str]"]], None]
+SettingValue = Union[str, int, float, "os.PathLike[str]", Iterable[Union[str, float, "os.PathLike[str]", None]], None]
 """The value of a setting. None means the default."""
 
 
 def name_of(keyword: str) -> str:
     """Turns log_retention_ms into log.retention.ms. No node setting of Kafka has an underscore in its name."""
     return keyword.replace("_", ".")
+
+
+def _is_list(value: object) -> TypeGuard[Iterable[object]]:
+    return isinstance(value, Iterable) and not isinstance(value, (str, bytes, bytearray, Mapping, os.PathLike))
 
 
 def text_of(name: str, value: object) -> str:
@@ -29,7 +35,7 @@ def text_of(name: str, value: object) -> str:
         path = os.fspath(value)
         if isinstance(path, str):
             return path
-    elif isinstance(value, Iterable) and not isinstance(value, (bytes, bytearray, Mapping)):
+    elif _is_list(value):
         return ",".join(text_of(name, part) for part in value)
     raise TypeError(
         f"{name}: the value must be a str, a number, a bool, a path or a list of these, not {type(value).__name__}"
@@ -43,14 +49,35 @@ def changes_of(settings: Mapping[str, SettingValue]) -> dict[str, str | None]:
     return {name: None if value is None else text_of(name, value) for name, value in settings.items()}
 
 
+def values_of_nodes(node_count: int, name: str, values: Iterable[object]) -> list[tuple[str, object]]:
+    """Gives each node its item of a list, under a name such as node.2.broker.rack."""
+    if isinstance(values, Set):
+        raise TypeError(f"{name}: the values of the nodes need an order; pass a list, not a set")
+    items = list(values)
+    if len(items) != node_count:
+        raise SettingError(
+            ErrorCode.BAD_SETTING,
+            f"{name}: the list has length {len(items)}, but nodes={node_count}; expects a single value, or a list "
+            "with a value for each node",
+        )
+    return [(f"node.{number}.{name}", item) for number, item in enumerate(items, 1)]
+
+
+def _is_per_node(name: str, value: object) -> TypeGuard[Iterable[object]]:
+    is_of_nodes = _native.setting_exists("node", name) or name.startswith("listener.name.")
+    return _is_list(value) and is_of_nodes and not _native.setting_is_list("node", name)
+
+
 def pairs_of(
     path: str | os.PathLike[str] | None,
     settings: Mapping[str, SettingValue] | None,
     keywords: Mapping[str, SettingValue],
+    divide: Callable[[str, Iterable[object]], list[tuple[str, object]]] | None = None,
 ) -> Iterator[tuple[str, str]]:
     """Yields all settings by Kafka's names.
 
-    None means the default and is left out. A setting that is given twice is an error.
+    None means the default and is left out. A setting that is given twice is an error. `divide` gets each list for a
+    node setting that takes a single value, and returns the settings that replace it.
     """
     if path is not None and not isinstance(path, (str, os.PathLike)):
         raise TypeError(f"path must be a str or a path, not {type(path).__name__}")
@@ -70,12 +97,16 @@ def pairs_of(
             raise TypeError(f"the name of a setting must be a str, not {type(name).__name__}")
         if value is None:
             continue
-        if name in seen:
-            raise TypeError(f"{name} is given twice")
         if name == "log.dir" and path is not None:
             raise TypeError("log.dir is given twice, because path sets it too")
-        seen.add(name)
-        yield name, text_of(name, value)
+        parts = divide(name, value) if divide is not None and _is_per_node(name, value) else [(name, value)]
+        for own_name, own_value in parts:
+            if own_value is None:
+                continue
+            if own_name in seen:
+                raise TypeError(f"{own_name} is given twice")
+            seen.add(own_name)
+            yield own_name, text_of(name, own_value)
 
 
 def is_only_for_clients(name: str) -> bool:

@@ -6,6 +6,8 @@
 #include "cluster/server/node/config/endpoints.h"
 #include "cluster/server/node/config/ports.h"
 #include "cluster/transport/net/socket.h"
+#include "core/foundation/base/parse_integer.h"
+#include "core/foundation/base/split.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/settings/rules.h"
 #include "core/foundation/model/settings_handles.h"
@@ -20,6 +22,24 @@ constexpr std::string_view kPerNodeSettings[] = {settings::kNodeId.name,
                                                  settings::kControllerQuorumBootstrapServers.name,
                                                  settings::kProcessRoles.name,
                                                  settings::kJoin.name};
+
+// The settings that cannot differ between the nodes of a process, by the beginnings of their names, and the reasons.
+constexpr std::pair<std::string_view, std::string_view> kCommonSettings[] = {
+    {"node.id broker.id controller.quorum.voters controller.quorum.bootstrap. process.roles ottla.join "
+     "ottla.cluster.id "
+     "ottla.initial.version",
+     "the nodes are numbered from 1, and start their cluster together"},
+    {"log.dir metadata.log.dir listener advertised.listeners controller.listener.names inter.broker.listener.name "
+     "ottla.metrics.listener",
+     "each node gets a subdirectory of log.dirs, and the next port of each listener"},
+    {"ottla.console. ottla.http. ottla.schema.registry. ottla.log.level ottla.log.format",
+     "the nodes share one console, one schema registry and one log"},
+    {"ottla.secure ottla.insecure. ottla.admin. ottla.bootstrap. ottla.jaas. ottla.oauthbearer. ssl. sasl. authorizer. "
+     "super.users allow.everyone.",
+     "the nodes share their security settings"},
+    {"min.insync.replicas ottla.default.durability unclean.leader.election.enable log.flush.interval.messages",
+     "all nodes must agree on when a record is committed"},
+};
 
 Failure<SettingError> refuse_division(std::string text) {
   return Failure(SettingError{ErrorCode::bad_setting, std::move(text)});
@@ -147,6 +167,24 @@ size_t node_number(std::string_view directory) {
     if (directory == node_directory_name(number)) return number;
   }
   return 0;
+}
+
+std::optional<OwnSettingName> parse_own_setting_name(std::string_view name) {
+  if (take_token(name, '.') != "node") return std::nullopt;
+  const auto number = parse_integer<size_t>(take_token(name, '.'));
+  if (!number) return std::nullopt;
+  return OwnSettingName{*number, name};
+}
+
+Result<void, SettingError> check_may_differ(std::string_view name) {
+  for (auto [beginnings, reason] : kCommonSettings) {
+    while (!beginnings.empty()) {
+      if (!name.starts_with(take_token(beginnings, ' '))) continue;
+      return refuse_division(std::string(name) + ": cannot be set for one node, because " + std::string(reason) +
+                             "; expects one value for the whole cluster");
+    }
+  }
+  return {};
 }
 
 Result<std::vector<SettingValues>, SettingError> divide_settings(const SettingValues& all, size_t node_count) {

@@ -5,8 +5,11 @@
 //   listeners, advertised.listeners,                   the next port for each next node, unless it is 0, which is any
 //   ottla.metrics.listener                             free one: 9092, 9093, 9094, ... Listeners for the controller
 //                                                      are left out, because the nodes need no connections
+//
+// In an embedded cluster, a node can also have values of its own: node.2.broker.rack=b.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,6 +22,16 @@ namespace ottla {
 // The name of a node's directory, "node-1", and the number in such a name; 0 for other names.
 std::string node_directory_name(size_t number);
 size_t node_number(std::string_view directory);
+
+// A name such as node.2.broker.rack. The view points into the text that was given.
+struct OwnSettingName {
+  size_t number;  // of the node
+  std::string_view name;
+};
+// Nothing if the name does not begin with the number of a node.
+std::optional<OwnSettingName> parse_own_setting_name(std::string_view name);
+// Fails if the nodes of a process cannot have different values of this setting.
+Result<void, SettingError> check_may_differ(std::string_view name);
 
 // The settings of each node. Fails if `all` has something that only one node can have. `all` must have passed
 // check_node_settings.

@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "cluster/server/node/config/divide_settings.h"
 #include "cluster/server/node/config/endpoints.h"
 #include "cluster/server/node/config/environment.h"
 #include "cluster/server/node/config/references.h"
@@ -30,14 +31,15 @@ class SettingsLoader {
  public:
   explicit SettingsLoader(const SettingsSource& source) : source_(source) {}
 
-  LoadedSettings load(bool adds_listeners) && {
+  LoadedSettings load(bool is_for_test_cluster) && {
+    is_for_test_cluster_ = is_for_test_cluster;
     if (source_.file) load_file(*source_.file);
     if (source_.environment) load_environment(*source_.environment);
     for (const std::string& assignment : source_.assignments) assign(assignment);
     report_unknown_variables();
     if (source_.port && is_set(settings::kListeners))
       loaded_.errors.emplace_back("--port: the listeners setting already specifies the ports; use only one of the two");
-    if (adds_listeners && loaded_.errors.empty() && !is_set(settings::kListeners)) complete_listeners();
+    if (!is_for_test_cluster && loaded_.errors.empty() && !is_set(settings::kListeners)) complete_listeners();
     return std::move(loaded_);
   }
 
@@ -52,6 +54,7 @@ class SettingsLoader {
     if (declares_built_in_provider(name, text)) return;
     const auto value = resolve_references(text, &referenced_);
     if (!value.ok()) return loaded_.errors.push_back(where + std::string(name) + ": " + value.error());
+    if (is_for_test_cluster_ && parse_own_setting_name(name)) return void(loaded_.given.emplace_back(name, *value));
     const auto warning = set_static(loaded_.values, name, *value);
     if (!warning.ok() && *value != text && warning.error().code != ErrorCode::unknown_setting)
       return loaded_.errors.push_back(where + without_value(warning.error().text, name, *value, text));
@@ -148,6 +151,7 @@ class SettingsLoader {
   }
 
   const SettingsSource& source_;
+  bool is_for_test_cluster_ = false;  // it chooses its listeners, and checks the settings of single nodes
   LoadedSettings loaded_;
   std::set<std::string> referenced_;                          // the variables that ${env:...} has read
   std::vector<std::pair<std::string, std::string>> unknown_;  // variables, with the settings that they would name
@@ -172,8 +176,12 @@ Result<std::pair<std::string, std::string>, std::string> split_assignment(std::s
   return std::pair(std::string(name), std::string(assignment.substr(equals + 1)));
 }
 
-LoadedSettings read_given_settings(const SettingsSource& source) { return SettingsLoader(source).load(false); }
-LoadedSettings read_node_settings(const SettingsSource& source) { return SettingsLoader(source).load(true); }
+LoadedSettings read_given_settings(const SettingsSource& source) {
+  return SettingsLoader(source).load(/*is_for_test_cluster=*/true);
+}
+LoadedSettings read_node_settings(const SettingsSource& source) {
+  return SettingsLoader(source).load(/*is_for_test_cluster=*/false);
+}
 
 void validate_combined_settings(LoadedSettings& loaded) {
   if (!loaded.errors.empty()) return;

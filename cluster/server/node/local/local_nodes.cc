@@ -83,6 +83,7 @@ Result<std::unique_ptr<LocalNodes>, StartError> LocalNodes::start(Loop& loop, co
   if (count == 1) {
     nodes->members_.push_back(std::make_unique<Member>());
     nodes->members_.back()->options = options;
+    if (options.set_own_settings) options.set_own_settings(1, *options.settings);
   } else {
     OTTLA_TRY_DONE(nodes->add_members(count));
     for (size_t number = 1; number <= limits::process_voter_count(count); ++number)
@@ -107,6 +108,7 @@ Result<void, StartError> LocalNodes::add_members(size_t count) {
   for (size_t number = members_.size() + 1; number <= count; ++number) {
     Member& member = *members_.emplace_back(std::make_unique<Member>());
     member.settings = std::make_unique<SettingValues>(std::move((*divided)[number - 1]));
+    if (options_.set_own_settings) options_.set_own_settings(number, *member.settings);
     member.options = options_;
     member.options.settings = member.settings.get();
     if (number > 1) member.options.renew_certificate = nullptr;  // all have the same one

@@ -60,7 +60,10 @@ _FIXED = {
     "delivery.timeout.ms": 20_000,
     "max.block.ms": 20_000,
 }
-_LEFT_OUT = ("acks", "enable.idempotence", "retries", "linger.ms", "batch.size", "buffer.memory", "fetch.min.bytes")
+_LEFT_OUT = (
+    *("acks", "enable.idempotence", "max.in.flight.requests.per.connection", "retries", "linger.ms", "batch.size"),
+    *("buffer.memory", "fetch.min.bytes"),
+)
 
 
 class TopicInfo(NamedTuple):
