@@ -298,6 +298,12 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_open(const ottla_options* o
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_bootstrap_servers(const ottla_cluster* cluster,
                                                                        const char** servers) OTTLA_NOEXCEPT;
 
+/* Like ottla_cluster_bootstrap_servers, which describes the first listener, but for the client listener with this name
+ * in the setting listeners. The string lives as long as the handle. Fails with RESOURCE_NOT_FOUND for another name.
+ * (provisional) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_listener_servers(ottla_cluster* cluster, const char* listener,
+                                                                      const char** servers) OTTLA_NOEXCEPT;
+
 /* Returns the directory that holds the data of all nodes, or the first one if several are configured. If the cluster
  * was opened with a single node, the directory holds only that node's data. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_data_directory(const ottla_cluster* cluster,

@@ -154,6 +154,12 @@ class Cluster {
     throw_if(ottla_cluster_data_directory(handle_.get(), &directory));
     return directory;
   }
+  // The bootstrap servers of a listener (ottla_cluster_listener_servers). Provisional.
+  [[nodiscard]] std::string listener_servers(const std::string& listener) const {
+    const char* servers = nullptr;
+    throw_if(ottla_cluster_listener_servers(handle_.get(), listener.c_str(), &servers));
+    return servers;
+  }
   // The first call opens the registry's port.
   [[nodiscard]] std::string schema_registry_url() const {
     const char* url = nullptr;

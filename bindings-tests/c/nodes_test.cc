@@ -78,6 +78,22 @@ TEST_F(CNodes, are_added_while_the_earlier_bootstrap_servers_stay_valid) {
   EXPECT_THAT(servers_of(cluster), testing::StartsWith(std::string(before) + ",127.0.0.1:"));
 }
 
+TEST(CListeners, each_has_its_own_servers) {
+  const auto [cluster, error] = open_cluster({{"listeners", "A://127.0.0.1:0,B://127.0.0.1:0"},
+                                              {"listener.security.protocol.map", "A:PLAINTEXT,B:PLAINTEXT"}});
+  ASSERT_FALSE(error) << message_of(error);
+  const char* first = nullptr;
+  const char* second = nullptr;
+  ASSERT_FALSE(ErrorPtr(ottla_cluster_listener_servers(cluster.get(), "A", &first)));
+  ASSERT_FALSE(ErrorPtr(ottla_cluster_listener_servers(cluster.get(), "b", &second)));
+  EXPECT_EQ(first, servers_of(cluster));
+  EXPECT_THAT(second, testing::StartsWith("127.0.0.1:"));
+  EXPECT_STRNE(first, second);
+  EXPECT_THAT(message_of(ErrorPtr(ottla_cluster_listener_servers(cluster.get(), "C", &first))),
+              HasSubstr("no client listener C, only A, B"));
+  EXPECT_THAT(message_of(ErrorPtr(ottla_cluster_listener_servers(cluster.get(), nullptr, &first))), HasSubstr("NULL"));
+}
+
 TEST_F(CNodes, have_links_that_are_cut_and_heal) {
   EXPECT_FALSE(ErrorPtr(ottla_cluster_cut_link(cluster.get(), 1, 3)));
   EXPECT_THAT(message_of(ErrorPtr(ottla_cluster_cut_link(cluster.get(), 3, 1))), HasSubstr("is already cut"));

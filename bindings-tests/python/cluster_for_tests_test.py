@@ -2,7 +2,9 @@
 
 import contextlib
 import dataclasses
+import http.client
 import json
+import select
 import socket
 import time
 import urllib.error
@@ -191,6 +193,81 @@ def test_a_fault_lets_some_requests_pass_first(cluster):
         failed = [cluster.topic("orders").send(b"tea").exception() is not None for _ in range(4)]
     assert failed == [False, False, True, False]
     assert fault.description.endswith("1 time, after 2 requests")
+
+
+def get_subjects(connection):
+    connection.request("GET", "/subjects")
+    return json.load(connection.getresponse())
+
+
+def connect_to_registry(cluster):
+    address = cluster.schema_registry_url.removeprefix("http://")
+    return contextlib.closing(http.client.HTTPConnection(address, timeout=SECONDS))
+
+
+def test_a_stopped_registry_refuses_connections_until_it_is_healed(cluster):
+    with cluster.stop_registry(), connect_to_registry(cluster) as first, pytest.raises(ConnectionRefusedError):
+        first.connect()
+    cluster.subject("s").register('"int"')
+    with connect_to_registry(cluster) as connection:
+        assert get_subjects(connection) == ["s"]
+        cluster.stop_registry()
+        with pytest.raises(ConnectionError):
+            get_subjects(connection)
+    with pytest.raises(ottla.Error, match="the schema registry is stopped"):
+        cluster.pause_registry()
+    assert cluster.topic("orders").send(b"tea").result().offset == 0
+    cluster.heal()
+    with connect_to_registry(cluster) as connection:
+        assert get_subjects(connection) == cluster.subjects() == ["s"]
+
+
+def test_a_registry_stops_during_a_request(cluster):
+    with connect_to_registry(cluster) as connection:
+        assert get_subjects(connection) == []
+        cluster.nodes[0].pause()
+        connection.request("GET", "/subjects")
+        assert select.select([connection.sock], [], [], 0.05)[0] == []
+        with cluster.stop_registry(), pytest.raises(ConnectionError):
+            connection.getresponse()
+    cluster.heal()
+    assert cluster.subject("s").register('"int"').version == 1
+
+
+def test_a_paused_registry_answers_when_it_is_healed(cluster):
+    with connect_to_registry(cluster) as connection:
+        with cluster.pause_registry():
+            connection.request("GET", "/subjects")
+            assert cluster.topic("orders").send(b"tea").result().offset == 0
+            assert select.select([connection.sock], [], [], 0.2)[0] == []
+        assert json.load(connection.getresponse()) == []
+    cluster.pause_registry()  # the cluster closes all the same
+
+
+def test_a_registry_that_is_off_cannot_be_stopped():
+    with ottla.Cluster(ottla_schema_registry_listener="off") as cluster:
+        with pytest.raises(ottla.Error, match="has no schema registry"):
+            cluster.stop_registry()
+        assert cluster.faults() == []
+
+
+def test_each_listener_has_the_addresses_of_all_nodes():
+    names = ["INSIDE", "OUTSIDE"]
+    with ottla.Cluster(
+        nodes=3,
+        listeners=[f"{name}://127.0.0.1:0" for name in names],
+        listener_security_protocol_map=[f"{name}:PLAINTEXT" for name in names],
+    ) as cluster:
+        cluster.add_node()
+        listeners = cluster.listeners
+        assert list(listeners) == names and listeners["INSIDE"] == cluster.bootstrap_servers
+        assert len(set(",".join(listeners.values()).split(","))) == 8
+        cluster.nodes[1].kill()
+        assert cluster.listeners == listeners
+        cluster.nodes[1].restart()
+        assert cluster.listeners == listeners
+        with ottla.connect(listeners["OUTSIDE"].split(",")[1]) as kafka:
+            assert kafka.topic("orders").send(b"tea").result().offset == 0
 
 
 def test_the_schema_registry_fails(cluster):

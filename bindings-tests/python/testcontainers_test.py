@@ -1,11 +1,12 @@
-"""The class that takes the place of Testcontainers' KafkaContainer."""
+"""The classes that take the place of Testcontainers' KafkaContainer and RedpandaContainer."""
 
 import gc
 import weakref
 
 import ottla
 import pytest
-from ottla.testcontainers import KafkaContainer
+from harness.node import reserved_port
+from ottla.testcontainers import KafkaContainer, RedpandaContainer
 
 
 def test_the_variables_of_a_container_become_settings(tmp_path):
@@ -29,6 +30,43 @@ def test_security_is_never_dropped_silently():
         KafkaContainer().with_env("KAFKA_LISTENER_NAME_PLAINTEXT_PLAIN_SASL_JAAS_CONFIG", "a required;").start()
 
 
+def test_a_second_listener_has_its_own_port():
+    container = KafkaContainer().with_exposed_ports("9094/tcp", 9095, 9999)
+    container.with_envs(
+        KAFKA_LISTENERS="PLAINTEXT://0.0.0.0:9093,BROKER://0.0.0.0:9092,OUTSIDE://:9094,CONTROLLER://:9095",
+        KAFKA_LISTENER_SECURITY_PROTOCOL_MAP="BROKER:PLAINTEXT,OUTSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT",
+        KAFKA_CONTROLLER_LISTENER_NAMES="CONTROLLER",
+    )
+    with container:
+        first, second = container.get_exposed_port(9093), container.get_exposed_port(9094)
+        assert container.get_bootstrap_server() == f"127.0.0.1:{first}" and second != first
+        with ottla.connect(f"127.0.0.1:{second}") as kafka:
+            assert kafka.topic("orders").send(b"tea").result().offset == 0
+        for port in (9092, 9095, 9999):
+            with pytest.raises(ValueError, match="only port 9093 and 9094"):
+                container.get_exposed_port(port)
+
+
+def test_redpanda_has_a_schema_registry():
+    with RedpandaContainer("docker.redpanda.com/redpandadata/redpanda:v23.1.13") as redpanda:
+        servers, url = redpanda.get_bootstrap_server(), redpanda.get_schema_registry_address()
+        assert servers == f"127.0.0.1:{redpanda.get_exposed_port(redpanda.redpanda_port)}"
+        assert url == f"http://127.0.0.1:{redpanda.get_exposed_port(redpanda.schema_registry_port)}"
+        with ottla.connect(servers, schema_registry_url=url) as kafka:
+            kafka.topic("orders", value=ottla.Schema('"string"')).send("tea").result()
+            assert kafka.subjects() == ["orders-value"]
+        with pytest.raises(ValueError, match="only port 9092 and 8081, not 9644"):
+            redpanda.get_exposed_port(9644)
+
+
+def test_redpanda_takes_fixed_ports_and_warns_of_its_own_variables():
+    brokers, registry = reserved_port(), reserved_port()
+    redpanda = RedpandaContainer(env={"RP_BOOTSTRAP_USER": "a:b"})
+    redpanda.with_bind_ports(9092, brokers).with_bind_ports(8081, registry)
+    with pytest.warns(UserWarning, match="RP_BOOTSTRAP_USER has no effect"), redpanda:
+        assert (redpanda.get_exposed_port(9092), redpanda.get_exposed_port(8081)) == (brokers, registry)
+
+
 def test_it_runs_without_a_reference():
     container = KafkaContainer().start()
     address, reference = container.get_bootstrap_server(), weakref.ref(container)
@@ -45,7 +83,7 @@ def test_what_it_cannot_do_is_an_error():
     with pytest.raises(AttributeError, match="no with_network: .* not in Docker"):
         KafkaContainer().with_network(None)
     with pytest.raises(ValueError, match="exposes only port 9093"):
-        KafkaContainer().with_bind_ports(9092, 9092)
+        KafkaContainer().with_bind_ports(9092, 9092).start()
     with pytest.raises(RuntimeError, match="call start"):
         KafkaContainer().get_bootstrap_server()
 

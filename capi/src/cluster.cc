@@ -2,6 +2,7 @@
 #include <chrono>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <thread>
 #include <utility>
 
@@ -11,6 +12,7 @@
 #include "capi/src/registry.h"
 #include "capi/src/simulation_view.h"
 #include "cluster/server/embedded/embedded_cluster.h"
+#include "core/foundation/base/ascii.h"
 #include "core/foundation/json/json.h"
 
 using ottla::EmbeddedCluster;
@@ -23,6 +25,7 @@ struct ottla_cluster : ottla::capi::Handle {
   const std::unique_ptr<EmbeddedCluster> cluster;
   std::mutex lifecycle_mutex;  // held during a whole close or the opening of a port, so that other callers wait
   std::atomic<bool> closed = false;
+  std::set<std::string> listener_servers;  // all texts that were returned; lifecycle_mutex guards them
 };
 
 namespace {
@@ -95,6 +98,25 @@ ottla_error* ottla_cluster_open(const ottla_options* options, ottla_cluster** cl
 
 ottla_error* ottla_cluster_bootstrap_servers(const ottla_cluster* cluster, const char** servers) noexcept {
   return get_text(cluster, __func__, servers, &EmbeddedCluster::bootstrap_servers);
+}
+
+ottla_error* ottla_cluster_listener_servers(ottla_cluster* cluster, const char* listener, const char** servers) noexcept {
+  if (ottla_error* error = clear_output(servers, __func__, "the result")) return error;
+  if (listener == nullptr) return null_argument_error(__func__, "the listener's name");
+  std::string result;
+  if (ottla_error* error = run_fault(cluster, __func__, "listeners", "{}", -1, &result)) return error;
+  const ottla::JsonValue listeners = ottla::parse_json(result).value();
+  std::string names;
+  for (const ottla::JsonValue& each : listeners.elements()) {
+    const std::string& name = each.find("name")->text();
+    names += (names.empty() ? "" : ", ") + name;
+    if (!ottla::equals_ignore_case(name, listener)) continue;
+    const std::lock_guard lock(cluster->lifecycle_mutex);
+    *servers = cluster->listener_servers.insert(each.find("bootstrapServers")->text()).first->c_str();
+    return nullptr;
+  }
+  return fail(ErrorCode::resource_not_found,
+              std::string(__func__) + ": there is no client listener " + listener + ", only " + names);
 }
 
 ottla_error* ottla_cluster_data_directory(const ottla_cluster* cluster, const char** directory) noexcept {

@@ -192,6 +192,19 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         return self._native.bootstrap_servers()
 
     @property
+    def listeners(self) -> dict[str, str]:
+        """The bootstrap servers of each client listener, by its name. `bootstrap_servers` has those of the first.
+
+        >>> with ottla.Cluster(
+        ...     listeners="INSIDE://127.0.0.1:0,OUTSIDE://127.0.0.1:0",
+        ...     listener_security_protocol_map="INSIDE:PLAINTEXT,OUTSIDE:PLAINTEXT",
+        ... ) as cluster:
+        ...     print(cluster.listeners["OUTSIDE"])
+        127.0.0.1:...
+        """
+        return {listener["name"]: listener["bootstrapServers"] for listener in self._fault("listeners")}
+
+    @property
     def schema_registry_url(self) -> str:
         """The value for the serializers' schema.registry.url setting, such as "http://127.0.0.1:40124".
 

@@ -52,6 +52,7 @@ std::unique_ptr<State> make_state() {
 // Each is in the file of its name.
 Subject request_faults();
 Subject node_faults();
+Subject port_faults();
 Subject leader_faults();
 Subject group_faults();
 Subject disk_faults();

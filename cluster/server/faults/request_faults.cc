@@ -191,7 +191,7 @@ int32_t read_registry_error(const Arguments& given) {
     const JsonValue* value = given.find(name);
     if (value != nullptr && (!value->is_boolean() || value->is_true()))
       refuse_arguments(std::string(kRegistryApi) + " takes an error with times, after and probability, but not " +
-                       name);
+                       name + "; stop_registry and pause_registry make it unreachable");
   }
   const std::string text = given.find("error") == nullptr ? "" : given.find("error")->text();
   const int32_t error = parse_integer<int32_t>(text).value_or(0);

@@ -287,6 +287,7 @@ void Node::listen(const SettingValues& settings, std::vector<BoundListener> clie
   uint32_t id = 0;
   for (BoundListener& client : clients) {
     const Endpoint& endpoint = client.endpoint;
+    client_addresses_.push_back({endpoint.name, address_text(endpoint.advertised_host, endpoint.advertised_port)});
     listeners_.push_back(endpoint_text(endpoint.name, endpoint.host, endpoint.port));
     host_->listen(ListenerId(id++), endpoint.name, std::move(client.socket), socket_options(settings),
                   {.tls = std::move(client.keys.tls), .has_sasl = !endpoint.mechanisms.empty()});

@@ -128,6 +128,12 @@ class Node {
   [[nodiscard]] const std::vector<std::string>& listeners() const { return listeners_; }
   // The advertised address of the first listener, as "host:port".
   [[nodiscard]] const std::string& bootstrap() const { return bootstrap_; }
+  struct ListenerAddress {
+    std::string name;
+    std::string address;
+  };
+  // The same for each client listener.
+  [[nodiscard]] const std::vector<ListenerAddress>& client_addresses() const { return client_addresses_; }
   struct ClientListener {
     Endpoint endpoint;
     std::shared_ptr<const TlsServer> tls;  // null: plain text
@@ -181,6 +187,7 @@ class Node {
   std::vector<std::string> listeners_;
   std::optional<ClientListener> first_client_listener_;
   std::string bootstrap_;
+  std::vector<ListenerAddress> client_addresses_;
   std::string local_address_;
   std::string peer_address_;
   std::string metrics_address_;

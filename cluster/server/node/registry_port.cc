@@ -14,6 +14,7 @@ namespace {
 
 constexpr uint16_t kDefaultRegistryPort = 8081;
 constexpr int32_t kOutcomeUnknown = 50002;
+constexpr SocketOptions kRegistrySocket{.backlog = static_cast<int>(limits::kHttpConnectionsMax)};
 
 }  // namespace
 
@@ -65,11 +66,10 @@ Result<void, StartError> RegistryPort::configure(const std::vector<BoundListener
 Result<RegistryAddress, StartError> RegistryPort::open() {
   if (port_ != nullptr || !bind_host_.has_value()) return address_;
   const SettingValues& node = *options_.settings;
-  const SocketOptions backlog{.backlog = static_cast<int>(limits::kHttpConnectionsMax)};
-  auto socket = listen_at(*bind_host_, bind_port_, backlog);
+  auto socket = listen_at(*bind_host_, bind_port_, kRegistrySocket);
   if (!socket.ok() && socket.error().code == ErrorCode::address_in_use &&
       !node.find(settings::kSchemaRegistryListener).has_value()) {
-    socket = listen_at(*bind_host_, 0, backlog);
+    socket = listen_at(*bind_host_, 0, kRegistrySocket);
   }
   if (!socket.ok()) return Failure(cannot_listen(std::string(settings::kSchemaRegistryListener.name), socket.error()));
   address_.port = local_port(*socket);
@@ -92,6 +92,27 @@ Result<RegistryAddress, StartError> RegistryPort::open() {
   port_ = std::make_unique<HttpPort>(loop_, *options_.threads, *options_.sink, std::move(server), std::move(*socket),
                                      ListenerSecurity{.tls = tls_});
   return address_;
+}
+
+// The server stays, so that the ids of calls that nodes still work on are not used again.
+Result<void, StartError> RegistryPort::set_outage(Outage outage) {
+  Host& host = port_->host;
+  if (outage == Outage::stopped) {
+    host.stop_listening();
+    port_->server.discard_connections();
+  } else if (is_stopped_) {
+    auto socket = listen_at(*bind_host_, address_.port, kRegistrySocket);
+    if (!socket.ok())
+      return Failure(cannot_listen(std::string(settings::kSchemaRegistryListener.name), socket.error()));
+    port_->listen(std::move(*socket), {.tls = tls_});
+  }
+  is_stopped_ = outage == Outage::stopped;
+  if (outage == Outage::paused) {
+    host.pause();
+  } else {
+    host.resume();
+  }
+  return {};
 }
 
 void RegistryPort::add(BrokerHandler& handler, Host& host) {

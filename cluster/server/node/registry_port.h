@@ -44,6 +44,9 @@ class RegistryPort {
   // For the faults of a test cluster. If it returns a response, no node gets the request.
   using Interceptor = std::function<std::optional<HttpResponse>()>;
   void set_interceptor(Interceptor interceptor) { interceptor_ = std::move(interceptor); }
+  // Also for faults, once the port is open. It fails if another program has taken the port of a stopped registry.
+  enum class Outage : uint8_t { none, stopped, paused };
+  Result<void, StartError> set_outage(Outage outage);
 
  private:
   struct Member {
@@ -63,6 +66,7 @@ class RegistryPort {
   RegistryAddress address_;
   std::unique_ptr<HttpPort> port_;
   Interceptor interceptor_;
+  bool is_stopped_ = false;
   std::vector<Member> members_;
   std::unordered_map<uint64_t, const BrokerHandler*> calls_;
 };

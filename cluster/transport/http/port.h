@@ -17,6 +17,10 @@ struct HttpPort {
         server(with_room_to_evict(std::move(options), security), [this] { host.request_turn(); }),
         host(loop, server, threads, nullptr, sink) {
     host.limit_clients(sockets_max);
+    listen(std::move(socket), std::move(security));
+  }
+  // Continues after Host::stop_listening().
+  void listen(FileDescriptor socket, ListenerSecurity security) {
     host.listen(ListenerId(0), "HTTP", std::move(socket), {}, std::move(security));
   }
 

@@ -125,6 +125,11 @@ void HttpServer::discard(Connection& connection) {
   close(connection);
 }
 
+void HttpServer::discard_connections() {
+  while (!connections_.empty()) discard(connections_.begin()->second);
+  request_turn_();
+}
+
 // Its call stays until the route has answered, because the route holds the memory until then.
 void HttpServer::forget(Connection& connection) {
   if (connection.call && connection.route->cancel) connection.route->cancel(*connection.call);

@@ -72,6 +72,8 @@ class HttpServer final : public ProtocolHandler {
   // These two come before respond(). The name is for on_memory_limit.
   void name_user(HttpCallId call, const std::string& name);
   void fail_login(HttpCallId call);
+  // Closes all connections in the next turn, without their unsent responses.
+  void discard_connections();
 
   struct Counts {
     size_t connections = 0;

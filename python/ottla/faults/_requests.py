@@ -160,7 +160,8 @@ class RequestFaults(FaultApi):
         fault is active.
 
         The API "SchemaRegistry" stands for all requests to the schema registry. Its `error` is an HTTP status such as
-        503, or a registry error code such as 40401. It accepts no filters and no other actions.
+        503, or a registry error code such as 40401. It accepts no filters and no other actions. `stop_registry` and
+        `pause_registry` make the registry unreachable.
 
         error         responds with this error, given as a name or an `ErrorCode`. Requires `api`
         delay         holds each request for this long
@@ -201,6 +202,21 @@ class RequestFaults(FaultApi):
             seed=seed,
         )
         return Fault(self, state)
+
+    def stop_registry(self) -> Fault:
+        """Closes the schema registry's connections, and refuses new ones until the fault ends. Brokers go on.
+
+        >>> import urllib.request
+        >>> with ottla.Cluster() as cluster, cluster.stop_registry():
+        ...     urllib.request.urlopen(cluster.schema_registry_url)
+        Traceback (most recent call last):
+        urllib.error.URLError: <urlopen error ... Connection refused>
+        """
+        return Fault(self, self._fault("stop_registry"))
+
+    def pause_registry(self) -> Fault:
+        """Makes the schema registry accept connections, but answer nothing until the fault ends. Brokers go on."""
+        return Fault(self, self._fault("pause_registry"))
 
     def record_requests(self, enabled: bool = True) -> None:
         """Clears the request log, and turns it on or off."""
