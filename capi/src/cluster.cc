@@ -100,7 +100,8 @@ ottla_error* ottla_cluster_bootstrap_servers(const ottla_cluster* cluster, const
   return get_text(cluster, __func__, servers, &EmbeddedCluster::bootstrap_servers);
 }
 
-ottla_error* ottla_cluster_listener_servers(ottla_cluster* cluster, const char* listener, const char** servers) noexcept {
+ottla_error* ottla_cluster_listener_servers(ottla_cluster* cluster, const char* listener,
+                                            const char** servers) noexcept {
   if (ottla_error* error = clear_output(servers, __func__, "the result")) return error;
   if (listener == nullptr) return null_argument_error(__func__, "the listener's name");
   std::string result;

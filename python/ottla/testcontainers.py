@@ -175,7 +175,9 @@ class KafkaContainer:
         return "".join(line + "\n" for line in self._lines.copy()).encode(), b""
 
     def __getattr__(self, name: str) -> Any:
-        raise AttributeError(f"Ottla's {type(self).__name__} has no {name}: its cluster runs in this process, not in Docker")
+        raise AttributeError(
+            f"Ottla's {type(self).__name__} has no {name}: its cluster runs in this process, not in Docker"
+        )
 
     def _listeners(self) -> dict[int, str]:
         """The names of the exposed client listeners, by their ports in the container."""

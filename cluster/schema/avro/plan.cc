@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "cluster/schema/error_type.h"
+
 namespace ottla::avro {
 
 namespace {
@@ -41,7 +43,7 @@ class Planner {
                &plan_.steps.emplace_back(Step{.reader = &reader, .writer = &writer, .parent = parent, .field = field});
   }
 
-  void report(const Step& step, const std::string& problem, std::string_view field = {}) {
+  void report(const Step& step, std::string_view type, const std::string& problem, std::string_view field = {}) {
     work_ += problem.size() / 8;
     if (plan_.incompatibilities.size() == limits::kAvroIncompatibilitiesMax || step.reader == step.writer) return;
     Fault fault;
@@ -51,11 +53,11 @@ class Planner {
       if (!at->field.empty()) fault.in_field(at->field);
       if (at->parent->action == Action::collection) fault.in_any_element();
     }
-    plan_.incompatibilities.push_back(fault.text());
+    plan_.incompatibilities.push_back(with_error_type(fault.text(), type));
   }
 
-  void fail(Step& step, std::string problem) {
-    report(step, problem);
+  void fail(Step& step, std::string_view type, std::string problem) {
+    report(step, type, problem);
     step.action = Action::fail;
     step.problem = std::move(problem);
   }
@@ -79,13 +81,16 @@ class Planner {
     } else if (reader.kind == Kind::choice) {
       resolve_branch(step);
     } else if (reader.kind != writer.kind && !is_promotion(reader.kind, writer.kind)) {
-      fail(step, difference(step) + "; keep the type, or make the reader's type a union with " +
-                     std::string(writer.branch_name()));
+      fail(step, "TYPE_MISMATCH",
+           difference(step) + "; keep the type, or make the reader's type a union with " +
+               std::string(writer.branch_name()));
     } else if (reader.is_named() && !is_named_alike(reader, writer)) {
-      fail(step, difference(step) + "; keep the name, or give the reader's type the alias " + writer.name);
+      fail(step, "NAME_MISMATCH",
+           difference(step) + "; keep the name, or give the reader's type the alias " + writer.name);
     } else if (reader.size != writer.size) {
-      fail(step, "is written with " + std::to_string(writer.size) + " bytes and read with " +
-                     std::to_string(reader.size) + "; keep the size of the fixed " + reader.name);
+      fail(step, "FIXED_SIZE_MISMATCH",
+           "is written with " + std::to_string(writer.size) + " bytes and read with " + std::to_string(reader.size) +
+               "; keep the size of the fixed " + reader.name);
     } else if (reader.kind == Kind::record) {
       resolve_fields(step);
     } else if (reader.kind == Kind::enumeration) {
@@ -142,7 +147,8 @@ class Planner {
     }
     if (index == branches.size()) {
       return fail(
-          step, difference(step) + "; add the branch " + std::string(writer.branch_name()) + " to the reader's union");
+          step, "MISSING_UNION_BRANCH",
+          difference(step) + "; add the branch " + std::string(writer.branch_name()) + " to the reader's union");
     }
     step.action = Action::reader_branch;
     step.parts.push_back({step_for(*branches[index], writer, &step), index});
@@ -156,7 +162,7 @@ class Planner {
       const size_t* index = reader.index_of(symbol);
       if (index == nullptr) index = fallback;
       step.parts.push_back(index == nullptr ? Step::Part{} : Step::Part{&step, *index});
-      if (index == nullptr) report(step, missing_symbol_problem(reader, symbol));
+      if (index == nullptr) report(step, "MISSING_ENUM_SYMBOLS", missing_symbol_problem(reader, symbol));
     }
   }
 
@@ -173,7 +179,7 @@ class Planner {
         const size_t* other = writer.index_of(alias);
         if (other == nullptr || other == source) continue;
         if (source != nullptr) {
-          report(step,
+          report(step, "",
                  "matches the writer's fields " + std::string(writer.fields[*source].name) + " and " +
                      std::string(alias) + "; remove the alias " + std::string(alias),
                  field.name);
@@ -186,7 +192,7 @@ class Planner {
       } else if (field.default_value != nullptr) {
         step.defaults.push_back({step_for(*field.type, *field.type, &step, field.name), index});
       } else {
-        report(step, std::string(kMissingFieldProblem), field.name);
+        report(step, "READER_FIELD_MISSING_DEFAULT_VALUE", std::string(kMissingFieldProblem), field.name);
         step.defaults.push_back({nullptr, index});
       }
     }

@@ -6,7 +6,9 @@
 #include "cluster/schema/json_schema/compatibility.h"
 
 #include <algorithm>
+#include <bit>
 
+#include "cluster/schema/error_type.h"
 #include "cluster/schema/json_schema/sameness.h"
 #include "cluster/schema/json_schema/validator.h"
 #include "cluster/schema/json_schema/value_set.h"
@@ -22,6 +24,41 @@ struct Gap {
   std::vector<const Gap*> causes{};
 };
 using Gaps = std::vector<const Gap*>;
+
+// Confluent's name for a rule of the reader that is stricter than the writer's rules of the same keyword.
+std::string_view stricter_rule_type(const Rule& rule, const std::vector<const Rule*>& written) {
+  const bool is_added =
+      std::ranges::none_of(written, [&](const Rule* other) { return other->is_exclusive == rule.is_exclusive; });
+  switch (rule.keyword) {
+    case Keyword::minimum:
+      if (rule.is_exclusive) return is_added ? "EXCLUSIVE_MINIMUM_ADDED" : "EXCLUSIVE_MINIMUM_INCREASED";
+      return is_added ? "MINIMUM_ADDED" : "MINIMUM_INCREASED";
+    case Keyword::maximum:
+      if (rule.is_exclusive) return is_added ? "EXCLUSIVE_MAXIMUM_ADDED" : "EXCLUSIVE_MAXIMUM_DECREASED";
+      return is_added ? "MAXIMUM_ADDED" : "MAXIMUM_DECREASED";
+    case Keyword::multiple_of:
+      if (is_added) return "MULTIPLE_OF_ADDED";
+      return rule.number.is_multiple_of(written.front()->number) ? "MULTIPLE_OF_EXPANDED" : "MULTIPLE_OF_CHANGED";
+    case Keyword::min_length: return is_added ? "MIN_LENGTH_ADDED" : "MIN_LENGTH_INCREASED";
+    case Keyword::max_length: return is_added ? "MAX_LENGTH_ADDED" : "MAX_LENGTH_DECREASED";
+    case Keyword::min_items: return is_added ? "MIN_ITEMS_ADDED" : "MIN_ITEMS_INCREASED";
+    case Keyword::max_items: return is_added ? "MAX_ITEMS_ADDED" : "MAX_ITEMS_DECREASED";
+    case Keyword::min_properties: return is_added ? "MIN_PROPERTIES_ADDED" : "MIN_PROPERTIES_INCREASED";
+    case Keyword::max_properties: return is_added ? "MAX_PROPERTIES_ADDED" : "MAX_PROPERTIES_DECREASED";
+    case Keyword::pattern: return is_added ? "PATTERN_ADDED" : "PATTERN_CHANGED";
+    case Keyword::unique_items: return "UNIQUE_ITEMS_ADDED";
+    case Keyword::enumeration: return "TYPE_CHANGED";
+    case Keyword::negation: return is_added ? "TYPE_CHANGED" : "NOT_TYPE_EXTENDED";
+    default: return {};
+  }
+}
+
+// The same for a kind of values that the reader lacks.
+std::string_view missing_kind_type(Kinds kind, const Node& reader) {
+  if (kind == kFraction && (reader.kinds & kInteger) != 0) return "TYPE_NARROWED";
+  const bool is_union = reader.kinds != kNumber && std::popcount(static_cast<unsigned>(reader.kinds)) > 1;
+  return is_union ? "SUM_TYPE_NARROWED" : "TYPE_CHANGED";
+}
 
 class Prover {
  public:
@@ -62,7 +99,8 @@ class Prover {
 
   // --- Gaps
 
-  const Gap* gap(std::string text, std::string step = {}) {
+  const Gap* gap(std::string_view type, std::string text, std::string step = {}) {
+    text = with_error_type(std::move(text), type);
     steps_.take(32);
     steps_.borrow(sizeof(Gap) + heap_size(step) + heap_size(text));
     return &gaps_.emplace_back(Gap{std::move(step), std::move(text)});
@@ -82,11 +120,12 @@ class Prover {
     if (found != nullptr) gaps.push_back(found);
     return gaps.size() < limits::kJsonSchemaMessagesMax && steps_.take();
   }
-  const Gap* unless(bool is_proved, const Rule& rule) {
+  const Gap* unless(bool is_proved, const ValueSet& values, const Rule& rule) {
     if (is_proved) return nullptr;
     if (!rule.values.empty()) steps_.take(rule.names.size() + rule.names.back().size() / 8);
-    return gap("the reader expects " + expectation(rule) +
-               ", and the writer allows more; keep the writer's rule, or relax it");
+    return gap(stricter_rule_type(rule, values.rules(rule.keyword, steps_)),
+               "the reader expects " + expectation(rule) +
+                   ", and the writer allows more; keep the writer's rule, or relax it");
   }
 
   // --- Claims
@@ -184,12 +223,25 @@ class Prover {
       const bool is_refused = validator.judge(reader, value) == Verdict::invalid;
       const std::string text = value.dump();
       steps_.take_for_bytes(text.size());
-      const Gap* found = gap("the writer allows " + abridged(text) +
-                             (is_refused ? ", and the reader does not; keep allowing it"
-                                         : ", and " + validator.problem() + "; keep the writer's rule"));
+      const Gap* found = gap(refused_value_type(value, values, reader),
+                             "the writer allows " + abridged(text) +
+                                 (is_refused ? ", and the reader does not; keep allowing it"
+                                             : ", and " + validator.problem() + "; keep the writer's rule"));
       if (!collect(gaps, found)) break;
     }
     return all_of(std::move(gaps));
+  }
+
+  [[gnu::noinline]] std::string_view refused_value_type(const JsonValue& value, const ValueSet& values,
+                                                        const Node& reader) {
+    const Rule* listed = reader.find(Keyword::enumeration);
+    const std::vector<const Rule*> written = values.rules(Keyword::enumeration, steps_);
+    if (listed != nullptr && !written.empty() && steps_.take(listed->names.size() + written.front()->names.size()) &&
+        listed->names != written.front()->names) {
+      return std::ranges::includes(written.front()->names, listed->names) ? "ENUM_ARRAY_NARROWED"
+                                                                          : "ENUM_ARRAY_CHANGED";
+    }
+    return (reader.kinds & kind_of(value)) == 0 ? missing_kind_type(kind_of(value), reader) : "";
   }
 
   // --- From here on, the values have one kind. Inlined, these functions would make each level take the stack of all.
@@ -240,8 +292,9 @@ class Prover {
 
   const Gap* refuse_kind(Kinds kind, const Node& reader) {
     if (&reader == &nothing_) return &not_empty_;
-    return gap("the writer allows " + kinds_text(kind) + ", and the reader expects " + kinds_text(reader.kinds) +
-               "; keep the writer's type, or allow both");
+    return gap(missing_kind_type(kind, reader), "the writer allows " + kinds_text(kind) + ", and the reader expects " +
+                                                    kinds_text(reader.kinds) +
+                                                    "; keep the writer's type, or allow both");
   }
 
   const Gap* prove_rules(const ValueSet& values, const Node& reader) {
@@ -250,7 +303,7 @@ class Prover {
     for (const Rule& rule : reader.rules) {
       if (!applies_to(rule, values.kinds)) continue;
       const Gap* found = rule.is_in_place()       ? prove_combination(values, rule)
-                         : rule.schemas.empty()   ? prove_limit(values, rule)
+                         : rule.schemas.empty()   ? prove_limit(values, reader, rule)
                          : values.kinds == kArray ? prove_array_rule(values, reader, rule)
                                                   : prove_object_rule(values, reader, rule);
       if (!collect(gaps, found)) break;
@@ -258,38 +311,40 @@ class Prover {
     return all_of(std::move(gaps));
   }
 
-  [[gnu::noinline]] const Gap* prove_limit(const ValueSet& values, const Rule& rule) {
+  [[gnu::noinline]] const Gap* prove_limit(const ValueSet& values, const Node& reader, const Rule& rule) {
     const auto writer_has = [&](auto test) { return has_rule(values, rule.keyword, test); };
     switch (rule.keyword) {
-      case Keyword::enumeration: return unless(false, rule);
+      case Keyword::enumeration: return unless(false, values, rule);
       case Keyword::minimum:
       case Keyword::maximum: {
         const auto is_tighter = [&](const Rule& bound) {
           return is_within(rule, bound.number) || (bound.is_exclusive && bound.number == rule.number);
         };
-        return unless(std::ranges::any_of(values.bounds(rule.keyword, steps_), is_tighter), rule);
+        return unless(std::ranges::any_of(values.bounds(rule.keyword, steps_), is_tighter), values, rule);
       }
       case Keyword::multiple_of:
         return unless((values.kinds == kInteger && Number("1").is_multiple_of(rule.number)) ||
                           writer_has([&](const Rule& other) { return other.number.is_multiple_of(rule.number); }),
-                      rule);
+                      values, rule);
       case Keyword::min_length:
       case Keyword::min_items:
-      case Keyword::min_properties: return unless(values.least(rule.keyword, steps_) >= rule.count, rule);
+      case Keyword::min_properties: return unless(values.least(rule.keyword, steps_) >= rule.count, values, rule);
       case Keyword::max_length:
       case Keyword::max_items:
-      case Keyword::max_properties: return unless(values.most(rule.keyword, steps_) <= rule.count, rule);
+      case Keyword::max_properties: return unless(values.most(rule.keyword, steps_) <= rule.count, values, rule);
       case Keyword::pattern:
-        return unless(writer_has([&](const Rule& other) { return other.regex->text() == rule.regex->text(); }), rule);
+        return unless(writer_has([&](const Rule& other) { return other.regex->text() == rule.regex->text(); }), values,
+                      rule);
       case Keyword::unique_items:
         return unless(!values.rules(rule.keyword, steps_).empty() || values.most(Keyword::max_items, steps_) <= 1,
-                      rule);
+                      values, rule);
       case Keyword::required: {
         Gaps gaps;
         for (const std::string& name : rule.names) {
           if (writer_has([&](const Rule& other) { return other.index_of(name).has_value(); })) continue;
           const Gap* found =
-              gap("the reader requires this property, and the writer may leave it out; remove it from \"required\", "
+              gap(required_type(values, reader, name),
+                  "the reader requires this property, and the writer may leave it out; remove it from \"required\", "
                   "even if it has a default",
                   '.' + abridged(name));
           if (!collect(gaps, found)) break;
@@ -300,11 +355,22 @@ class Prover {
     }
   }
 
+  std::string_view required_type(const ValueSet& values, const Node& reader, std::string_view name) {
+    const auto declares_name = [&](const Rule& rule) { return rule.index_of(name).has_value(); };
+    if (has_rule(values, Keyword::properties, declares_name) ||
+        std::ranges::none_of(reader.all(Keyword::properties), declares_name)) {
+      return "REQUIRED_ATTRIBUTE_ADDED";
+    }
+    return values.rules(Keyword::additional_properties, steps_).empty()
+               ? "REQUIRED_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL"
+               : "REQUIRED_PROPERTY_ADDED_TO_UNOPEN_CONTENT_MODEL";
+  }
+
   // --- Combinations
 
   [[gnu::noinline]] const Gap* prove_combination(const ValueSet& values, const Rule& rule) {
     if (rule.keyword == Keyword::any_of || rule.keyword == Keyword::one_of) return prove_branch(values, rule);
-    if (rule.keyword == Keyword::negation) return unless(is_empty(values.with(rule.schema(), steps_)), rule);
+    if (rule.keyword == Keyword::negation) return unless(is_empty(values.with(rule.schema(), steps_)), values, rule);
     Gaps gaps;
     if (rule.keyword == Keyword::all_of) {
       for (const Node* part : rule.schemas) {
@@ -383,13 +449,17 @@ class Prover {
         std::ranges::find(branches, nullptr, [&](const Node* branch) { return prove(values, *branch); });
     if (taking == branches.end()) {
       const std::string_view title = values.fitting.empty() ? "" : values.fitting.back()->title;
-      return gap(std::string("no branch of the reader's ") + (rule.keyword == Keyword::one_of ? "oneOf" : "anyOf") +
-                 " accepts everything that the writer allows as " +
-                 (title.empty() ? kinds_text(values.kinds) : in_quotes(title)) + "; keep the writer's branches");
+      const bool has_fewer =
+          has_rule(values, rule.keyword, [&](const Rule& other) { return other.schemas.size() > rule.schemas.size(); });
+      return gap(has_fewer ? "SUM_TYPE_NARROWED" : "COMBINED_TYPE_SUBSCHEMAS_CHANGED",
+                 std::string("no branch of the reader's ") + (rule.keyword == Keyword::one_of ? "oneOf" : "anyOf") +
+                     " accepts everything that the writer allows as " +
+                     (title.empty() ? kinds_text(values.kinds) : in_quotes(title)) + "; keep the writer's branches");
     }
     for (auto other = branches.begin(); rule.keyword == Keyword::one_of && other != branches.end(); ++other) {
       if (other == taking || is_empty(values.with(**other, steps_))) continue;
       return gap(
+          values.rules(Keyword::any_of, steps_).empty() ? "" : "COMBINED_TYPE_CHANGED",
           "a value from the writer may match two branches of the reader's oneOf; use anyOf, or give each branch a "
           "required property with a \"const\" of its own");
     }
@@ -399,7 +469,7 @@ class Prover {
   // --- Arrays
 
   [[gnu::noinline]] const Gap* prove_array_rule(const ValueSet& values, const Node& reader, const Rule& rule) {
-    if (rule.keyword == Keyword::contains) return unless(has_enough_items(values, rule), rule);
+    if (rule.keyword == Keyword::contains) return unless(has_enough_items(values, rule), values, rule);
     const bool is_prefix = rule.keyword == Keyword::prefix_items;
     const size_t first =
         rule.keyword == Keyword::unevaluated_items ? first_unevaluated_item(reader, Reach::always, steps_) : rule.count;
@@ -412,9 +482,12 @@ class Prover {
       const Node& schema = *rule.schemas[is_prefix ? at : 0];
       const Gap* found = prove_part(item, schema);
       if (found != nullptr && schema.kinds == 0) {
-        found = gap("the writer allows an item here, and the reader does not; keep it, or allow additional items");
+        found =
+            gap(at < values.prefix_size(steps_) ? "ITEM_REMOVED_FROM_CLOSED_CONTENT_MODEL" : "ADDITIONAL_ITEMS_REMOVED",
+                "the writer allows an item here, and the reader does not; keep it, or allow additional items");
       } else if (found != nullptr && item.fitting.empty()) {
-        found = gap("the writer allows any item here, and the reader does not; leave it open");
+        found = gap(is_prefix ? "ITEM_ADDED_TO_OPEN_CONTENT_MODEL" : "ADDITIONAL_ITEMS_NARROWED",
+                    "the writer allows any item here, and the reader does not; leave it open");
       }
       if (!collect(gaps, under(is_prefix || at < last ? '[' + std::to_string(at) + ']' : "[*]", found))) break;
     }
@@ -437,11 +510,11 @@ class Prover {
   // --- Objects
 
   [[gnu::noinline]] const Gap* prove_object_rule(const ValueSet& values, const Node& reader, const Rule& rule) {
-    if (rule.keyword == Keyword::property_names) return unless(has_fitting_names(values, rule), rule);
+    if (rule.keyword == Keyword::property_names) return unless(has_fitting_names(values, rule), values, rule);
     Gaps gaps;
     if (rule.keyword == Keyword::properties) {
       for (size_t at = 0; at < rule.names.size(); ++at) {
-        if (!collect(gaps, prove_property(values, rule.names[at], *rule.schemas[at]))) break;
+        if (!collect(gaps, prove_property(values, reader, rule.names[at], *rule.schemas[at]))) break;
       }
       return all_of(std::move(gaps));
     }
@@ -454,7 +527,7 @@ class Prover {
     for (const std::string_view name : values.declared_names(steps_)) {
       const bool applies = rule.regex != nullptr ? name_matches(*rule.regex, name, steps_).value_or(true)
                                                  : !others.declares(name, steps_).value_or(false);
-      if (!collect(gaps, applies ? prove_property(values, name, rule.schema()) : nullptr)) break;
+      if (!collect(gaps, applies ? prove_property(values, reader, name, rule.schema()) : nullptr)) break;
     }
     std::set<std::string_view> exempt;
     for (const Node* node : others.scope) {
@@ -467,7 +540,7 @@ class Prover {
     return all_of(std::move(gaps));
   }
 
-  const Gap* prove_property(const ValueSet& values, std::string_view name, const Node& schema) {
+  const Gap* prove_property(const ValueSet& values, const Node& reader, std::string_view name, const Node& schema) {
     const ValueSet property = values.property(name, steps_);
     const Gap* found = prove_part(property, schema);
     if (found == nullptr) return nullptr;
@@ -478,14 +551,16 @@ class Prover {
     if (has_rule(values, Keyword::property_names, refuses_name)) return nullptr;
     const auto declares_name = [&](const Rule& rule) { return rule.index_of(name).has_value(); };
     if (schema.kinds == 0) {
-      found =
-          gap("the writer allows this property, and the reader's closed content model does not; keep it as an "
-              "optional property");
+      found = gap("PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL",
+                  "the writer allows this property, and the reader's closed content model does not; keep it as an "
+                  "optional property");
     } else if (property.fitting.empty() && !has_rule(values, Keyword::properties, declares_name)) {
-      found =
-          gap("the reader declares this property, and the writer's open content model allows any value in it; "
-              "properties can be added to a schema that has \"additionalProperties\": false, so close the model "
-              "once, with the compatibility level NONE");
+      const bool is_required = std::ranges::any_of(reader.all(Keyword::required), declares_name);
+      found = gap(is_required ? "REQUIRED_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL"
+                              : "OPTIONAL_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL",
+                  "the reader declares this property, and the writer's open content model allows any value in it; "
+                  "properties can be added to a schema that has \"additionalProperties\": false, so close the model "
+                  "once, with the compatibility level NONE");
     }
     return under('.' + abridged(name), found);
   }
@@ -522,9 +597,10 @@ class Prover {
       if (found == nullptr) return nullptr;
     }
     if (found == nullptr || schema.kinds == 0) {
-      found = gap(std::string("the writer allows properties that it does not name, and the reader ") +
-                  (schema.kinds == 0 ? "refuses" : "restricts") +
-                  " them; keep the writer's additionalProperties and patternProperties");
+      found = gap(schema.kinds == 0 ? "ADDITIONAL_PROPERTIES_REMOVED" : "ADDITIONAL_PROPERTIES_NARROWED",
+                  std::string("the writer allows properties that it does not name, and the reader ") +
+                      (schema.kinds == 0 ? "refuses" : "restricts") +
+                      " them; keep the writer's additionalProperties and patternProperties");
     }
     return under(regex == nullptr ? ".*" : "./" + abridged(regex->text()) + '/', found);
   }

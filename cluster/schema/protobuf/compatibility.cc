@@ -3,6 +3,7 @@
 #include <deque>
 #include <set>
 
+#include "cluster/schema/error_type.h"
 #include "cluster/schema/protobuf/wire.h"
 
 namespace ottla::protobuf {
@@ -30,12 +31,23 @@ std::string field_title(const pb::FieldDescriptor& field) {
   return "the field " + std::string(field.full_name()) + " (number " + std::to_string(field.number()) + ")";
 }
 
+// Confluent's name for the difference of two types that do not match. Its kinds are scalars, messages and maps.
+std::string_view type_change(const pb::FieldDescriptor& read, const pb::FieldDescriptor& written) {
+  const pb::Descriptor* message = read.message_type();
+  const pb::Descriptor* other = written.message_type();
+  if (read.is_map() != written.is_map() || (message == nullptr) != (other == nullptr)) return "FIELD_KIND_CHANGED";
+  if (message == nullptr) return "FIELD_SCALAR_KIND_CHANGED";
+  if (!read.is_map()) return "FIELD_NAMED_TYPE_CHANGED";
+  const int part = wire_class(message->field(0)->type()) == wire_class(other->field(0)->type()) ? 1 : 0;
+  return type_change(*message->field(part), *other->field(part));
+}
+
 class Comparison {
  public:
   std::vector<std::string> of(const pb::FileDescriptor& reader, const pb::FileDescriptor& writer) {
     if (reader.package() != writer.package()) {
-      report({"the package is \"", reader.package(), "\" for the reader and \"", writer.package(),
-              "\" for the writer; keep the package"});
+      report("PACKAGE_CHANGED", {"the package is \"", reader.package(), "\" for the reader and \"", writer.package(),
+                                 "\" for the writer; keep the package"});
       return std::move(found_);
     }
     for (int at = 0; at < writer.message_type_count(); ++at) expect(reader, *writer.message_type(at));
@@ -50,17 +62,19 @@ class Comparison {
   }
 
  private:
-  void report(std::initializer_list<std::string_view> parts) {
+  void report(std::string_view type, std::initializer_list<std::string_view> parts) {
     if (found_.size() == limits::kProtobufIncompatibilitiesMax) return;
-    std::string& message = found_.emplace_back();
+    std::string message;
     for (const std::string_view part : parts) message += part;
+    found_.push_back(with_error_type(std::move(message), type));
   }
 
   void expect(const pb::FileDescriptor& reader, const pb::Descriptor& written) {
     if (written.options().map_entry()) return;
     const pb::Descriptor* read = reader.pool()->FindMessageTypeByName(written.full_name());
     if (read != nullptr && read->file() == &reader) return visit(*read, written);
-    report({"the reader lacks the writer's message ", written.full_name(), "; declare it in both schemas"});
+    report("MESSAGE_REMOVED",
+           {"the reader lacks the writer's message ", written.full_name(), "; declare it in both schemas"});
   }
 
   void visit(const pb::Descriptor& read, const pb::Descriptor& written) {
@@ -73,19 +87,21 @@ class Comparison {
       const pb::FieldDescriptor* read = reader.FindFieldByNumber(written.number());
       if (read != nullptr) compare(*read, written);
       if (read == nullptr && written.is_required()) {
-        report({field_title(written), " is required by the writer, and the reader lacks it; keep required fields"});
+        report("REQUIRED_FIELD_REMOVED",
+               {field_title(written), " is required by the writer, and the reader lacks it; keep required fields"});
       }
       const pb::OneofDescriptor* oneof = written.real_containing_oneof();
       const pb::OneofDescriptor* kept = oneof == nullptr ? nullptr : reader.FindOneofByName(oneof->name());
       if (kept != nullptr && (read == nullptr || read->containing_oneof() != kept)) {
-        report(
-            {field_title(written), " is in the oneof ", oneof->name(), " only for the writer; keep it in that oneof"});
+        report("ONEOF_FIELD_REMOVED", {field_title(written), " is in the oneof ", oneof->name(),
+                                       " only for the writer; keep it in that oneof"});
       }
     }
     for (int at = 0; at < reader.field_count(); ++at) {
       const pb::FieldDescriptor& read = *reader.field(at);
       if (read.is_required() && writer.FindFieldByNumber(read.number()) == nullptr) {
-        report({field_title(read), " is required by the reader, and the writer lacks it; make a new field optional"});
+        report("REQUIRED_FIELD_ADDED",
+               {field_title(read), " is required by the reader, and the writer lacks it; make a new field optional"});
       }
     }
     for (int at = 0; at < reader.real_oneof_decl_count(); ++at) compare(*reader.oneof_decl(at), writer);
@@ -100,7 +116,9 @@ class Comparison {
       if (first == nullptr) {
         first = written;
       } else if (written->containing_oneof() == nullptr || written->containing_oneof() != first->containing_oneof()) {
-        return report({"the writer may set both ", first->full_name(), " and ", written->full_name(),
+        const bool is_new = writer.FindOneofByName(oneof.name()) == nullptr;
+        return report(is_new ? "MULTIPLE_FIELDS_MOVED_TO_ONEOF" : "FIELD_MOVED_TO_EXISTING_ONEOF",
+                      {"the writer may set both ", first->full_name(), " and ", written->full_name(),
                        ", which the reader has in the oneof ", oneof.name(),
                        "; move a field only into a new oneof, and only one"});
       }
@@ -109,14 +127,16 @@ class Comparison {
 
   void compare(const pb::FieldDescriptor& read, const pb::FieldDescriptor& written) {
     if (!match_types(read, written)) {
-      return report({field_title(read), " is ", declared_type(read), " for the reader and ", declared_type(written),
+      return report(type_change(read, written),
+                    {field_title(read), " is ", declared_type(read), " for the reader and ", declared_type(written),
                      " for the writer; give a field with a different type a new number"});
     }
     const std::string_view label = written_label(read);
     const std::string_view other = written_label(written);
     if ((read.is_required() && !written.is_required()) ||
         (is_number(read.type()) && label != other && !label.empty() && !other.empty())) {
-      report({field_title(read), " is ", label.empty() ? "singular" : label, " for the reader and ",
+      report(is_number(read.type()) ? "FIELD_NUMERIC_LABEL_CHANGED" : "",
+             {field_title(read), " is ", label.empty() ? "singular" : label, " for the reader and ",
               other.empty() ? "singular" : other, " for the writer; keep the label, or use a new number"});
     }
   }

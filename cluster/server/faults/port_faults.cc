@@ -76,13 +76,13 @@ std::string run_pause_registry(Context& context, const Arguments&) {
 }  // namespace
 
 Subject port_faults() {
-  return {{
-              {"stop_registry", "Closes the schema registry's connections, and refuses new ones.", run_stop_registry},
-              {"pause_registry", "Makes the schema registry accept connections, but answer nothing.",
-               run_pause_registry},
-              {"listeners", "Shows the bootstrap servers of each client listener.", run_listeners, {}, false},
-          },
-          make_state<PortState>};
+  return {
+      {
+          {"stop_registry", "Closes the schema registry's connections, and refuses new ones.", run_stop_registry},
+          {"pause_registry", "Makes the schema registry accept connections, but answer nothing.", run_pause_registry},
+          {"listeners", "Shows the bootstrap servers of each client listener.", run_listeners, {}, false},
+      },
+      make_state<PortState>};
 }
 
 }  // namespace ottla::faults

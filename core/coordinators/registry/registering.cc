@@ -148,7 +148,7 @@ OrRefusal<std::vector<std::string>> find_incompatibilities(Operation& operation,
     const std::string name = "version " + std::to_string(version->number);
     if (version->content->type != parse->content->type) {
       messages.push_back(name + " has the type " + std::string(schema_type_name(version->content->type)) +
-                         "; the type can change only at compatibility level NONE");
+                         "; the type can change only at compatibility level NONE (DIFFERENT_SCHEMA_TYPE)");
       continue;
     }
     const ParsePtr earlier = analysis.parse(*version);
