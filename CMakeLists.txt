@@ -126,9 +126,9 @@ ottla_module(cluster/schema
 
 # Clients
 ottla_module(cluster/clients/admin
-  USES core/foundation/{base,model,json,os} core/protocol/wire core/access core/replication/balance core/client
-       cluster/transport/net
-  TEST_USES core/protocol/record core/storage/log core/metadata core/broker core/sim core/sim/world)
+  USES core/foundation/{base,model,json,os} core/protocol/{wire,record} core/access core/replication/balance
+       core/client cluster/transport/net
+  TEST_USES core/storage/log core/metadata core/broker core/sim core/sim/world)
 ottla_module(cluster/clients/records
   USES core/foundation/{base,model,json,http,os} core/protocol/{wire,record} core/coordinators/registry core/client
        cluster/transport/{net,http} cluster/schema cluster/clients/admin

@@ -988,6 +988,11 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_worker_finish(ottla_worker* worker,
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_worker_reject(ottla_worker* worker, const char* topic, int32_t partition,
                                                            int64_t offset, const char* reason) OTTLA_NOEXCEPT;
 
+/* Finishes a job with OTTLA_JOB_RETRY and a reason. If this was its last attempt, the dead letter has the reason, as
+ * with ottla_worker_reject. The admin operation "revive_jobs" makes dead jobs available again. (provisional) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_worker_retry(ottla_worker* worker, const char* topic, int32_t partition,
+                                                          int64_t offset, const char* reason) OTTLA_NOEXCEPT;
+
 /* Whether the worker still holds a job, as far as it knows. If not, another worker may have the job, and the caller
  * should skip it. (provisional) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_worker_holds(ottla_worker* worker, const char* topic, int32_t partition,

@@ -766,6 +766,9 @@ class Worker {
     throw_if(ottla_worker_finish(handle_.get(), ottla_batch_topic(jobs.handle()), jobs.partition(), jobs.offset(index),
                                  static_cast<int32_t>(outcome)));
   }
+  void retry(const std::string& topic, int32_t partition, int64_t offset, const std::string& reason) const {
+    throw_if(ottla_worker_retry(handle_.get(), topic.c_str(), partition, offset, reason.c_str()));
+  }
   void reject(const std::string& topic, int32_t partition, int64_t offset, const std::string& reason) const {
     throw_if(ottla_worker_reject(handle_.get(), topic.c_str(), partition, offset, reason.c_str()));
   }

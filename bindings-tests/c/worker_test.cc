@@ -58,6 +58,22 @@ TEST_F(CWorker, only_a_retried_job_comes_again) {
   EXPECT_TRUE(worker.at_end());
 }
 
+TEST_F(CWorker, a_dead_job_has_its_reason_and_can_be_revived) {
+  (void)client.admin("configure_queue", R"({"group": "workers", "attempts": 2, "deadLetters": "dlq.jobs"})");
+  ottla::Worker worker(client, "workers", {"jobs"}, false);
+  while (!worker.at_end()) {
+    const ottla::Batch jobs = worker.take(1, kWaitMs);
+    if (jobs.size() > 0) worker.retry("jobs", 0, jobs.offset(0), "no such customer");
+  }
+  ottla::Worker inspector(client, "inspectors", {"dlq.jobs"}, false);
+  const ottla::Batch letters = inspector.take(1, kWaitMs);
+  ASSERT_EQ(letters.size(), 1U);
+  EXPECT_EQ(letters.headers(0).at(5).second,
+            "Offset delivery count exceeded the threshold. Last attempt: no such customer");
+  EXPECT_NE(client.admin("revive_jobs", R"({"group": "workers"})").find(R"("revived":3)"), std::string::npos);
+  EXPECT_EQ(ottla::Worker(client, "workers", {"jobs"}, false).take(1, kWaitMs).attempt(0), 1);
+}
+
 TEST_F(CWorker, an_unstarted_job_keeps_its_attempt) {
   ottla::Worker worker(client, "workers", {"jobs"}, false);
   const ottla::Batch jobs = worker.take(10, kWaitMs);

@@ -68,6 +68,7 @@ IDLE_CHANGES = {
     "cancel_moves": ({}, 200, 200),
     "elect_leaders": ({"topic": "secret"}, 403, 200),
     "recopy_replica": ({"topic": "open", "partition": 9, "broker": 1}, 403, 404),
+    "revive_jobs": ({"group": "none"}, 403, 404),
     "abort_transaction": ({"id": "none"}, 403, 404),
     "fault/kill": ({"node": 1}, 403, 403),
 }

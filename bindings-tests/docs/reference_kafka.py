@@ -56,8 +56,9 @@ client takes the highest version that both sides know. [ACLs](acls.md) says what
 | API | Key | Versions |
 | --- | ---: | --- |
 {served}
-Ottla has four requests of its own, with keys from 1000 on: [MirrorAppend](../internals/mirror.md#the-broker), and
-[DescribeConditions, Scrub and RecopyReplica](../internals/self-checks.md). They are listed only for Ottla's client.
+Ottla has five requests of its own, with keys from 1000 on: [MirrorAppend](../internals/mirror.md#the-broker),
+[DescribeConditions, Scrub and RecopyReplica](../internals/self-checks.md), and
+[ReviveRecords](../internals/share-groups.md#reviving-records). They are listed only for Ottla's client.
 
 ## Not served
 

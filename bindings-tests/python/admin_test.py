@@ -219,7 +219,7 @@ def test_every_operation_has_a_method():
     operations = set(re.findall(r"^\| `(\w+)` \|", (ROOT / "docs/reference/admin.md").read_text(), re.M))
     of_connections = {"list_topics", "metadata", "create_topic", "alter_topic", "delete_topic", "list_groups"}
     of_topics = {"find_or_create_topic", "list_offsets", "configure_queue"}
-    of_groups = {"describe_group", "group_members", "group_offsets", "reset_offsets", "delete_group"}
+    of_groups = {"describe_group", "group_members", "group_offsets", "reset_offsets", "revive_jobs", "delete_group"}
     methods = {name for name in vars(ottla.Admin) if not name.startswith("_")} - {"run", "send_request"}
     assert methods == operations - of_connections - of_topics - of_groups
 

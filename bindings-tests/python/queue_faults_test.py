@@ -245,7 +245,7 @@ def test_a_dead_letter_has_the_headers_of_its_job_and_the_reason(cluster):
             pytest.raises(TypeError, job.reject, 7).match("reason: expects a str or an exception")
             job.reject(reasons[job.value])
     letters = sorted(cluster.topic("dlq.jobs", value="int").read(), key=lambda letter: letter.value)
-    assert [(letter.headers[:2], len(letter.headers)) for letter in letters] == [(own, 8)] * len(reasons)
+    assert [(letter.headers[:2], len(letter.headers)) for letter in letters] == [(own, 9)] * len(reasons)
     assert [dict(letter.headers)["__dlq.errors.message"].decode() for letter in letters] == [
         "no such customer",
         "Offset rejected by client.",
@@ -275,5 +275,5 @@ def test_a_job_that_dies_without_a_dead_letter_topic_is_logged(caplog):
         eventually(lambda: len(caplog.messages) == 2)
     assert [message.partition("group workers: ")[2].rstrip('"') for message in caplog.messages] == [
         "the job at offset 0 of jobs-0 is dead, and the group has no dead-letter topic: no such customer",
-        "the job at offset 1 of jobs-0 is dead, and the group has no dead-letter topic",
+        "the job at offset 1 of jobs-0 is dead, and the group has no dead-letter topic: KeyError",
     ]

@@ -40,6 +40,15 @@ ottla_error* check_worker(const ottla_worker* worker, const char* function) {
   return worker->closed ? fail(ErrorCode::closed, std::string(function) + ": the worker was closed") : nullptr;
 }
 
+ottla_error* finish_with_reason(ottla_worker* worker, const char* topic, int32_t partition, int64_t offset,
+                                JobOutcome outcome, const char* reason, const char* function) {
+  if (ottla_error* error = check_worker(worker, function)) return error;
+  if (topic == nullptr) return null_argument_error(function, "the topic");
+  if (reason == nullptr) return null_argument_error(function, "the reason");
+  worker->reader.finish({topic, PartitionIndex(partition)}, Offset(offset), outcome, reason);
+  return nullptr;
+}
+
 }  // namespace
 
 ottla_error* ottla_worker_open(ottla_client* client, const char* group, size_t topic_count, const char* const* topics,
@@ -83,11 +92,12 @@ ottla_error* ottla_worker_finish(ottla_worker* worker, const char* topic, int32_
 
 ottla_error* ottla_worker_reject(ottla_worker* worker, const char* topic, int32_t partition, int64_t offset,
                                  const char* reason) noexcept {
-  if (ottla_error* error = check_worker(worker, __func__)) return error;
-  if (topic == nullptr) return null_argument_error(__func__, "the topic");
-  if (reason == nullptr) return null_argument_error(__func__, "the reason");
-  worker->reader.finish({topic, PartitionIndex(partition)}, Offset(offset), JobOutcome::reject, reason);
-  return nullptr;
+  return finish_with_reason(worker, topic, partition, offset, JobOutcome::reject, reason, __func__);
+}
+
+ottla_error* ottla_worker_retry(ottla_worker* worker, const char* topic, int32_t partition, int64_t offset,
+                                const char* reason) noexcept {
+  return finish_with_reason(worker, topic, partition, offset, JobOutcome::release, reason, __func__);
 }
 
 ottla_error* ottla_worker_holds(ottla_worker* worker, const char* topic, int32_t partition, int64_t offset,

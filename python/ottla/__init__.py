@@ -17,7 +17,7 @@ from typing import Any as _Any
 from ottla._client.admin import Admin
 from ottla._client.arrow import RecordBatch, Records
 from ottla._client.consumer import Consumer, Consumption
-from ottla._client.group import Group, GroupMember, GroupProgress
+from ottla._client.group import Group, GroupMember, GroupProgress, RevivedJobs
 from ottla._client.producer import Delivery, RecordMetadata
 from ottla._client.queue import Job, Queue
 from ottla._client.range import Range
@@ -101,6 +101,7 @@ __all__ = [
     "Records",
     "RegistryError",
     "RequestLog",
+    "RevivedJobs",
     "Schema",
     "SchemaReference",
     "SettingError",

@@ -424,13 +424,13 @@ class Job[K, V](BaseJob[K, V]):
         """Accepts the job, as `ottla.Job.done` does."""
         await self._finish(Outcome.DONE)
 
-    async def retry(self) -> None:
+    async def retry(self, reason: str | BaseException = "") -> None:
         """Releases the job, as `ottla.Job.retry` does."""
-        await self._finish(Outcome.RETRIED)
+        await self._finish(Outcome.RETRIED, reason)
 
     async def reject(self, reason: str | BaseException = "") -> None:
         """Rejects the job, as `ottla.Job.reject` does."""
-        await self._reject(reason)
+        await self._finish(Outcome.REJECTED, reason)
 
     def _sends_of(self, queue: _queue.Queue[Any, Any]) -> Flushable:
         # If the loop has not started the caller's task, any record of the connection may be this job's.
@@ -477,6 +477,11 @@ class Queue[K, V](_Closeable[_queue.Queue[K, V]]):
         """Sends the outcomes, releases unfinished jobs, and leaves the group."""
         if self._opened is not None:
             await self._opened._close()
+
+    async def __aexit__(self, kind: object, error: BaseException | None, trace: object) -> None:
+        if self._opened is not None:
+            self._opened._end_block(error)
+        await super().__aexit__(kind, error, trace)
 
 
 class Consumer[K, V](_Closeable[_consumer.Consumer[K, V]]):
@@ -661,6 +666,7 @@ class Group:
     wait_until_caught_up = awaited(_group.Group.wait_until_caught_up)
     progress = awaited(_group.Group.progress)
     reset = awaited(_group.Group.reset)
+    revive = awaited(_group.Group.revive)
     delete = awaited(_group.Group.delete)
     settings = awaited(_group.Group.settings)
     configure = awaited(_group.Group.configure)

@@ -44,6 +44,7 @@ void add_worker(py::module_& module) {
       .def("take", &take_jobs)
       .def("at_end", &Worker::at_end)
       .def("finish", &finish_job)
+      .def("retry", &Worker::retry)
       .def("reject", &Worker::reject)
       .def("holds", &Worker::holds)
       .def("notify_readable", &Worker::notify_readable)

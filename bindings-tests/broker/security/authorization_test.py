@@ -44,6 +44,7 @@ how to add ACLs.
   DESCRIBE on the topic.
 * Ottla's own requests DescribeConditions and Scrub need DESCRIBE on the cluster. Starting a scrub, and RecopyReplica,
   need ALTER on it.
+* Ottla's own request ReviveRecords needs READ on the group and on the topic.
 
 ## Operations by request
 

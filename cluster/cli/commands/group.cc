@@ -3,6 +3,7 @@
 //   ottla group list
 //   ottla group describe billing                  its members, offsets and lag
 //   ottla group reset billing orders --to -1h     reads the last hour again
+//   ottla group revive workers                    gives a share group its dead jobs again
 //   ottla group delete billing
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
@@ -17,6 +18,7 @@
 #include "cluster/cli/positions.h"
 #include "cluster/cli/text_table.h"
 #include "cluster/clients/admin/groups.h"
+#include "cluster/clients/admin/revival.h"
 #include "cluster/clients/admin/share_offsets.h"
 
 namespace ottla::cli {
@@ -35,6 +37,7 @@ struct GroupOptions : ConnectionOptions {
   bool execute = false;  // normalize_command_line() knows which spellings need it
   bool dry_run = false;
   bool share = false;
+  admin::RevivalGoal revival;
 };
 
 std::string offset_text(const std::optional<Offset>& offset) {
@@ -190,6 +193,22 @@ void reset(const GroupOptions& options) {
   table.print();
 }
 
+// ---- revive
+
+void revive_dead_jobs(const GroupOptions& options) {
+  const admin::RevivedJobs jobs = ClusterClient(options).call(admin::revive_jobs, options.revival);
+  if (options.json) return print_json(jobs);
+  const std::string group = printable(jobs.group);
+  const auto print = [](const char* start, int64_t count, const char* thing, const std::string& end) {
+    if (count > 0) std::printf("%s %s%s.\n", start, count_text(static_cast<size_t>(count), thing).c_str(), end.c_str());
+  };
+  if (jobs.total() == 0) std::printf("Group %s has no new dead letters.\n", group.c_str());
+  print("Revived", jobs.revived, "job", " of group " + group);
+  print("Appended copies of", jobs.appended, "job", " of group " + group);
+  print("The group was going to get", jobs.pending, "job", " anyway");
+  print("Skipped", jobs.skipped, "job", " that cannot come back");
+}
+
 // ---- delete
 
 void delete_groups(const GroupOptions& options) {
@@ -230,6 +249,15 @@ void add_group_command(CLI::App& program) {
       ->disable_flag_override()
       ->excludes(dry_run);
   reset_command->add_flag("--share", options->share, "If the group does not exist yet, create it as a share group.");
+  CLI::App* revive_command = add_action(
+      *command, "revive", "Makes the dead jobs of a share group available to it again.", options, revive_dead_jobs);
+  admin::RevivalGoal& revival = options->revival;
+  revive_command->add_option(kGroupArgument, revival.group, "The share group.")->required();
+  revive_command->add_option("--limit", revival.limit, "Handle at most this many dead letters.");
+  revive_command->add_option("--dead-letters", revival.dead_letters, "Read this topic instead of the group's own.");
+  revive_command->add_flag("--append", revival.appends,
+                           "Append copies to the jobs' topic instead, where all its readers get them.");
+  revive_command->add_flag("--skip", revival.skips, "Pass over jobs that cannot come back, instead of stopping.");
   add_action(*command, "delete", "Deletes groups that have no members, with their offsets.", options, delete_groups)
       ->add_option(kGroupArgument, options->groups, "The groups.")
       ->required();

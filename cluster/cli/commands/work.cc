@@ -87,6 +87,11 @@ std::optional<int> await_job_command(pid_t child, Duration limit) {
   return is_late ? std::nullopt : std::optional(status);
 }
 
+struct JobResult {
+  ShareConsumer::Outcome outcome;
+  std::string reason{};  // for the dead letter
+};
+
 class JobRunner {
  public:
   JobRunner(const WorkOptions& options, const ClientSettings& settings, const std::shared_ptr<SharedClient>& client)
@@ -95,11 +100,11 @@ class JobRunner {
         keys_(settings, client, options.topic, true),
         values_(settings, client, options.topic, false) {}
 
-  ShareConsumer::Outcome run(const RecordColumns& jobs, size_t index) {
+  JobResult run(const RecordColumns& jobs, size_t index) {
     const auto report = [&](ShareConsumer::Outcome outcome, const std::string& what) {
       print_warning(jobs.partition.text() + ", offset " + std::to_string(jobs.offsets[index]) + ", attempt " +
                     std::to_string(jobs.attempts[index]) + ": " + what);
-      return outcome;
+      return JobResult{outcome, what};
     };
     const auto read = [&](TopicDecoder& decoder, const BytesColumn& column) {
       decoder.forget_misses();
@@ -116,8 +121,8 @@ class JobRunner {
     if (!ended) return report(release, "killed after max.poll.interval.ms");
     const int status = *ended;
     if (!WIFEXITED(status)) return report(release, "killed by signal " + std::to_string(WTERMSIG(status)));
-    if (WEXITSTATUS(status) == EX_OK) return accept;
-    if (WEXITSTATUS(status) == EX_DATAERR) return report(reject, "rejected");
+    if (WEXITSTATUS(status) == EX_OK) return {accept};
+    if (WEXITSTATUS(status) == EX_DATAERR) return report(reject, "rejected with exit code 65");
     return report(release, "failed with exit code " + std::to_string(WEXITSTATUS(status)));
   }
 
@@ -154,8 +159,10 @@ void run_jobs(JobReader& reader, JobRunner& runner) {
     const auto outcome = await_records(reader, kTakeInterval, [&] { return reader.take(1, jobs); });
     if (!outcome.ok()) throw CommandError(outcome.error().text);
     if (*outcome == PollOutcome::end) return;
-    for (size_t i = 0; i < jobs.size(); ++i)
-      reader.finish(jobs.partition, Offset(jobs.offsets[i]), runner.run(jobs, i));
+    for (size_t i = 0; i < jobs.size(); ++i) {
+      const JobResult result = runner.run(jobs, i);
+      reader.finish(jobs.partition, Offset(jobs.offsets[i]), result.outcome, result.reason);
+    }
   }
 }
 

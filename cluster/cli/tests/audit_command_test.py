@@ -161,10 +161,11 @@ def columns(entries, *names):
 
 
 def test_each_api_that_changes_the_cluster_is_audited_and_has_a_request_here():
-    assert set(TABLE) - set(protocol.SERVED) == {"MirrorAppend", "DescribeConditions", "Scrub", "RecopyReplica"}
+    own = {"MirrorAppend", "DescribeConditions", "Scrub", "RecopyReplica", "ReviveRecords"}
+    assert set(TABLE) - set(protocol.SERVED) == own
     audited_apis = {api for api, audit in TABLE.items() if audit == "change"}
-    # self_checks_test.py sends RecopyReplica, and finds its entry.
-    assert audited_apis == {*CHANGES, "RecopyReplica"}
+    # self_checks_test.py sends RecopyReplica, and finds its entry. dead_letters_test.py does so for ReviveRecords.
+    assert audited_apis == {*CHANGES, "RecopyReplica", "ReviveRecords"}
     assert {api for api in TABLE if re.search("Create|Delete|Alter|Remove|Unregister", api)} <= audited_apis
     for api, key in protocol.SERVED.items():
         (handler,) = ROOT.glob(f"core/broker/api/{key:02}_*.cc")

@@ -11,6 +11,7 @@
 #include "cluster/clients/admin/parameters.h"
 #include "cluster/clients/admin/queues.h"
 #include "cluster/clients/admin/quotas.h"
+#include "cluster/clients/admin/revival.h"
 #include "cluster/clients/admin/scrub.h"
 #include "cluster/clients/admin/settings.h"
 #include "cluster/clients/admin/transactions.h"
@@ -127,6 +128,11 @@ auto run_configure_queue(Admin admin, const std::string& group, std::optional<in
   return configure_queue(admin, group, {attempts, backoff_ms, dead_letters});
 }
 
+auto run_revive_jobs(Admin admin, const std::string& group, const std::string& dead_letters,
+                     std::optional<int32_t> limit, bool appends, bool skips) {
+  return revive_jobs(admin, {group, dead_letters, limit, appends, skips});
+}
+
 auto run_describe_settings(Admin admin, const std::string& kind, const std::string& name, const Names& settings) {
   return fetch_settings(admin, {kind, name}, settings);
 }
@@ -215,6 +221,8 @@ constexpr Operation kOperations[] = {
     change<"delete_group", delete_group, Text<"group">, Flag<"missingOk">>(),
     change<"configure_queue", run_configure_queue, Text<"group">, Number<"attempts">, Number<"backoffMs">,
            Optional<Text<"deadLetters">>>(),
+    change<"revive_jobs", run_revive_jobs, Text<"group">, Text<"deadLetters", "">, Number<"limit">, Flag<"append">,
+           Flag<"skip">>(),
     query<"describe_settings", run_describe_settings, Text<"kind">, Text<"name">, Texts<"settings">>(),
     change<"change_settings", run_change_settings, Text<"kind">, Text<"name">, TextsByName<"settings">>(),
     query<"list_quotas", fetch_quotas, Entity>(),

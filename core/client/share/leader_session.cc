@@ -135,7 +135,8 @@ bool LeaderSession::close() {
   if (epoch_ != 0 && can_send()) {
     // The end of the session would release them, too. But only the response to a release tells which ones have died.
     for (auto& [name, partition] : partitions_)
-      partition.held.acknowledge(Offset(0), Offset(INT64_MAX), HeldRecords::Outcome::release);
+      partition.held.acknowledge(Offset(0), Offset(INT64_MAX), HeldRecords::Outcome::release,
+                                 "its worker closed without finishing it");
     send_acknowledge(Request::close);
   }
   return epoch_ == 0;
@@ -259,7 +260,8 @@ void LeaderSession::check_locks(Entry& entry) {
       listener_.on_lost({entry.first, lock.first, held.forget(lock.first, lock.end), ErrorCode::invalid_record_state,
                          "The lock has expired, because it could not be renewed."});
     } else if (lock.acquired_at + options_.hold_max <= network_.now()) {
-      const int64_t count = acknowledge(entry.first, lock.first, lock.end, HeldRecords::Outcome::release, kNoSequence);
+      const int64_t count = acknowledge(entry.first, lock.first, lock.end, HeldRecords::Outcome::release, kNoSequence,
+                                        "it took longer than max.poll.interval.ms");
       listener_.on_lost({entry.first, lock.first, count, ErrorCode::invalid_record_state,
                          "The record was not acknowledged within max.poll.interval.ms."});
     }

@@ -21,7 +21,7 @@ std::string share_error_text(ErrorCode error) {
 }
 
 // Cuts between two characters, and marks the cut.
-std::string cut_rejection_reason(std::string_view reason) {
+std::string cut_reason(std::string_view reason) {
   constexpr std::string_view kMark = "...";
   if (reason.size() <= limits::kRecordErrorSizeMax) return std::string(reason);
   size_t size = 0;
@@ -190,7 +190,7 @@ bool ShareConsumer::acknowledge(const TopicPartition& partition, Offset offset, 
   // After a failover, both the old and the new leader's session may hold the record.
   for (auto& [leader, session] : sessions_) {
     if (session.holds(partition, offset))
-      count += session.acknowledge(partition, offset, offset + 1, outcome, ++sequence_, cut_rejection_reason(reason));
+      count += session.acknowledge(partition, offset, offset + 1, outcome, ++sequence_, cut_reason(reason));
   }
   return count > 0;
 }

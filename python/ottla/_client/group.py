@@ -48,7 +48,7 @@ class GroupProgress(NamedTuple):
     end                   the offset after the last record
     lag                   the number of records that the group has not read or, for a share group, has not finished
     unfinished            how many of those records a share group has delivered at least once
-    dead                  how many records a share group has rejected or run out of attempts for since its last reset
+    dead                  how many records a share group has rejected or run out of attempts for, and not revived
     dead_letter_problem   why a share group's dead letters cannot be written, or None
 
     Apache Kafka does not report the last three fields.
@@ -67,6 +67,28 @@ class GroupProgress(NamedTuple):
     unfinished: int | None
     dead: int | None
     dead_letter_problem: str | None
+
+
+class RevivedJobs(NamedTuple):
+    """What `Group.revive` has done with the dead letters that it has read.
+
+    revived    how many jobs are available to the group again
+    appended   how many copies it has appended to the jobs' topic
+    pending    how many jobs the group was going to get anyway, for example after a reset
+    skipped    how many jobs cannot come back
+
+    >>> _ = kafka.topic("jobs").send(b"cat.png")
+    >>> with kafka.topic("jobs").queue("workers", follow=False, dead_letters="dlq.jobs") as queue:
+    ...     for job in queue:
+    ...         job.reject()
+    >>> kafka.group("workers").revive()
+    RevivedJobs(revived=1, appended=0, pending=0, skipped=0)
+    """
+
+    revived: int
+    appended: int
+    pending: int
+    skipped: int
 
 
 def _offset_spec(to: Position) -> str:
@@ -178,6 +200,51 @@ class Group(Displayable):
             "reset_offsets", group=self.name, topic=topic, partition=partition, to=_offset_spec(to), share=bool(share)
         )
         return {(change["topic"], change["partition"]): change["offset"] for change in resets}
+
+    @blocking
+    async def revive(
+        self,
+        *,
+        limit: int | None = None,
+        append: bool = False,
+        skip: bool = False,
+        dead_letters: TopicOrName | None = None,
+        timeout: float = 300,
+    ) -> RevivedJobs:
+        """Makes the dead jobs of a share group available to it again, with all their attempts.
+
+        limit          handle at most this many dead letters
+        append         append copies to the jobs' topic instead, where all its readers get them
+        skip           pass over a job that cannot come back, instead of raising an Error there
+        dead_letters   read this topic instead of the group's dead-letter topic
+        timeout        raise an Error if letters are left after so many seconds
+
+        Other groups see nothing, and the topic stays as it is. Each call continues after the letters that earlier
+        calls have handled.
+
+        >>> jobs = kafka.topic("jobs", value="str")
+        >>> _ = jobs.send("cat.png")
+        >>> with jobs.queue("workers", follow=False, dead_letters="dlq.jobs") as queue:
+        ...     for job in queue:
+        ...         job.reject("the disk is full")
+        >>> kafka.group("workers").revive().revived
+        1
+        >>> with jobs.queue("workers", follow=False) as queue:
+        ...     [(job.value, job.attempt) for job in queue]
+        [('cat.png', 1)]
+        """
+        check_int("limit", limit, 1)
+        topic = None if dead_letters is None else topic_name(dead_letters, "dead_letters")
+        counts = await self._connection._admin(
+            "revive_jobs",
+            timeout,
+            group=self.name,
+            deadLetters=topic,
+            limit=limit,
+            append=bool(append),
+            skip=bool(skip),
+        )
+        return RevivedJobs._make(counts[name] for name in RevivedJobs._fields)
 
     @blocking
     async def delete(self, *, missing_ok: bool = False) -> None:

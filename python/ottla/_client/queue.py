@@ -80,6 +80,18 @@ class QueueOptions(NamedTuple):
             await connection._flush_topic(topic)  # so the loop includes what this connection has sent
 
 
+def _reason_text(reason: str | BaseException) -> str:
+    """Returns what a dead letter says about a failure."""
+    if not isinstance(reason, (str, BaseException)):
+        raise TypeError(f"reason: expects a str or an exception, not {type(reason).__name__}")
+    try:
+        text = reason if isinstance(reason, str) else f"{type(reason).__name__}: {reason}".removesuffix(": ")
+    except Exception:  # a broken __str__ must not hide the exception that the job has raised
+        text = type(reason).__name__
+    # The library takes UTF-8, and would take a null character for the end.
+    return text.replace("\0", "\\x00").encode(errors="backslashreplace").decode()
+
+
 class BaseJob[K, V](Record[K, V], AttributeHints):
     """What the jobs of the blocking client and of `ottla.aio` share."""
 
@@ -93,14 +105,8 @@ class BaseJob[K, V](Record[K, V], AttributeHints):
     _outcome: Outcome | None
     _queue: weakref.ref[Queue[Any, Any]] | None  # weak, so that a queue that nobody uses releases its jobs
 
-    async def _reject(self, reason: str | BaseException) -> None:
-        if not isinstance(reason, (str, BaseException)):
-            raise TypeError(f"reason: expects a str or an exception, not {type(reason).__name__}")
-        text = reason if isinstance(reason, str) else f"{type(reason).__name__}: {reason}"
-        # The library takes UTF-8, and would take a null character for the end.
-        await self._finish(Outcome.REJECTED, text.replace("\0", "\\x00").encode(errors="backslashreplace").decode())
-
-    async def _finish(self, outcome: Outcome, reason: str = "") -> None:
+    async def _finish(self, outcome: Outcome, reason: str | BaseException = "") -> None:
+        text = _reason_text(reason)
         if self._queue is None:
             raise Error(
                 ErrorCode.INVALID_STATE, f"{self._position()} is a copy; finish the job that the queue gave you"
@@ -114,7 +120,7 @@ class BaseJob[K, V](Record[K, V], AttributeHints):
             raise ClosedError(
                 ErrorCode.CLOSED, f"{self._position()} will be redelivered: its queue was closed", fatal=True
             )
-        await queue._finish([self], outcome, self._sends_of(queue), reason)
+        await queue._finish([self], outcome, self._sends_of(queue), text)
 
     def _sends_of(self, queue: Queue[Any, Any]) -> Flushable:
         """The sends to wait for. They include everything that the caller has sent for this job."""
@@ -123,9 +129,9 @@ class BaseJob[K, V](Record[K, V], AttributeHints):
     async def _end_block(self, error: BaseException | None) -> None:
         if self._outcome is None and error is None:
             await self._finish(Outcome.DONE)
-        elif self._outcome is None:
+        elif self._outcome is None and error is not None:
             with contextlib.suppress(ClosedError):  # it must not hide the error that ends the block
-                await self._finish(Outcome.RETRIED)
+                await self._finish(Outcome.RETRIED, error)
         elif self._outcome is Outcome.DONE and error is not None:  # a pool of threads would hide an exception
             hint = "without auto_ack=False, the loop accepts a job when it asks for the next"
             _log.warning("%s failed with %r, but is already done; %s", self._position(), error, hint)
@@ -145,7 +151,7 @@ class Job[K, V](BaseJob[K, V]):
 
     attempt   how many times the group has delivered it, starting at 1
 
-    `with job:` calls `done()` at the end of the block, or `retry()` after an exception.
+    `with job:` calls `done()` at the end of the block, or `retry(error)` after an exception.
 
     >>> jobs = kafka.topic("jobs", value="str")
     >>> _ = jobs.send("cat.png")
@@ -166,9 +172,12 @@ class Job[K, V](BaseJob[K, V]):
         await self._finish(Outcome.DONE)
 
     @blocking
-    async def retry(self) -> None:
-        """Releases the job. Unless this was its last attempt, it is redelivered to any worker after the back-off."""
-        await self._finish(Outcome.RETRIED)
+    async def retry(self, reason: str | BaseException = "") -> None:
+        """Releases the job. Unless this was its last attempt, it is redelivered to any worker after the back-off.
+
+        reason   what its dead letter says if this was the last attempt, truncated to 1000 bytes
+        """
+        await self._finish(Outcome.RETRIED, reason)
 
     @blocking
     async def reject(self, reason: str | BaseException = "") -> None:
@@ -177,7 +186,7 @@ class Job[K, V](BaseJob[K, V]):
 
         reason   the value of the dead letter's `__dlq.errors.message` header, truncated to 1000 bytes
         """
-        await self._reject(reason)
+        await self._finish(Outcome.REJECTED, reason)
 
     def __enter__(self: Self) -> Self:
         return self
@@ -192,8 +201,9 @@ class Queue[K, V](BaseConsumer):
     Provisional: this API may change in a minor release.
 
     A job is done once the loop asks for the next one and everything that this connection has sent so far is stored. If
-    the loop exits early, including through an exception, the current job is redelivered. With `auto_ack=False`, only
-    the methods of `Job` finish a job, and the loop waits while the worker holds `prefetch` jobs.
+    the loop exits early, including through an exception, the current job is redelivered. An exception that ends the
+    `with` block is the reason of that failure. With `auto_ack=False`, only the methods of `Job` finish a job, and the
+    loop waits while the worker holds `prefetch` jobs.
 
     Job locks are renewed for up to max.poll.interval.ms. If a lock or an outcome is lost, for example in a failover, a
     warning is logged and the job is redelivered.
@@ -259,6 +269,16 @@ class Queue[K, V](BaseConsumer):
         """Sends the outcomes, releases unfinished jobs, and leaves the group."""
         await self._close()
 
+    def __exit__(self, kind: object, error: BaseException | None, trace: object) -> None:
+        self._end_block(error)
+        super().__exit__(kind, error, trace)
+
+    def _end_block(self, error: BaseException | None) -> None:
+        """The exception that ends the `with` block is why the loop's current jobs have failed."""
+        if error is not None and not self._closed:
+            with contextlib.suppress(Error):  # it must not hide that exception
+                self._report(self._delivered, Outcome.RETRIED, _reason_text(error))
+
     def __iter__(self) -> Iterator[Job[K, V]]:
         loop = self._restart_loop()
         while jobs := run_blocking(self._next_batch(loop, 1, 0)):
@@ -286,7 +306,7 @@ class Queue[K, V](BaseConsumer):
     def _restart_loop(self) -> int:
         """Returns the number of the new loop. The jobs that the previous loop stopped at count as failed."""
         self._check_loop(self._loop_count)
-        self._report(self._delivered, Outcome.RETRIED)
+        self._report(self._delivered, Outcome.RETRIED, "its worker left the loop without finishing it")
         self._delivered = []
         self._loop_count += 1
         return self._loop_count
@@ -372,8 +392,8 @@ class Queue[K, V](BaseConsumer):
             if outcome is not Outcome.RETRIED:
                 await sends._flush()
                 self._check_stored(jobs, sends._flush_failure())
-        except Error:
-            self._report(jobs, Outcome.RETRIED)
+        except Error as error:
+            self._report(jobs, Outcome.RETRIED, _reason_text(error))
             raise
         self._report(jobs, outcome, reason)
 
@@ -391,7 +411,8 @@ class Queue[K, V](BaseConsumer):
             if job._outcome is None:
                 if self._options.auto_ack or self._newest.get((job.partition, job.offset)) is job:
                     if reason:
-                        self._native.reject(self._topic.name, job.partition, job.offset, reason)
+                        finish = self._native.reject if outcome is Outcome.REJECTED else self._native.retry
+                        finish(self._topic.name, job.partition, job.offset, reason)
                     else:
                         self._native.finish(self._topic.name, job.partition, job.offset, outcome)
                 job._outcome = outcome

@@ -1,9 +1,15 @@
 #include <gtest/gtest.h>
 
+#include <deque>
+#include <numeric>
+
 #include "core/access/dead_letter_owner.h"
+#include "core/broker/share/dead_reasons.h"
 #include "core/broker/tests/share/share_testing.h"
 #include "core/foundation/base/tests/alloc_count_testing.h"
+#include "core/foundation/model/limits.h"
 #include "core/foundation/model/resource_pattern.h"
+#include "core/protocol/wire/messages/1004_revive_records.h"
 #include "core/protocol/wire/messages/30_create_acls.h"
 #include "core/protocol/wire/messages/33_alter_configs.h"
 #include "core/protocol/wire/messages/44_incremental_alter_configs.h"
@@ -26,6 +32,26 @@ class DeadLetterTest : public testing::Test {
     return " __dlq.errors.topic=a __dlq.errors.partition=0 __dlq.errors.offset=" + std::to_string(offset) +
            " __dlq.errors.group=g __dlq.errors.delivery.count=" + std::to_string(count) +
            " __dlq.errors.message=Offset " + why + " __dlq.errors.topic.id=" + ann.topic.text();
+  }
+
+  // Returns the error, or "HANDLED handled, REVIVED revived", or "waits".
+  std::string revive(ConnectionId client, const std::vector<int64_t>& offsets, std::string_view group = "g") {
+    host.send(client, wire::ReviveRecordsRequest{group, ann.topic, 0, offsets}, 0);
+    return revived(client);
+  }
+  std::string revived(ConnectionId client) {
+    host.pass(Duration::from_ms(5));
+    if (!host.has_response(client)) return "waits";
+    const auto& response = host.receive<wire::ReviveRecordsResponse>(client);
+    if (response.error_code != 0) return std::string(error_name(error_from_wire(response.error_code)));
+    return std::to_string(response.handled_count) + " handled, " + std::to_string(response.revived_count) + " revived";
+  }
+  void reject_all(int32_t count) {
+    create_topic("dlq.a");
+    host.append({.count = count});
+    ann.fetch(count);
+    ann.acknowledge({{0, count - 1, {kReject}}});
+    host.settle();
   }
 
   static constexpr const char* kTopicSetting = "errors.deadletterqueue.topic.name";
@@ -134,6 +160,124 @@ TEST_F(DeadLetterTest, a_batch_that_expands_beyond_the_memory_of_a_job_waits) {
             "a batch of a-0 needs a larger ottla.memory.budget.bytes");
 }
 
+TEST_F(DeadLetterTest, a_letter_says_that_the_last_lock_expired) {
+  create_topic("dlq.a");
+  host.configure({{"share.delivery.count.limit", "2"}});
+  host.append();
+  ann.fetch(1);
+  EXPECT_EQ(ann.fetch(1, {{0, 0, {kRelease}}}), "0-0x2");
+  host.pass(Duration::from_s(31));
+  const std::string why = "delivery count exceeded the threshold. Last attempt: its lock expired";
+  EXPECT_EQ(letters(), std::vector{"0 key0=value" + headers(0, 2, why)});
+}
+
+TEST(DeadReasons, stay_within_the_limits_of_a_partition_and_of_the_node) {
+  constexpr int64_t kCount = 3000;
+  const ShareSnapshot dead{.next = Offset(kCount),
+                           .leader_epoch = LeaderEpoch(0),
+                           .unfinished = {{Offset(0), Offset(kCount), 1, DeadLetterCause::rejected}}};
+  SharePartition state(dead, LeaderEpoch(0), {Offset(0), Offset(kCount), Offset(kCount)}, {.has_dead_letters = true});
+  const std::string text(1000, 'r');
+  size_t node_size = 0;
+  std::deque<DeadReasons> all;
+  for (size_t count = 1; count <= 10; ++count) {
+    all.emplace_back(node_size);
+    for (Offset at(0); at < Offset(kCount); ++at) all.back().keep(state, {at, at + 1, text});
+    EXPECT_LE(node_size, std::min(count * limits::kPartitionDeadReasonsSizeMax, limits::kDeadReasonsSizeMax));
+  }
+  const FailureReasons first = all.front().for_letters(state);
+  EXPECT_EQ(first.begin()->second.text, text);
+  EXPECT_EQ(first.rbegin()->second.text, "the broker had no memory left for the reason");
+  state.dead_letters_committed(dead.unfinished);
+  for (DeadReasons& reasons : all) reasons.prune(state);
+  EXPECT_EQ(node_size, 0U);
+}
+
+class RevivalTest : public DeadLetterTest {
+ protected:
+  ConnectionId admin = host.connect(ListenerId(0), Principal::anonymous());
+};
+
+TEST_F(RevivalTest, only_finished_records_change) {
+  reject_all(4);
+  host.append({.count = 2});
+  EXPECT_EQ(ann.fetch(1), "4-4x1");
+  EXPECT_EQ(revive(admin, {3, 1, 1, 4, 5}), "5 handled, 2 revived");
+  EXPECT_EQ(host.progress().ottla_dead, 2);
+  EXPECT_EQ(host.outcome("revived"), 2);
+  EXPECT_EQ(ann.fetch(9, {{4, 4, {kAccept}}}), "1-1x1 3-3x1 5-5x1");
+}
+
+TEST_F(RevivalTest, the_response_waits_for_the_commit) {
+  reject_all(1);
+  const ConnectionId other = host.connect(ListenerId(0), Principal::anonymous());
+  host.jobs_run = false;
+  ASSERT_EQ(revive(admin, {0}), "waits") << "confirmed before its commit";
+  ASSERT_EQ(revive(other, {0}), "waits") << "confirmed before its commit";
+  host.jobs_run = true;
+  EXPECT_EQ(revived(admin), "1 handled, 1 revived");
+  EXPECT_EQ(revived(other), "1 handled, 0 revived");
+  host.stop();
+  host.start_again();
+  EXPECT_EQ(ShareMember(host, "bob").fetch(9), "0-0x1");
+}
+
+TEST_F(RevivalTest, a_leader_whose_save_is_refused_confirms_nothing) {
+  reject_all(1);
+  host.reset_to(1);
+  EXPECT_EQ(revive(admin, {0}), "NOT_LEADER_OR_FOLLOWER");
+  EXPECT_EQ(host.progress().lag, 0);
+  EXPECT_EQ(revive(admin, {0}), "1 handled, 1 revived");
+  EXPECT_EQ(host.progress().lag, 1);
+}
+
+TEST_F(RevivalTest, it_stops_at_the_limit_of_unfinished_records) {
+  reject_all(101);
+  host.configure({{"share.partition.max.record.locks", "100"}});
+  std::vector<int64_t> offsets(101);
+  std::ranges::iota(offsets, 0);
+  EXPECT_EQ(revive(admin, offsets), "100 handled, 100 revived");
+  EXPECT_EQ(host.progress().lag, 100);
+}
+
+TEST_F(RevivalTest, a_wrong_request_changes_nothing) {
+  reject_all(2);
+  host.delete_records(1);
+  EXPECT_EQ(revive(admin, {1, 0}), "OFFSET_OUT_OF_RANGE");
+  EXPECT_EQ(revive(admin, {1, INT64_MAX}), "OFFSET_OUT_OF_RANGE");
+  EXPECT_EQ(revive(admin, std::vector<int64_t>(limits::kRevivedOffsetsMax + 1, 1)), "INVALID_REQUEST");
+  EXPECT_EQ(revive(admin, {1}, "nobody"), "GROUP_ID_NOT_FOUND");
+  ann.topic = TopicId();
+  EXPECT_EQ(revive(admin, {1}), "UNKNOWN_TOPIC_ID");
+  EXPECT_EQ(host.progress().lag, 0);
+}
+
+TEST_F(RevivalTest, a_record_that_is_dead_after_a_restart_gets_no_further_letter) {
+  host.append();
+  ann.fetch(1);
+  ann.acknowledge({{0, 0, {kReject}}});
+  host.stop();
+  host.start_again();
+  create_topic("dlq.a");
+  EXPECT_EQ(revive(host.connect(ListenerId(0), Principal::anonymous()), {0}), "1 handled, 1 revived");
+  host.pass(Duration::from_s(2));
+  EXPECT_EQ(host.fetch("dlq.a", false).high_watermark, 0);
+  EXPECT_EQ(ShareMember(host, "bob").fetch(9), "0-0x1");
+}
+
+// The commit of the letter would finish the revived record, and nothing would ever revive it again.
+TEST(Revival, a_record_waits_while_its_letter_is_in_flight) {
+  const ShareSnapshot dead{.next = Offset(1),
+                           .leader_epoch = LeaderEpoch(0),
+                           .unfinished = {{Offset(0), Offset(1), 1, DeadLetterCause::rejected}}};
+  SharePartition state(dead, LeaderEpoch(0), {Offset(0), Offset(1), Offset(1)}, {.has_dead_letters = true});
+  const Offset offsets[] = {Offset(0)};
+  EXPECT_EQ(state.revive(offsets, true).handled_count, 0);
+  state.dead_letters_committed(dead.unfinished);
+  EXPECT_EQ(state.revive(offsets, true).revived_count, 1);
+  EXPECT_EQ(state.first_available(), Offset(0));
+}
+
 class DeadLetterAclTest : public DeadLetterTest {
  protected:
   DeadLetterAclTest()
@@ -203,6 +347,16 @@ TEST_F(DeadLetterAclTest, records_are_copied_only_if_the_owner_may_read_them) {
   allow(AclOperation::read, ResourceType::topic, "a");
   host.pass(Duration::from_s(2));
   EXPECT_EQ(host.fetch("dlq.eve", false).high_watermark, 1);
+}
+
+TEST_F(DeadLetterAclTest, a_revival_needs_read_on_the_group_and_on_the_topic) {
+  reject_all(1);
+  EXPECT_EQ(revive(eve, {0}), "GROUP_AUTHORIZATION_FAILED");
+  allow(AclOperation::read, ResourceType::group, "g");
+  allow(AclOperation::describe, ResourceType::topic, "a");
+  EXPECT_EQ(revive(eve, {0}), "TOPIC_AUTHORIZATION_FAILED");
+  allow(AclOperation::read, ResourceType::topic, "a");
+  EXPECT_EQ(revive(eve, {0}), "1 handled, 1 revived");
 }
 
 TEST_F(DeadLetterAclTest, the_owner_keeps_the_groups_of_its_token) {
