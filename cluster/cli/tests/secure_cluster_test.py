@@ -179,6 +179,21 @@ def test_three_nodes_stay_available_without_the_first(cluster):
     eventually(lambda: cluster.admin("consume", "orders", at=second) == "tea\n")
 
 
+def test_the_files_of_the_admin_and_of_users_work_while_the_first_node_is_down(cluster):
+    first = cluster.first_node.start("--secure")
+    nodes = [first, cluster.grow(), cluster.grow()]
+    listed = f"bootstrap.servers={','.join(node.address for node in nodes)}\n"
+    eventually(lambda: listed in first.admin_config.read_text(), first.admin_config.read_text, 10)
+    eventually(lambda: all(map(has_ca_keys, nodes)))
+    first.create("orders")
+    first.add_user("billing", "--read", "orders")
+    assert listed in (first.folder / "billing.librdkafka.conf").read_text()
+    first.admin("user", "add", "far", "--at", "SASL_SSL://a:1,SASL_SSL://b:2", "--file", first.folder / "far")
+    assert "bootstrap.servers=a:1,b:2\n" in (first.folder / "far").read_text()
+    assert first.stop() == 0
+    eventually(lambda: first.topics() == first.topics(first.folder / "billing.properties") == {"orders"}, first.topics)
+
+
 def test_an_invitation_works_once_and_only_for_its_cluster(cluster):
     cluster.first_node.start("--secure")
     second = cluster.grow()

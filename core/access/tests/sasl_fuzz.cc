@@ -1,8 +1,9 @@
 // Sends messages to the servers of SCRAM, PLAIN and OAUTHBEARER, and to SCRAM's client. The first byte chooses one, and
 // each line after it is a message. An exchange may succeed only if the messages have the secret, or a proof that was
-// made with it.
+// made with it. The parser of JAAS gets every input, too.
 #include <vector>
 
+#include "core/access/jaas.h"
 #include "core/access/plain.h"
 #include "core/access/tests/sasl_testing.h"
 #include "core/foundation/base/assert.h"
@@ -82,6 +83,8 @@ void try_bearer(const Messages& messages) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace ottla;
   if (size == 0) return 0;
+  (void)read_jaas_setting(BytesView(data, size).text()).ok();
+  (void)read_jaas_file(BytesView(data, size).text(), "A").ok();
   Messages messages(1);
   for (const char byte : BytesView(data + 1, size - 1).text()) {
     if (byte == '\n') {

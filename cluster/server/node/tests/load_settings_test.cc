@@ -5,6 +5,7 @@
 
 #include <fstream>
 
+#include "cluster/server/node/security/listener_keys.h"
 #include "cluster/server/node/security/security_setup.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/foundation/os/tests/temporary_directory_testing.h"
@@ -40,6 +41,32 @@ TEST_F(LoadSettings, later_assignments_precede_earlier_ones_and_the_file) {
   EXPECT_EQ(loaded.values.get(settings::kNodeId), 5);
   SettingList directories = loaded.values.get(settings::kLogDirs);
   EXPECT_EQ(directories.next(), "/a");
+}
+
+TEST_F(LoadSettings, a_secure_node_refuses_jaas_users) {
+  const std::string users = "org.apache.kafka.common.security.plain.PlainLoginModule required user_admin=a;";
+  for (const std::string& setting : {"listener.name.sasl_plaintext.plain.sasl.jaas.config=" + users,
+                                     "ottla.jaas.file=" + file("KafkaServer {" + users + "};")}) {
+    LoadedSettings loaded =
+        load_node_settings({{}, {"listeners=SASL_PLAINTEXT://localhost:0", "sasl.enabled.mechanisms=PLAIN", setting}});
+    const auto has_keys = [&] { return ListenerKeys::read(loaded.values, client_endpoints(loaded.values)[0]).ok(); };
+    EXPECT_TRUE(has_keys());
+    ASSERT_TRUE(loaded.values.set("ottla.secure", "true", ConfigSource::static_broker).ok());
+    EXPECT_FALSE(has_keys()) << "the settings have given the admin a password";
+  }
+}
+
+TEST_F(LoadSettings, the_variables_of_kafkas_image_name_files_in_its_folder_of_secrets) {
+  const auto location = [](const char* listener, bool has_own) {
+    std::map<std::string, std::string> variables{{"KAFKA_SSL_KEYSTORE_FILENAME", "a.p12"},
+                                                 {"KAFKA_ADVERTISED_LISTENERS", listener}};
+    if (has_own) variables["KAFKA_SSL_KEYSTORE_LOCATION"] = "/b.p12";
+    return std::string(read_given_settings({.file = {}, .assignments = {}, .environment = variables})
+                           .values.get(settings::kSslKeystoreLocation));
+  };
+  EXPECT_EQ(location("OUTSIDE://a:1", false), "/etc/kafka/secrets/a.p12");
+  EXPECT_EQ(location("OUTSIDE://a:1", true), "/b.p12");
+  EXPECT_EQ(location("SASL_SSL://a:1", true), "/etc/kafka/secrets/a.p12");
 }
 
 TEST_F(LoadSettings, a_secure_node_advertises_its_name_at_another_port_too) {

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "core/access/jaas.h"
 #include "core/access/plain.h"
 #include "core/access/scram.h"
 #include "core/access/tests/sasl_testing.h"
@@ -93,6 +94,17 @@ class SaslAuthenticatorTest : public testing::Test {
   }
   bool is_authenticated(ConnectionId client) {
     return host.has_response(client) && host.receive<wire::SaslAuthenticateResponse>(client).error_code == 0;
+  }
+
+  void restart_with_jaas_user_carol(std::vector<std::string> mechanisms) {
+    host.stop();
+    host.change_sasl_listener = [mechanisms = std::move(mechanisms)](BrokerListener& listener) {
+      listener.mechanisms = mechanisms;
+      listener.tokens = std::make_shared<sasl_testing::FewTokens>();
+      listener.jaas_users = std::make_shared<JaasUsers>(
+          *read_jaas_setting("org.apache.kafka.common.security.plain.PlainLoginModule required user_carol=tea;"));
+    };
+    host.start();
   }
 
   BrokerHost host;
@@ -439,6 +451,29 @@ TEST_F(ReauthenticationTest, forgets_a_client_that_leaves_while_it_waits_for_the
   host.disconnect(client);
   host.settle();
   EXPECT_TRUE(tokens->waiter.expired());
+}
+
+TEST_F(SaslAuthenticatorTest, a_listener_with_jaas_users_has_no_others_unless_it_offers_scram) {
+  restart_with_jaas_user_carol({"PLAIN"});
+  EXPECT_TRUE(is_authenticated(offer_password("carol", "tea")));
+  EXPECT_FALSE(is_authenticated(offer_password("carol", "pencil")));
+  EXPECT_FALSE(is_authenticated(offer_password("alice", "pencil"))) << "a user that is not listed got in";
+  restart_with_jaas_user_carol({"PLAIN", "SCRAM-SHA-512"});
+  EXPECT_TRUE(is_authenticated(offer_password("alice", "pencil")));
+  EXPECT_TRUE(is_authenticated(offer_password("carol", "tea")));
+  EXPECT_EQ(authenticate(connect(), "carol", "tea"), ErrorCode::sasl_authentication_failed);
+}
+
+TEST_F(SaslAuthenticatorTest, a_token_cannot_name_a_jaas_user) {
+  restart_with_jaas_user_carol({"PLAIN", "OAUTHBEARER"});
+  const auto is_accepted = [&](const char* token) {
+    const ConnectionId client = connect();
+    EXPECT_EQ(handshake(client, "OAUTHBEARER"), ErrorCode::none);
+    const auto& response = send_token(client, bearer_message(token));
+    return response.error_code == 0 && response.auth_bytes.view().empty();
+  };
+  EXPECT_TRUE(is_accepted("of-erin"));
+  EXPECT_FALSE(is_accepted("of-carol")) << "a token has become a JAAS user";
 }
 
 }  // namespace

@@ -174,6 +174,7 @@ std::string entry(const Setting& setting) {
   fact("Type", std::string(type_name(setting.type)));
   fact("Values", escaped(bounds(setting)));
   fact("Other values are refused", std::string(setting.allowed_reason));
+  if (setting.is_clamped) fact("At the start", "a value that asks for more is reduced, with a warning");
   fact("Default", escaped(defaults(setting)));
   fact(setting.in(SettingScope::node) ? "When not set" : "When not set, the node's",
        each_word(setting.fallbacks, link_to_node_setting));

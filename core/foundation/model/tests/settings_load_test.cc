@@ -33,15 +33,15 @@ TEST(SettingsLoad, accepts_or_explains_every_line) {
       "log.segment.bytes=2097152\n"
       "log.retention.hour=1\n"
       "num.io.threads=16\n"
-      "ssl.allow.dn.changes=true\n"
+      "sasl.oauthbearer.allow.unverified.issuer=true\n"
       "log.retention.ms=soon\n");
   ASSERT_EQ(loaded.report.errors.size(), 3U);
   EXPECT_EQ(loaded.report.errors[0].text,
             "line 2: unknown node setting \"log.retention.hour\"; the nearest is log.retention.hours");
   EXPECT_EQ(loaded.report.errors[1].code, ErrorCode::unsupported_setting);
   EXPECT_EQ(loaded.report.errors[1].text,
-            "line 4: ssl.allow.dn.changes: \"true\" is refused: this part of TLS is not implemented yet; the value "
-            "would suggest a protection that does not exist");
+            "line 4: sasl.oauthbearer.allow.unverified.issuer: \"true\" is refused: this part of SASL is not "
+            "implemented yet; the value would suggest an authentication that never happens");
   EXPECT_EQ(loaded.report.errors[2].code, ErrorCode::bad_setting);
   ASSERT_EQ(loaded.report.warnings.size(), 1U);
   EXPECT_EQ(loaded.report.warnings[0],
@@ -109,7 +109,8 @@ TEST(SettingsLoad, refuses_listeners_without_a_protocol_or_with_one_that_nodes_d
   EXPECT_EQ(checked("listeners=PLAINTEXT://127.0.0.1:1,CONTROLLER://127.0.0.1:2\n"
                     "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SSL"),
             "listeners: CONTROLLER is refused: its protocol is SSL; allowed: PLAINTEXT. `ottla node --secure` encrypts "
-            "the links between nodes, and needs no such listener\n");
+            "the links between nodes, and needs no such listener. Otherwise ottla.insecure.listeners=true opens it as "
+            "PLAINTEXT\n");
   EXPECT_EQ(checked("listeners=INSIDE://127.0.0.1:9093\nlistener.security.protocol.map=inside:SASL_PLAINTEXT"), "");
   EXPECT_EQ(checked("listeners=INSIDE://127.0.0.1:9093"),
             "listeners: INSIDE has no protocol; add it to listener.security.protocol.map\n");
@@ -120,10 +121,6 @@ TEST(SettingsLoad, requires_encryption_and_authentication_on_an_untrusted_networ
   EXPECT_EQ(checked("listeners=SASL_SSL://10.0.0.1:9093"), "");
   EXPECT_EQ(checked("listeners=SSL://10.0.0.1:9093\nssl.client.auth=required"), "");
   EXPECT_NE(checked("listeners=SSL://10.0.0.1:9093\nssl.client.auth=requested"), "");
-  EXPECT_NE(
-      checked("listeners=SASL_PLAINTEXT://10.0.0.1:9093\nottla.insecure.listeners=true\nsasl.enabled.mechanisms=PLAIN")
-          .find("would expose secrets"),
-      std::string::npos);
   for (const auto& [protocol, danger] :
        {std::pair("SASL_PLAINTEXT", "on the network path may read and change what is sent"),
         std::pair("SSL", "who can reach it may read and write")}) {
@@ -133,6 +130,52 @@ TEST(SettingsLoad, requires_encryption_and_authentication_on_an_untrusted_networ
                   "; SASL_SSL is safe, and ottla.insecure.listeners=true allows the others\n");
     EXPECT_EQ(checked("listeners=" + std::string(protocol) + "://127.0.0.1:9093"), "");
   }
+}
+
+TEST(SettingsLoad, allows_plain_without_tls_only_on_request_and_tokens_never) {
+  const std::string open = "listeners=SASL_PLAINTEXT://10.0.0.1:9093\nsasl.enabled.mechanisms=PLAIN";
+  const std::string waiver = "\nottla.insecure.listeners=true";
+  EXPECT_EQ(checked(open + waiver), "");
+  for (const std::string& text : {open, open + waiver + "\nottla.secure=true", open + ",OAUTHBEARER" + waiver})
+    EXPECT_TRUE(checked(text).contains("would expose secrets")) << "secrets are exposed by " << text;
+}
+
+TEST(SettingsLoad, ignores_the_security_between_nodes_only_on_request_and_with_a_warning) {
+  const std::string map = "\nlistener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:";
+  for (const std::string& text :
+       {std::string("sasl.mechanism.inter.broker.protocol=PLAIN"), std::string("security.inter.broker.protocol=SSL"),
+        std::string("sasl.mechanism.controller.protocol=SCRAM-SHA-512"), map + "SASL_SSL",
+        "process.roles=broker\nottla.join=a:1\nlisteners=SSL://localhost:1" + map + "PLAINTEXT"}) {
+    EXPECT_TRUE(checked(text).contains("ottla.insecure.listeners=true")) << "a protection was dropped: " << text;
+    EXPECT_EQ(checked(text + "\nottla.insecure.listeners=true"), "");
+    const Loaded loaded = load(text + "\nottla.insecure.listeners=true");
+    std::vector<std::string> warnings = find_ineffective_settings(loaded.values);
+    warnings.insert(warnings.end(), loaded.report.warnings.begin(), loaded.report.warnings.end());
+    ASSERT_EQ(warnings.size(), 1U) << text;
+    EXPECT_TRUE(warnings[0].contains("the nodes do not authenticate each other")) << warnings[0];
+  }
+  EXPECT_NE(checked("ottla.secure=true\nottla.insecure.listeners=true" + map + "SSL"), "");
+}
+
+TEST(SettingsLoad, joins_at_an_address_with_tls_or_sasl_only_as_a_secure_node) {
+  EXPECT_EQ(checked("ottla.join=PLAINTEXT://a:1,CONTROLLER://b:2"), "");
+  EXPECT_EQ(checked("ottla.join=SASL_SSL://a:1\nottla.secure=true"), "");
+  EXPECT_NE(checked("ottla.join=a:1,SASL_SSL://a:1"), "") << "it would join in plain text";
+}
+
+TEST(SettingsLoad, reduces_a_value_that_asks_for_too_much) {
+  const Loaded loaded = load("socket.request.max.bytes=2147483647\nssl.enabled.protocols=TLSv1.1, TLSv1.2,TLSv1");
+  ASSERT_TRUE(loaded.report.ok());
+  EXPECT_EQ(loaded.report.warnings,
+            (std::vector<std::string>{"line 1: socket.request.max.bytes has no effect beyond 104857600, which is used "
+                                      "instead: a node supports no more",
+                                      "line 2: ssl.enabled.protocols has no effect beyond TLSv1.2, which is used "
+                                      "instead: older versions are broken"}));
+  EXPECT_EQ(loaded.values.values_from(ConfigSource::static_broker).at("ssl.enabled.protocols"), "TLSv1.2");
+  EXPECT_TRUE(load("message.max.bytes=104857600").report.warnings.empty());
+  for (const char* wrong : {"ssl.enabled.protocols=TLSv1", "ssl.enabled.protocols=TLSv1.2,SSLv3",
+                            "socket.request.max.bytes=0", "message.max.bytes=much"})
+    EXPECT_FALSE(load(wrong).report.ok()) << wrong;
 }
 
 TEST(SettingsLoad, keeps_unencrypted_listeners_on_loopback_unless_allowed) {

@@ -246,14 +246,10 @@ TEST(Settings, settings_for_security_that_is_not_built_are_refused) {
     EXPECT_TRUE(refused(scope, "sasl.mechanism", "AWS_MSK_IAM"));
   }
   EXPECT_TRUE(refused(SettingScope::node, "sasl.oauthbearer.allow.unverified.issuer", "true"));
-  EXPECT_TRUE(refused(SettingScope::node, "sasl.jaas.config", "x required;"));
-  EXPECT_TRUE(refused(SettingScope::node, "ssl.endpoint.identification.algorithm", ""));
   EXPECT_TRUE(refused(SettingScope::node, "authorizer.class.name", "com.example.Authorizer"));
   EXPECT_TRUE(refused(SettingScope::node, "sasl.enabled.mechanisms", "PLAIN,GSSAPI"));
   EXPECT_TRUE(refused(SettingScope::node, "cordoned.log.dirs", "/data/a"));
-  EXPECT_TRUE(refused(SettingScope::node, "security.inter.broker.protocol", "SSL"));
-  EXPECT_TRUE(refused(SettingScope::node, "listener.name.internal.ssl.allow.dn.changes", "true"));
-  EXPECT_TRUE(refused(SettingScope::node, "listener.name.internal.scram-sha-256.sasl.jaas.config", "x required;"));
+  EXPECT_TRUE(refused(SettingScope::node, "listener.name.internal.sasl.server.callback.handler.class", "a.B"));
   // Kafka's defaults enable nothing, so they are accepted.
   EXPECT_EQ(error_of(SettingScope::node, "ssl.client.auth", "none"), "");
   EXPECT_EQ(error_of(SettingScope::consumer, "security.protocol", "plaintext"), "");
@@ -264,12 +260,18 @@ TEST(Settings, settings_for_security_that_is_not_built_are_refused) {
 TEST(Settings, each_security_setting_of_a_node_is_supported_or_refused) {
   constexpr std::string_view kWords[] = {"ssl.", "sasl.",       "secur", "auth",         "principal",
                                          "acl",  "super.users", "token", "policy.class", "config.providers"};
+  // The first three need ottla.insecure.listeners, and ignoring the others takes no protection away.
+  constexpr std::string_view kIgnored[] = {
+      "security.inter.broker.protocol", "sasl.mechanism.inter.broker.protocol",  "sasl.mechanism.controller.protocol",
+      "sasl.kerberos.service.name",     "ssl.endpoint.identification.algorithm", "ssl.allow.dn.changes",
+      "ssl.allow.san.changes"};
   size_t count = 0;
   for (const Setting& setting : all_settings()) {
     const auto is_in_name = [&](std::string_view word) { return setting.name.find(word) != std::string_view::npos; };
     if (!setting.in(SettingScope::node) || std::ranges::none_of(kWords, is_in_name)) continue;
     ++count;
-    EXPECT_TRUE(setting.support == SettingSupport::supported || setting.support == SettingSupport::refused)
+    EXPECT_EQ(setting.support == SettingSupport::supported || setting.support == SettingSupport::refused,
+              std::ranges::count(kIgnored, setting.name) == 0)
         << setting.name;
     // Nothing takes a new value while the node runs.
     if (setting.support == SettingSupport::supported) {
@@ -288,8 +290,7 @@ TEST(Settings, errors_never_contain_a_password) {
     ++errors;
     EXPECT_EQ(checked.error().text.find("hunter2"), std::string::npos) << checked.error().text;
   }
-  EXPECT_EQ(errors, 4)
-      << "the secrets that are refused: a node's JAAS configuration, two for token requests, one for delegation";
+  EXPECT_EQ(errors, 3) << "the secrets that are refused: two for token requests, one for delegation";
 }
 
 TEST(Settings, errors_quote_values_for_a_log_line) {
