@@ -77,7 +77,7 @@ ottla_module(core/coordinators/registry USES core/foundation/{base,model,json,ht
 
 # The client and the broker
 ottla_module(core/client
-  USES core/foundation/{base,model} core/protocol/{wire,record,assignor} core/metadata core/access)
+  USES core/foundation/{base,model,json} core/protocol/{wire,record,assignor} core/metadata core/access)
 ottla_module(core/broker/runtime
   USES core/foundation/{base,model,io} core/protocol/{wire,record} core/storage/log core/metadata
        core/replication/{replica,controller})

@@ -447,13 +447,19 @@ OTTLA_API const int32_t* ottla_events_codes(const ottla_events* events) OTTLA_NO
 /* Returns the partition of each event that is about a record, and -1 for other events. (since 0.1) */
 OTTLA_API const int32_t* ottla_events_partitions(const ottla_events* events) OTTLA_NOEXCEPT;
 
-/* Returns the offset of each event that is about a record. It is -1 if the record was not stored or its offset is
+/* Returns the offset of each event that is about a record. It is -1 if the record has failed or its offset is
  * unknown. (since 0.1) */
 OTTLA_API const int64_t* ottla_events_offsets(const ottla_events* events) OTTLA_NOEXCEPT;
 
 /* Returns the text of one event: a JSON result (ottla_client_admin, ottla_client_request), an error message, or "" if
  * it has none. (since 0.1) */
 OTTLA_API const char* ottla_events_text(const ottla_events* events, size_t index) OTTLA_NOEXCEPT;
+
+/* Whether the event is about a record that has failed, but may be stored nevertheless, so that sending it again could
+ * store it twice. If this is false for a failed record, no attempt to send it can have reached a log. The error code
+ * does not tell: after TIMED_OUT, for example, both are possible. The event's text names the broker's last error.
+ * (since 0.1) */
+OTTLA_API bool ottla_events_may_be_stored(const ottla_events* events, size_t index) OTTLA_NOEXCEPT;
 
 /* Frees the events. (since 0.1) */
 OTTLA_API void ottla_events_destroy(ottla_events* events) OTTLA_NOEXCEPT;
@@ -736,7 +742,11 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_has_processed(ottla_consum
                                                                     bool* has_any) OTTLA_NOEXCEPT;
 
 /* Acknowledges the processed records. If processing them produced new records, wait until those are stored before
- * calling this. (since 0.1) */
+ * calling this.
+ *
+ * It never acknowledges current records. If there are only such, and ottla_consumer_advance was not called since the
+ * last call of this function, it fails with INVALID_STATE. A program that calls it while it still works on records,
+ * for example from a timer, checks ottla_consumer_has_processed first. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_ack_processed(ottla_consumer* consumer) OTTLA_NOEXCEPT;
 
 /* Makes the next polls return the current records again. With `processed_too`, they return all unacknowledged records

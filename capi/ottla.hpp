@@ -257,6 +257,9 @@ class Events {
   [[nodiscard]] int32_t partition(size_t index) const noexcept { return ottla_events_partitions(handle_.get())[index]; }
   [[nodiscard]] int64_t offset(size_t index) const noexcept { return ottla_events_offsets(handle_.get())[index]; }
   [[nodiscard]] std::string_view text(size_t index) const noexcept { return ottla_events_text(handle_.get(), index); }
+  [[nodiscard]] bool may_be_stored(size_t index) const noexcept {
+    return ottla_events_may_be_stored(handle_.get(), index);
+  }
   [[nodiscard]] ottla_events* handle() const noexcept { return handle_.get(); }
 
  private:

@@ -91,6 +91,7 @@ SIGNATURE(ottla_events_codes, const int32_t*, const ottla_events*);
 SIGNATURE(ottla_events_partitions, const int32_t*, const ottla_events*);
 SIGNATURE(ottla_events_offsets, const int64_t*, const ottla_events*);
 SIGNATURE(ottla_events_text, const char*, const ottla_events*, size_t);
+SIGNATURE(ottla_events_may_be_stored, bool, const ottla_events*, size_t);
 SIGNATURE(ottla_events_destroy, void, ottla_events*);
 
 SIGNATURE(ottla_client_open, ottla_error*, const ottla_options*, ottla_client**);

@@ -473,6 +473,44 @@ TEST_F(CClient, knows_which_records_are_current_and_which_are_processed) {
   EXPECT_EQ(next(second, 9), "345");
 }
 
+TEST_F(CClient, refuses_to_acknowledge_without_an_advance_and_commits_nothing_then) {
+  const ottla::Producer producer(client, queue);
+  for (uint64_t i = 0; i < 3; ++i) producer.send("t", {.value = "tea", .partition = 0}, i);
+  producer.flush();
+  const auto names_the_missing_call = testing::ThrowsMessage<ottla::Error>(HasSubstr("ottla_consumer_advance"));
+  {
+    ottla::Consumer consumer(client, "g", {"t"}, false);
+    const auto ack = [&] { consumer.ack_processed(); };
+    EXPECT_NO_THROW(ack()) << "an idle loop has no records";
+    ASSERT_EQ(consumer.poll(kTimeoutMs, 1).size(), 1U);
+    EXPECT_THAT(ack, names_the_missing_call);
+    consumer.advance();
+    EXPECT_NO_THROW(ack());
+    EXPECT_NO_THROW(ack());
+    consumer.advance();
+    ASSERT_EQ(consumer.poll(kTimeoutMs, 1).size(), 1U);
+    EXPECT_NO_THROW(ack()) << "a loop may advance before it polls";
+    EXPECT_THAT(ack, names_the_missing_call);
+  }
+  ottla::Consumer second(client, "g", {"t"}, false);
+  EXPECT_EQ(second.poll(kTimeoutMs, 1).offset(0), 1);
+}
+
+TEST_F(CClient, tells_a_record_that_may_be_stored_from_one_that_is_not) {
+  const ottla::Client impatient(
+      {{"bootstrap.servers", cluster.bootstrap_servers()}, {"retries", "0"}, {"enable.idempotence", "false"}});
+  const ottla::Producer producer(impatient, queue);
+  for (const std::string error : {"NOT_ENOUGH_REPLICAS", "REQUEST_TIMED_OUT"}) {
+    (void)cluster.fault("inject", R"({"api": "Produce", "times": 1, "error": ")" + error + "\"}");
+    producer.send("t", {.value = "tea"}, 0);
+    const ottla::Events events = queue.poll(kTimeoutMs);
+    ASSERT_EQ(events.size(), 1U);
+    EXPECT_EQ(ottla_code_name(events.code(0)), error);
+    EXPECT_EQ(events.may_be_stored(0), error == "REQUEST_TIMED_OUT");
+    EXPECT_NE(events.text(0), "");
+  }
+}
+
 TEST_F(CClient, lets_a_thread_poll_while_another_waits) {
   ottla::Consumer consumer(client, "g", {"t"});
   ottla_reader* reader = nullptr;

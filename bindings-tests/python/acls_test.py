@@ -111,6 +111,7 @@ def error_name(call):
     threading.Thread(target=run, daemon=True).start()
     error = outcome.exception(SOON)
     assert isinstance(error, ottla.Error) and not error.retriable, repr(error)
+    assert "The user is billing" in error.message and error.message.count("`ottla acl why billing ") == 1, repr(error)
     return error.name
 
 
@@ -202,6 +203,34 @@ def test_records_that_wait_when_their_topic_is_forbidden(secure, name):
         user.close(0)
         delivery = None
         gc.collect()  # a delivery keeps its client alive, which would keep requesting the topic's metadata
+
+
+def test_a_denial_has_the_command_that_explains_it(secure, name):
+    secure.cluster.create_topic(name)
+    secure.allow(DESCRIBE, TOPIC, name)
+    with ottla.connect(config=secure.config) as user:
+        error = user.topic(name).send(b"x").exception()
+        assert not error.may_be_stored
+        assert f"`ottla acl why billing write topic {name}`" in error.message
+        with pytest.raises(ottla.Error, match=f"`ottla acl why billing read topic {name}`"):
+            secure.cluster.topic(name).send(b"x").result()
+            list(user.topic(name).read())
+        with pytest.raises(ottla.RegistryError, match="The user is billing.*`ottla acl why`"):
+            user.subject("orders-value").versions()
+        for call in (lambda: user.create_topic("other"), lambda: user.delete_topic(name), user.topic("orders").read):
+            assert error_name(call) == "TOPIC_AUTHORIZATION_FAILED"
+
+
+@pytest.mark.parametrize(
+    "words",
+    ["produce orders", "consume orders", "work orders --group g -- true", "topic describe orders", "acl list"],
+)
+def test_the_program_names_the_denied_user(secure, words):
+    command, *rest = words.split()
+    options = ["--command-config", secure.config]
+    line = [sys.executable, "-m", "ottla", command, *options, *rest]
+    done = subprocess.run(line, input="tea\n", capture_output=True, text=True, timeout=30)
+    assert done.returncode == 1 and "`ottla acl why billing " in done.stderr, done.stderr
 
 
 def test_transactions(secure, name):

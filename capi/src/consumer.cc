@@ -78,6 +78,7 @@ ottla_error* ottla_consumer_ack(ottla_consumer* consumer, const char* topic, int
 
 ottla_error* ottla_consumer_advance(ottla_consumer* consumer) noexcept {
   if (ottla_error* error = check_consumer(consumer, __func__)) return error;
+  consumer->has_advanced.store(true, std::memory_order_relaxed);
   consumer->reader.advance();
   return nullptr;
 }
@@ -91,8 +92,15 @@ ottla_error* ottla_consumer_has_processed(ottla_consumer* consumer, bool* has_an
 
 ottla_error* ottla_consumer_ack_processed(ottla_consumer* consumer) noexcept {
   if (ottla_error* error = check_consumer(consumer, __func__)) return error;
+  // A loop that advances before it polls has only current records here at first, and has forgotten nothing.
+  const bool lacks_advance =
+      !consumer->has_advanced.exchange(false) && !consumer->reader.has_processed() && consumer->reader.has_current();
   consumer->reader.ack_processed();
-  return nullptr;
+  if (!lacks_advance) return nullptr;
+  return fail(ErrorCode::invalid_state,
+              std::string(__func__) +
+                  ": nothing was acknowledged, because the polled records are not marked as processed; call "
+                  "ottla_consumer_advance first, once you have processed them");
 }
 
 ottla_error* ottla_consumer_rewind(ottla_consumer* consumer, bool processed_too) noexcept {

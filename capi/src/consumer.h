@@ -27,6 +27,7 @@ struct ottla_consumer : ottla::capi::Handle {
 
   ottla::GroupReader reader;
   std::atomic<bool> closed = false;
+  std::atomic<bool> has_advanced = false;  // since the last ottla_consumer_ack_processed
 };
 
 namespace ottla::capi {

@@ -95,7 +95,7 @@ ottla_error* ottla_consumer_poll_rebalance(ottla_consumer* consumer, ottla_event
   auto polled = std::make_unique<ottla_events>();
   ottla::Events& events = polled->events;
   for (auto& [partition, change] : consumer->reader.poll_rebalance()) {
-    events.texts.emplace_back(events.tags.size(), partition.topic);
+    events.add_text(partition.topic);
     events.tags.push_back(static_cast<uint64_t>(change) + 1);
     events.codes.push_back(OTTLA_ERROR_NONE);
     events.partitions.push_back(partition.partition.value());

@@ -275,7 +275,8 @@ ottla_error* ottla_producer_flush(ottla_producer* producer, int64_t wait_ms) noe
   if (ottla_error* error = check(producer, __func__)) return error;
   if (producer->writer.await_flush(ottla::capi::deadline_after(wait_ms))) return nullptr;
   return fail(ErrorCode::timed_out,
-              "not all records were acknowledged within " + std::to_string(wait_ms) + " ms; they may still be stored");
+              producer->writer.with_last_error("not all records were acknowledged within " + std::to_string(wait_ms) +
+                                               " ms; they may still be stored"));
 }
 
 ottla_error* ottla_producer_start_flush(ottla_producer* producer) noexcept {

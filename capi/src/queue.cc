@@ -1,5 +1,3 @@
-#include <algorithm>
-
 #include "capi/src/client.h"
 
 ottla_error* ottla_queue_open(size_t limit, ottla_queue** queue) noexcept {
@@ -51,9 +49,9 @@ const int64_t* ottla_events_offsets(const ottla_events* events) noexcept {
   return events == nullptr ? nullptr : events->events.offsets.data();
 }
 const char* ottla_events_text(const ottla_events* events, size_t index) noexcept {
-  if (events == nullptr) return "";
-  const auto& texts = events->events.texts;
-  const auto at = std::ranges::lower_bound(texts, index, {}, [](const auto& text) { return text.first; });
-  return at == texts.end() || at->first != index ? "" : at->second.c_str();
+  return events == nullptr ? "" : events->events.text(index);
+}
+bool ottla_events_may_be_stored(const ottla_events* events, size_t index) noexcept {
+  return events != nullptr && events->events.may_be_stored(index);
 }
 void ottla_events_destroy(ottla_events* events) noexcept { ottla::capi::destroy(events, __func__); }

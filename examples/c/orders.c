@@ -40,7 +40,10 @@ static void send_orders(ottla_client* client, int64_t* first) {
       const uint64_t tag = ottla_events_tags(events)[i];
       const int32_t code = ottla_events_codes(events)[i];
       if (code != OTTLA_ERROR_NONE) {
-        (void)fprintf(stderr, "%s is not stored: %s\n", orders[tag], ottla_code_description(code));
+        /* Sending a record again that may be stored could store it twice. */
+        const char* outcome = ottla_events_may_be_stored(events, i) ? "may be stored" : "is not stored";
+        (void)fprintf(stderr, "%s %s: %s: %s\n", orders[tag], outcome, ottla_code_name(code),
+                      ottla_events_text(events, i));
         exit(EXIT_FAILURE);
       }
       printf("%s is stored at offset %lld\n", orders[tag], (long long)ottla_events_offsets(events)[i]);

@@ -29,7 +29,8 @@ int64_t send_orders(const ottla::Client& client) {
     for (size_t i = 0; i < events.size(); ++i, ++reported) {
       const std::string& order = kOrders[events.tag(i)];
       if (events.code(i) != OTTLA_ERROR_NONE) {
-        throw std::runtime_error(order + " is not stored: " + ottla_code_description(events.code(i)));
+        throw std::runtime_error(order + (events.may_be_stored(i) ? " may be stored: " : " is not stored: ") +
+                                 ottla_code_name(events.code(i)) + ": " + std::string(events.text(i)));
       }
       std::cout << order << " is stored at offset " << events.offset(i) << "\n";
       if (events.tag(i) == 0) first = events.offset(i);

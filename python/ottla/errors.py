@@ -34,6 +34,8 @@ class Error(Exception):
     retriable  the same call may succeed later
     fatal      the object that raised it can no longer be used; open a new one
     abortable  the open transaction must be aborted; the producer can be used again after that
+    may_be_stored
+               for a failed write: sending it again could store a record twice. If False, it has not reached a log
 
     >>> try:
     ...     kafka.topic("missing").read()
@@ -41,6 +43,8 @@ class Error(Exception):
     ...     print(error.code == ottla.ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, error.message)
     True there is no topic missing
     """
+
+    may_be_stored = False
 
     def __init__(
         self, code: ErrorCode, message: str, retriable: bool = False, fatal: bool = False, abortable: bool = False
@@ -135,9 +139,10 @@ class TopicExistsError(Error):
 
 
 class DeliveryError(Error):
-    """One or more records were not stored.
+    """One or more records have failed.
 
-    stored    for send_many(): the number of records before the first one that failed
+    stored          for send_many(): the number of records before the first one that failed
+    may_be_stored   whether any of them may be stored nevertheless; for send_many(), any record from that one on
 
     >>> _ = kafka.create_topic("small", settings={"max.message.bytes": 1000})
     >>> kafka.topic("small").send_many([bytes(2000)])
@@ -153,10 +158,12 @@ class DeliveryError(Error):
         fatal: bool = False,
         abortable: bool = False,
         stored: int = 0,
+        may_be_stored: bool = False,
     ) -> None:
         super().__init__(code, message, retriable, fatal, abortable)
         self.args = (*self.args, stored)
         self.stored = stored
+        self.may_be_stored = may_be_stored
 
 
 class DecodeError(Error, ValueError):

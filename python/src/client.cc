@@ -234,7 +234,11 @@ void add_client(py::module_& module) {
       .def("ack", &Consumer::ack)
       .def("has_processed", &Consumer::has_processed)
       .def("is_assignment_valid", &Consumer::is_assignment_valid)
-      .def("ack_processed", &Consumer::ack_processed)
+      // Another task may have acknowledged the processed records since the caller has looked, which is no error.
+      .def("ack_processed",
+           [](const Consumer& consumer) {
+             if (consumer.has_processed()) consumer.ack_processed();
+           })
       .def("mark_committed", &Consumer::mark_committed)
       .def("commit", &Consumer::commit_acked_async)
       .def("commit_offset", &Consumer::commit_offset_async)

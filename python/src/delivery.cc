@@ -23,14 +23,16 @@ PyObject* call_later(PyObject* self, PyObject* callback) {
 }  // namespace
 
 void add_delivery(py::module_& module) {
-  static PyMemberDef members[] = {{"_producer", T_OBJECT_EX, offsetof(DeliveryObject, producer), READONLY, nullptr},
-                                  {"topic", T_OBJECT_EX, offsetof(DeliveryObject, topic), READONLY, nullptr},
-                                  {"_callbacks", T_OBJECT, offsetof(DeliveryObject, callbacks), 0, nullptr},
-                                  {"_reason", T_OBJECT, offsetof(DeliveryObject, reason), READONLY, nullptr},
-                                  {"_partition", T_INT, offsetof(DeliveryObject, partition), READONLY, nullptr},
-                                  {"_offset", T_LONGLONG, offsetof(DeliveryObject, offset), READONLY, nullptr},
-                                  {"_seen", T_BOOL, offsetof(DeliveryObject, is_seen), 0, nullptr},
-                                  {nullptr, 0, 0, 0, nullptr}};
+  static PyMemberDef members[] = {
+      {"_producer", T_OBJECT_EX, offsetof(DeliveryObject, producer), READONLY, nullptr},
+      {"topic", T_OBJECT_EX, offsetof(DeliveryObject, topic), READONLY, nullptr},
+      {"_callbacks", T_OBJECT, offsetof(DeliveryObject, callbacks), 0, nullptr},
+      {"_reason", T_OBJECT, offsetof(DeliveryObject, reason), READONLY, nullptr},
+      {"_partition", T_INT, offsetof(DeliveryObject, partition), READONLY, nullptr},
+      {"_offset", T_LONGLONG, offsetof(DeliveryObject, offset), READONLY, nullptr},
+      {"_may_be_stored", T_BOOL, offsetof(DeliveryObject, may_be_stored), READONLY, nullptr},
+      {"_seen", T_BOOL, offsetof(DeliveryObject, is_seen), 0, nullptr},
+      {nullptr, 0, 0, 0, nullptr}};
   static PyGetSetDef getters[] = {{"_code", &code_of, nullptr, nullptr, nullptr},
                                   {nullptr, nullptr, nullptr, nullptr, nullptr}};
   static PyMethodDef methods[] = {{"_call_later", &call_later, METH_O, nullptr}, {nullptr, nullptr, 0, nullptr}};

@@ -24,7 +24,8 @@ struct DeliveryObject {
   uint64_t generation;  // see in_flight.h
   int32_t partition;
   int32_t code;
-  char is_seen;  // the program has checked the result, so a failure need not be reported
+  char may_be_stored;  // although it has failed
+  char is_seen;        // the program has checked the result, so a failure need not be reported
 
   void clear() {
     Py_CLEAR(producer);
@@ -41,15 +42,19 @@ struct BulkResult {
   int64_t first_failed = -1;
   int32_t code = 0;                                        // of the first that failed
   std::string reason;                                      // the same
+  bool may_be_stored = false;                              // the same
+  uint64_t not_stored_count = 0;                           // of the failed records, those that cannot be stored
   bool is_awaited = true;                                  // a caller will check the result
   std::vector<std::pair<uint64_t, uint64_t>> generations;  // the first index of each, and its number
 
-  void complete(int64_t index, int32_t result_code, std::string_view text) {
+  void complete(int64_t index, int32_t result_code, std::string_view text, bool is_in_doubt) {
     ++completed;
+    if (result_code != 0 && !is_in_doubt) ++not_stored_count;
     if (result_code == 0 || (code != 0 && index > first_failed)) return;
     first_failed = index;
     code = result_code;
     reason = text;
+    may_be_stored = is_in_doubt;
   }
   // What is sent from now on belongs to this generation.
   void enter(uint64_t generation) {

@@ -29,8 +29,9 @@ namespace {
 
 constexpr size_t kResultsMax = 10'000'000;
 
-// The number of records, the index of the first that failed or -1, its code, and its text.
-using BulkOutcome = std::tuple<uint64_t, int64_t, int32_t, py::bytes>;
+// The number of records, the index of the first that failed or -1, its code, its text, whether it may be stored, and
+// the number of records that are known not to be stored.
+using BulkOutcome = std::tuple<uint64_t, int64_t, int32_t, py::bytes, bool, uint64_t>;
 
 class Sending;
 
@@ -224,10 +225,7 @@ class PythonProducer {
         i += complete_stored(tags + i, codes + i, size - i) - 1;
         continue;
       }
-      const std::string_view text = events.code(i) == 0 ? "" : events.text(i);
-      if (py::object delivery = complete(events.tag(i), events.code(i), text, events.partition(i), events.offset(i))) {
-        to_notify.push_back(std::move(delivery));
-      }
+      if (py::object delivery = complete(events, i)) to_notify.push_back(std::move(delivery));
     }
     {
       const std::lock_guard lock(mutex_);
@@ -263,19 +261,24 @@ class PythonProducer {
     return count;
   }
 
-  py::object complete(uint64_t tag, int32_t code, std::string_view text, int32_t partition, int64_t offset) {
+  py::object complete(const Events& events, size_t at) {
+    const uint64_t tag = events.tag(at);
+    const int32_t code = events.code(at);
+    const std::string_view text = code == 0 ? "" : events.text(at);
+    const bool may_be_stored = code != 0 && events.may_be_stored(at);
     if ((tag & kIsBulk) != 0) {
       const auto found = bulk_results_.find(tag >> kIndexBits & kNumberMask);
       BulkResult& bulk = *found->second;
       const uint64_t index = tag & kIndexMask;
-      bulk.complete(static_cast<int64_t>(index), code, text);
+      bulk.complete(static_cast<int64_t>(index), code, text, may_be_stored);
       in_flight_.remove(bulk.generation_of(index), 1);
       if (!bulk.is_awaited && bulk.completed == bulk.sent) bulk_results_.erase(found);
       return {};
     }
     auto* delivery = reinterpret_cast<DeliveryObject*>(tag);
-    delivery->partition = partition;
-    delivery->offset = offset;
+    delivery->partition = events.partition(at);
+    delivery->offset = events.offset(at);
+    delivery->may_be_stored = may_be_stored ? 1 : 0;
     delivery->code = code;
     if (!text.empty()) delivery->reason = py::bytes(text.data(), text.size()).release().ptr();
     const bool is_unchecked = code != 0 && delivery->is_seen == 0 && delivery->callbacks == nullptr;
@@ -422,7 +425,7 @@ class Sending {
   }
   [[nodiscard]] BulkOutcome outcome() const {
     const BulkResult& bulk = *scope_.bulk;
-    return {bulk.sent, bulk.first_failed, bulk.code, py::bytes(bulk.reason)};
+    return {bulk.sent, bulk.first_failed, bulk.code, py::bytes(bulk.reason), bulk.may_be_stored, bulk.not_stored_count};
   }
 
  protected:

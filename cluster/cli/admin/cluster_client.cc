@@ -10,6 +10,7 @@
 #include "cluster/server/node/config/references.h"
 #include "cluster/server/node/security/secrets_directory.h"
 #include "cluster/transport/http/token_client.h"
+#include "core/client/network/denial.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/settings/rules.h"
 #include "core/foundation/os/named_file.h"
@@ -225,7 +226,7 @@ std::shared_ptr<void> ClusterClient::await(const std::function<admin::FutureStat
   }
   const bool has_no_response = error.code == ErrorCode::timed_out || error.code == ErrorCode::transport;
   if (has_no_response && !host_.connect_error().empty()) text += ": " + host_.connect_error();
-  throw OperationError(error.code, error.with_caveat(text));
+  throw OperationError(error.code, explain_denial(client_.network(), error.code, error.with_caveat(text)));
 }
 
 }  // namespace ottla::cli

@@ -227,7 +227,9 @@ size_t count_partitions(SharedClient& shared, const std::string& topic) {
                                               : "there is no topic " + topic);
     }
     if (known != nullptr && known->error != ErrorCode::none && !is_retriable(known->error)) {
-      throw CommandError("topic " + topic + ": " + std::string(error_info(known->error).description));
+      throw CommandError(explain_denial(client->network(), known->error,
+                                        "topic " + topic + ": " + std::string(error_info(known->error).description),
+                                        {"read", topic}));
     }
     if (!client.await_turn(deadline)) throw CommandError("the cluster did not return the leaders of topic " + topic);
   }

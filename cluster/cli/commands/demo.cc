@@ -147,7 +147,7 @@ class Demo {
   void stored(const Delivery& delivery) {
     if (delivery.error != ErrorCode::none) {
       throw CommandError("record " + std::to_string(delivery.token) +
-                         " was refused: " + std::string(error_name(delivery.error)));
+                         " has failed: " + std::string(error_name(delivery.error)) + ": " + *delivery.reason);
     }
     Instant& last = last_stored_[partition_index(delivery.token)];
     const Instant now = monotonic_now();

@@ -23,6 +23,7 @@
 #include <vector>
 
 #include "cluster/cli/commands/commands.h"
+#include "cluster/cli/output.h"
 #include "cluster/cli/progress_bar.h"
 #include "cluster/cli/record_client.h"
 #include "cluster/cli/record_format.h"
@@ -229,12 +230,9 @@ size_t take_results(EventQueue& queue, Instant deadline) {
   for (size_t i = 0; i < events.tags.size(); ++i) {
     if (events.codes[i] == 0) continue;
     const auto code = static_cast<ErrorCode>(events.codes[i]);
-    const ErrorInfo& error = error_info(code);
-    const bool has_reason = !events.texts.empty() && events.texts.front().first == i;
     throw CommandError("line " + std::to_string(events.tags[i]) +
-                       (code == ErrorCode::timed_out ? " may not have been stored: " : " was not stored: ") +
-                       std::string(error.name) + ": " +
-                       (has_reason ? events.texts.front().second : std::string(error.description)));
+                       (events.may_be_stored(i) ? " may be stored: " : " was not stored: ") +
+                       std::string(error_name(code)) + ": " + events.text(i));
   }
   return events.tags.size();
 }
@@ -251,14 +249,14 @@ void finish(RecordWriter& writer, EventQueue& queue, size_t in_flight, const std
     if (stored > 0) warn_at = monotonic_now() + kWarnAfter;
     if (monotonic_now() >= warn_at) {
       warn_at = Instant::never();
-      (void)std::fprintf(
-          stderr, "ottla: the cluster is not accepting the records, retrying; `ottla topic describe %s` shows why\n",
-          topic.c_str());
+      print_warning(writer.with_last_error(
+          "the cluster is not accepting the records, retrying; `ottla topic describe " + topic + "` shows why"));
     }
     if (!is_interrupted()) continue;
     if (give_up == Instant::never()) give_up = monotonic_now() + kTimeoutWhenInterrupted;
     if (in_flight > 0 && monotonic_now() >= give_up) {
-      throw CommandError("interrupted; the last " + std::to_string(in_flight) + " records may not have been stored");
+      throw CommandError(writer.with_last_error("interrupted; the last " + std::to_string(in_flight) +
+                                                " records may not have been stored"));
     }
   }
 }

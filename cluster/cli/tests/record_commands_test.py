@@ -205,7 +205,7 @@ def test_a_long_wait_is_explained(produce_to_paused_node, node):
 def test_a_record_without_a_response_may_be_stored(produce_to_paused_node):
     producing = produce_to_paused_node("--set", "delivery.timeout.ms=1500", "--set", "request.timeout.ms=1000")
     assert producing.wait(timeout=20) == 1
-    assert "line 2 may not have been stored: TIMED_OUT" in producing.stderr.read()
+    assert "line 2 may be stored: TIMED_OUT" in producing.stderr.read()
 
 
 def test_errors_say_what_is_wrong(ottla):

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/client/network/denial.h"
 #include "core/foundation/base/backoff.h"
 
 namespace ottla::admin {
@@ -25,6 +26,13 @@ Error with_unknown_outcome(Error error, const Route& route) {
   if (route.is_change) error.caveat = "The request may still take effect";
   error.is_final = !route.is_idempotent;
   return error;
+}
+
+Error with_denied_user(const Error& error, const ClientNetwork& network) {
+  Error explained = error;
+  static_cast<std::runtime_error&>(explained) = std::runtime_error(explain_denial(network, error.code, error.what()));
+  explained.named_text = explain_denial(network, error.code, error.named_text);
+  return explained;
 }
 
 // The error of a request that has no usable response.
@@ -164,7 +172,8 @@ FutureState::Ptr Admin::send_untyped(const wire::Message& message, Route route, 
           if (value == nullptr) throw send_error(ErrorCode::malformed, message, route);
           return Future<Done>(std::move(value));
         })
-        .recover([route](const Error& error) -> Done {
+        .recover([route, host](const Error& error) -> Done {
+          if (is_denial(error.code)) throw with_denied_user(error, host->client().network());
           // The node has stopped waiting for the controller or for replicas. That is no refusal.
           throw error.code == ErrorCode::request_timed_out ? with_unknown_outcome(error, route) : error;
         })

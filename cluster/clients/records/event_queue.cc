@@ -6,6 +6,17 @@
 
 namespace ottla {
 
+void Events::add_text(std::string text) {
+  if (!text.empty()) texts.emplace_back(tags.size(), std::make_shared<const std::string>(std::move(text)));
+}
+
+const char* Events::text(size_t index) const {
+  const auto at = std::ranges::lower_bound(texts, index, {}, [](const auto& entry) { return entry.first; });
+  return at == texts.end() || at->first != index ? "" : at->second->c_str();
+}
+
+bool Events::may_be_stored(size_t index) const { return std::ranges::binary_search(in_doubt, index); }
+
 size_t EventQueue::reserve(size_t wanted) {
   const size_t before = reserved_.fetch_add(wanted);
   const size_t granted = std::min(wanted, limit_ - std::min(before, limit_));
@@ -16,7 +27,7 @@ size_t EventQueue::reserve(size_t wanted) {
 void EventQueue::add(uint64_t tag, ErrorCode code, std::string text) {
   const std::lock_guard lock(mutex_);
   const bool was_empty = events_.tags.empty();
-  if (!text.empty()) events_.texts.emplace_back(events_.tags.size(), std::move(text));
+  events_.add_text(std::move(text));
   events_.tags.push_back(tag);
   events_.codes.push_back(static_cast<int32_t>(code));
   events_.partitions.push_back(-1);
@@ -38,7 +49,8 @@ void EventQueue::add(const std::vector<Delivery>& deliveries) {
     events_.codes[at] = static_cast<int32_t>(delivery.error);
     events_.partitions[at] = delivery.partition.value();
     events_.offsets[at] = delivery.offset.value();
-    if (delivery.reason != nullptr && !delivery.reason->empty()) events_.texts.emplace_back(at, *delivery.reason);
+    if (delivery.reason != nullptr) events_.texts.emplace_back(at, delivery.reason);
+    if (delivery.may_be_stored) events_.in_doubt.push_back(at);
     ++at;
   }
   notify(was_empty);

@@ -20,12 +20,18 @@ namespace ottla {
 // Results as columns: event i has tags[i], codes[i] and offsets[i].
 struct Events {
   std::vector<uint64_t> tags;
-  std::vector<int32_t> codes;                         // of ErrorCode
-  std::vector<int32_t> partitions;                    // the record's partition; -1 if the event is not about a record
-  std::vector<int64_t> offsets;                       // of the stored record; -1 if it is not known
-  std::vector<std::pair<size_t, std::string>> texts;  // of those events that have one, in their order
+  std::vector<int32_t> codes;       // of ErrorCode
+  std::vector<int32_t> partitions;  // the record's partition; -1 if the event is not about a record
+  std::vector<int64_t> offsets;     // of the stored record; -1 if it is not known
+  // The next two hold indexes of events, in ascending order. The records of a failed batch share their text.
+  std::vector<std::pair<size_t, std::shared_ptr<const std::string>>> texts;
+  std::vector<size_t> in_doubt;
 
-  void clear() { tags.clear(), codes.clear(), partitions.clear(), offsets.clear(), texts.clear(); }
+  void add_text(std::string text);                     // for the next event
+  [[nodiscard]] const char* text(size_t index) const;  // "" if it has none
+  // See Delivery::may_be_stored.
+  [[nodiscard]] bool may_be_stored(size_t index) const;
+  void clear() { tags.clear(), codes.clear(), partitions.clear(), offsets.clear(), texts.clear(), in_doubt.clear(); }
 };
 
 class EventQueue {

@@ -30,14 +30,16 @@ GroupConsumerOptions consumer_options(const GroupReader::Options& options, const
   return made;
 }
 
-std::string commit_error_text(const std::string& group, ErrorCode error) {
+std::string commit_error_text(const ClientNetwork& network, const std::string& group, ErrorCode error) {
   if (error == ErrorCode::none) return {};
-  return "group " + group + " cannot commit its offsets: " + std::string(error_info(error).description);
+  return explain_denial(network, error,
+                        "group " + group + " cannot commit its offsets: " + std::string(error_info(error).description),
+                        {.operation = "read", .group = group});
 }
 
-std::function<void(ErrorCode)> report_commit(Waiter waiter, std::string group) {
-  return [waiter = std::move(waiter), group = std::move(group)](ErrorCode error) {
-    waiter.first->add(waiter.second, error, commit_error_text(group, error));
+std::function<void(ErrorCode)> report_commit(const ClientNetwork& network, Waiter waiter, std::string group) {
+  return [&network, waiter = std::move(waiter), group = std::move(group)](ErrorCode error) {
+    waiter.first->add(waiter.second, error, commit_error_text(network, group, error));
   };
 }
 
@@ -53,6 +55,7 @@ GroupReader::GroupReader(std::shared_ptr<SharedClient> client, const ClientSetti
   SharedClient::Locked locked = client_->lock();
   const GroupConsumerOptions chosen = consumer_options(options, settings);
   consumer_ = &locked->add_consumer(chosen);
+  network_ = &locked->network();
   if (!options.is_unbounded) {
     const auto warn = [this](std::string_view what, const TopicPartition& partition) {
       if (log_ == nullptr) return;
@@ -98,7 +101,9 @@ Result<PollOutcome, ClientError> GroupReader::poll(size_t count_max, RecordSlice
     }
     const auto columns = std::make_shared<RecordColumns>();
     auto read = read_columns(taken.fetched, taken.end, scratch_, *columns);
-    decoded_ = {columns, read.ok() ? std::nullopt : std::optional(std::move(read).error())};
+    decoded_ = {columns, std::nullopt};
+    if (!read.ok())
+      decoded_->error = client_->lock().explain(std::move(read).error(), {"read", taken.fetched.partition.topic});
   }
 }
 
@@ -135,7 +140,8 @@ Result<PollOutcome, ClientError> GroupReader::take_fetch(SharedClient::Locked& c
     return Failure(ClientError{ErrorCode::closed, "group " + group_ + ": this member has left"});
   }
   if (consumer_->has_changes()) return PollOutcome::rebalance;
-  if (end_ != nullptr && end_->has_error()) return Failure(end_->take_error());
+  if (end_ != nullptr && end_->has_error())
+    return Failure(client.explain(end_->take_error(), {.operation = "read", .group = group_}));
   return is_at_end({}) ? PollOutcome::end : PollOutcome::none_yet;
 }
 
@@ -202,7 +208,7 @@ std::optional<Offset> GroupReader::deliver_part(const GroupConsumer::PollResult&
     const Offset after = records.size() > 0 ? Offset(records.offsets.back()) + 1 : start;
     const bool has_moved = after > start && consumer_->deliver_below(after, records.offsets);
     consumer_->fetch_again();
-    if (after == start) error_ = std::move(next).error();
+    if (after == start) error_ = client.explain(std::move(next).error(), {"read", fetched.partition.topic});
     return has_moved ? std::optional(after) : std::nullopt;
   }
   const bool is_own = is_whole ? consumer_->deliver(records.offsets) : consumer_->deliver_below(*next, records.offsets);
@@ -239,6 +245,11 @@ void GroupReader::advance() {
 bool GroupReader::has_processed() const {
   const SharedClient::Locked client = client_->lock();
   return consumer_->has_processed();
+}
+
+bool GroupReader::has_current() const {
+  const SharedClient::Locked client = client_->lock();
+  return consumer_->has_current();
 }
 
 void GroupReader::ack_processed() {
@@ -278,7 +289,7 @@ void GroupReader::mark_committed() {
 void GroupReader::commit(Duration timeout, Waiter waiter) {
   const SharedClient::Locked client = client_->lock();
   client->update_time(monotonic_now());
-  consumer_->commit(std::max(timeout, kCommitMin), report_commit(std::move(waiter), group_));
+  consumer_->commit(std::max(timeout, kCommitMin), report_commit(client->network(), std::move(waiter), group_));
   client.wake();
 }
 
@@ -330,7 +341,7 @@ void GroupReader::on_turn() {
   report_positions();
   if (!close_waiters_.empty() && (consumer_->has_left() || monotonic_now() >= close_deadline_)) {
     takeover_id_.reset();
-    close_waiters_.notify(*last_commit_, commit_error_text(group_, *last_commit_));
+    close_waiters_.notify(*last_commit_, commit_error_text(*network_, group_, *last_commit_));
   }
 }
 
@@ -459,7 +470,7 @@ void GroupReader::report_positions() {
 
 void GroupReader::commit(const TopicPartition& partition, Offset next, Waiter waiter) {
   const SharedClient::Locked client = client_->lock();
-  consumer_->commit(partition, next, kCommitTimeout, report_commit(std::move(waiter), group_));
+  consumer_->commit(partition, next, kCommitTimeout, report_commit(client->network(), std::move(waiter), group_));
   client.wake();
 }
 

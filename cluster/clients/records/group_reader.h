@@ -74,6 +74,7 @@ class GroupReader final : SharedClient::Observer {
   void advance();
   [[nodiscard]] bool has_processed() const;
   void ack_processed();
+  [[nodiscard]] bool has_current() const;
   void rewind(bool processed_too);
   [[nodiscard]] bool is_assignment_valid() const;
 
@@ -140,6 +141,7 @@ class GroupReader final : SharedClient::Observer {
   };
   std::optional<Decoded> decoded_;
   // Guarded by the lock of client_:
+  const ClientNetwork* network_ = nullptr;
   GroupConsumer* consumer_;
   std::shared_ptr<GroupEnd> end_;     // null if it is unbounded
   TakeoverIds::Held takeover_id_;     // until it is closed

@@ -123,9 +123,10 @@ Result<PollOutcome, ClientError> JobReader::take(int32_t held_max, RecordColumns
       consumer_->take(scratch_, add);
       client.wake();  // for the acknowledgements of gaps, and for other threads that wait here
     } else if (ConsumerError error = consumer_->take_error(); error.code != ErrorCode::none) {
-      return Failure(ClientError{error.code, std::move(error.text)});
+      const std::string_view topic = options_.topics.size() == 1 ? options_.topics.front() : std::string_view();
+      return Failure(client.explain({error.code, std::move(error.text)}, {"read", topic, options_.group}));
     } else if (error_) {
-      return Failure(*std::exchange(error_, std::nullopt));
+      return Failure(client.explain(*std::exchange(error_, std::nullopt), {.group = options_.group}));
     } else {
       return PollOutcome::end;
     }
@@ -221,9 +222,11 @@ bool JobReader::holds(const TopicPartition& partition, Offset offset) const {
 
 void JobReader::commit(Waiter waiter) {
   const SharedClient::Locked client = client_->lock();
-  consumer_->commit([waiter = std::move(waiter), group = options_.group](ErrorCode error) {
-    waiter.first->add(waiter.second, error, unconfirmed_text(group, error));
-  });
+  consumer_->commit(
+      [&network = client->network(), waiter = std::move(waiter), group = options_.group](ErrorCode error) {
+        waiter.first->add(waiter.second, error,
+                          explain_denial(network, error, unconfirmed_text(group, error), {"read", {}, group}));
+      });
   client.wake();
 }
 

@@ -89,12 +89,13 @@ Result<void, ClientError> call_json(SharedClient& client, std::string_view api, 
     }
     return request;
   };
-  const auto done = [queue = std::move(queue), tag, why, row](ErrorCode error, const ClientResponse& received) {
-    if (error != ErrorCode::none) return queue->add(tag, error, *why);
+  const SharedClient::Locked locked = client.lock();
+  const auto done = [&network = locked->network(), queue = std::move(queue), tag, why, row](
+                        ErrorCode error, const ClientResponse& received) {
+    if (error != ErrorCode::none) return queue->add(tag, error, explain_denial(network, error, *why));
     auto text = text_of(row->response(), received);
     queue->add(tag, text ? ErrorCode::none : ErrorCode::malformed, text ? std::move(*text) : std::string());
   };
-  const SharedClient::Locked locked = client.lock();
   locked->admin().call(row->request(), timeout, build, done, wire::kVersionLast, *target);
   locked.wake();
   return {};
@@ -111,11 +112,12 @@ Result<void, ClientError> call_admin(SharedClient& client, std::string_view oper
     queue->release();
     return Failure(ClientError{ErrorCode::invalid_argument, started.error()});
   }
-  started->finally([queue = std::move(queue), tag](Result<std::string, admin::Error> outcome) {
-    if (outcome.ok()) return queue->add(tag, ErrorCode::none, std::move(*outcome));
-    const admin::Error& error = outcome.error();
-    queue->add(tag, error.code, error.with_caveat(error.what()));
-  });
+  started->finally(
+      [&network = locked->network(), queue = std::move(queue), tag](Result<std::string, admin::Error> outcome) {
+        if (outcome.ok()) return queue->add(tag, ErrorCode::none, std::move(*outcome));
+        const admin::Error& error = outcome.error();
+        queue->add(tag, error.code, explain_denial(network, error.code, error.with_caveat(error.what())));
+      });
   locked.wake();
   return {};
 }

@@ -48,7 +48,7 @@ Result<void, ClientError> await_event(Instant deadline, Start&& start) {
   }
   const auto code = static_cast<ErrorCode>(events.codes[0]);
   if (code == ErrorCode::none) return {};
-  return Failure(ClientError{code, events.texts.empty() ? std::string() : events.texts[0].second});
+  return Failure(ClientError{code, events.text(0)});
 }
 
 // Closes a reader that has joined a group. The reader itself gives up at the timeout.

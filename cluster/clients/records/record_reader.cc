@@ -67,7 +67,7 @@ void RecordReader::read(const CompletedFetch& fetched, RecordColumns& records) {
     fetcher_->remove(fetched.partition);
     ends_.erase(range);
   } else {
-    error_ = std::move(is_read).error();
+    error_ = client.explain(std::move(is_read).error(), {"read", fetched.partition.topic});
   }
   on_turn();
 }

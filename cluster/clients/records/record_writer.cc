@@ -17,6 +17,10 @@ constexpr int kPartitionLookupRefreshes = 5;
 
 ClientError queue_full_error(std::string_view why) { return {ErrorCode::queue_full, std::string(why)}; }
 
+std::string with_cause(std::string text, const std::string& cause) {
+  return cause.empty() ? std::move(text) : text + ". " + cause;
+}
+
 ClientError record_size_error(size_t size, const ProducerOptions& options) {
   const std::string limit =
       size > Producer::kRunSizeMax
@@ -46,6 +50,7 @@ RecordWriter::RecordWriter(std::shared_ptr<SharedClient> client, const ClientSet
       prng_(static_cast<uint64_t>(monotonic_now().ns())) {
   const SharedClient::Locked locked = client_->lock();
   producer_ = &locked->add_producer(options_);
+  network_ = &locked->network();
   metadata_ = &locked->metadata();
   admin_ = &locked->admin();
   locked.add_observer(*this);
@@ -72,12 +77,11 @@ void RecordWriter::on_turn() {
     });
     if (failed != deliveries_.end()) failed_ = *failed;
   }
-  for (const auto& [waiter, error] : std::exchange(ended_, {})) {
-    const bool has_reason = failed_ && failed_->error == error && failed_->reason != nullptr;
-    waiter.first->add(waiter.second, error, has_reason ? *failed_->reason : std::string());
-  }
+  for (const auto& [waiter, error] : std::exchange(ended_, {}))
+    waiter.first->add(waiter.second, error, transaction_error_text(error));
   if (init_tag_ && (producer_->is_ready() || producer_->fatal_error() != ErrorCode::none)) {
-    queue_->add(*std::exchange(init_tag_, std::nullopt), producer_->fatal_error(), {});
+    queue_->add(*std::exchange(init_tag_, std::nullopt), producer_->fatal_error(),
+                transaction_error_text(producer_->fatal_error()));
   }
   if (std::exchange(seen_failure_count_, metadata_->failure_count()) != metadata_->failure_count())
     create_deleted_topics();
@@ -88,6 +92,19 @@ void RecordWriter::on_turn() {
 }
 
 // --- Transactions
+
+std::string RecordWriter::transaction_error_text(ErrorCode error) const {
+  if (error == ErrorCode::none) return {};
+  if (failed_ && failed_->error == error) return *failed_->reason;
+  if (failed_ && error == ErrorCode::transaction_abortable) {
+    return "an earlier record of this transaction has failed, so abort the transaction: " +
+           std::string(error_name(failed_->error)) + ": " + *failed_->reason;
+  }
+  const std::string_view id = options_.transactions ? options_.transactions->id : std::string_view();
+  const bool is_about_group = error == ErrorCode::group_authorization_failed;
+  return explain_denial(*network_, error, std::string(error_info(error).description),
+                        {.operation = is_about_group ? "read" : "", .transactional_id = id});
+}
 
 Result<void, ClientError> RecordWriter::notify_initialized(uint64_t tag) {
   if (queue_->reserve() == 0) return Failure(queue_full_error(EventQueue::kFullText));
@@ -106,17 +123,16 @@ Result<void, ClientError> RecordWriter::begin_transaction() {
   }
   return Failure(ClientError{error, error == ErrorCode::invalid_state
                                         ? "the last transaction is still open; commit or abort it first"
-                                        : std::string(error_info(error).description)});
+                                        : transaction_error_text(error)});
 }
 
 std::optional<ClientError> RecordWriter::record_failure() {
   const SharedClient::Locked client = client_->lock();
   on_turn();
   if (!failed_ || is_retriable(failed_->error)) return std::nullopt;
-  const bool has_reason = failed_->reason != nullptr && !failed_->reason->empty();
-  return ClientError{failed_->error,
-                     "an earlier record of this transaction was not stored, so abort the transaction: " +
-                         (has_reason ? *failed_->reason : std::string(error_info(failed_->error).description))};
+  return ClientError{failed_->error, std::string("an earlier record of this transaction ") +
+                                         (failed_->may_be_stored ? "has failed" : "was not stored") +
+                                         ", so abort the transaction: " + *failed_->reason};
 }
 
 Result<void, ClientError> RecordWriter::add_offsets(GroupReader& reader) {
@@ -244,12 +260,13 @@ Result<void, ClientError> RecordWriter::send(SharedClient::Locked& client, Topic
       return Failure(
           ClientError{error, error == ErrorCode::invalid_state
                                  ? "a transactional producer accepts records only in a transaction; begin one first"
-                                 : std::string(error_info(error).description)});
+                                 : transaction_error_text(error)});
     }
     known = nullptr;
     if (producer_->wants_tick()) client.wake();
     if (!client.await_activity(deadline.deadline())) {
-      return Failure(queue_full_error("buffer.memory is full of records that are not stored yet"));
+      return Failure(queue_full_error(
+          with_cause("buffer.memory is full of records that are not acknowledged yet", producer_->last_error_text())));
     }
   }
 }
@@ -291,6 +308,11 @@ bool RecordWriter::await_flush(Instant deadline) {
   --flushing_count_;
   on_turn();
   return producer_->idle();
+}
+
+std::string RecordWriter::with_last_error(std::string text) {
+  const SharedClient::Locked client = client_->lock();
+  return with_cause(std::move(text), producer_->last_error_text());
 }
 
 Result<const TopicPartition*, ClientError> RecordWriter::choose(TopicStates::value_type& topic,
@@ -337,14 +359,16 @@ Result<const ClientTopic*, ClientError> RecordWriter::find_partitions(SharedClie
         topic_state.creation = AutoCreation::none;
         client->metadata().forget_topic(name);
         const char* why = is_forbidden ? "this user may not create it" : "the cluster does not auto-create topics";
-        return Failure(ClientError{ErrorCode::unknown_topic_or_partition,
-                                   "there is no topic " + name + ", and " + why + "; create it first"});
+        std::string text = "there is no topic " + name + ", and " + why + "; create it first";
+        if (is_forbidden) text = client.explain({ErrorCode::topic_authorization_failed, text}, {"create", name}).text;
+        return Failure(ClientError{ErrorCode::unknown_topic_or_partition, text});
       }
       if (topic_state.creation == AutoCreation::none) create(name);
     }
     client->update_time(monotonic_now());  // a cached error may be stale by now
     if (const ErrorCode error = client->metadata().topic_error(name); error != ErrorCode::none) {
-      return Failure(ClientError{error, "topic " + name + ": " + std::string(error_info(error).description)});
+      return Failure(client.explain({error, "topic " + name + ": " + std::string(error_info(error).description)},
+                                    {"write", name}));
     }
     client->metadata().need_topic(name);
     if (!client.await_turn(deadline.deadline())) {

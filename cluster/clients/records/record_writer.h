@@ -44,6 +44,8 @@ class RecordWriter final : SharedClient::Observer {
   void flush();
   // The same, and waits until every record has its delivery report in the queue. False if the deadline has passed.
   bool await_flush(Instant deadline);
+  // For a caller that stops waiting: appends the last error of the records that wait, if there is one.
+  std::string with_last_error(std::string text);
 
   // Adds an event with the tag when InitProducerId has fenced older producers of the same transactional id.
   Result<void, ClientError> notify_initialized(uint64_t tag);
@@ -91,6 +93,8 @@ class RecordWriter final : SharedClient::Observer {
 
   void on_turn() override;
   [[nodiscard]] bool can_retry_send() const;
+  // The text for an error of the transaction, with its cause if that is known.
+  [[nodiscard]] std::string transaction_error_text(ErrorCode error) const;
   [[nodiscard]] Producer::Run first_run(std::span<const RecordToAppend> records, bool has_partition,
                                         std::span<const int32_t> partitions) const;
   Result<void, ClientError> stage_offset(const std::string& group, const TopicPartition& partition,
@@ -116,6 +120,7 @@ class RecordWriter final : SharedClient::Observer {
   const Duration block_max_;  // max.block.ms: limits the end of a transaction
   // Guarded by the client's lock:
   Producer* producer_ = nullptr;
+  const ClientNetwork* network_ = nullptr;
   ClientMetadata* metadata_ = nullptr;
   ClientAdmin* admin_ = nullptr;
   uint64_t seen_failure_count_ = 0;  // of the metadata

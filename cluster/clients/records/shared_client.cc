@@ -184,8 +184,9 @@ Result<Offset, ClientError> find_offset(SharedClient& client, const TopicPartiti
   }
   const ErrorCode error = *found ? (*found)->error : ErrorCode::timed_out;
   if (error == ErrorCode::none) return (*found)->offset;
-  return Failure(ClientError{
-      error, "cannot look up an offset of " + partition.text() + ": " + std::string(error_info(error).description)});
+  return Failure(locked.explain(
+      {error, "cannot look up an offset of " + partition.text() + ": " + std::string(error_info(error).description)},
+      {"describe", partition.topic}));
 }
 
 }  // namespace ottla

@@ -20,6 +20,7 @@
 #include "cluster/transport/net/client_host.h"
 #include "cluster/transport/net/thread.h"
 #include "core/client/client.h"
+#include "core/client/network/denial.h"
 #include "core/foundation/base/result.h"
 #include "core/foundation/model/errors.h"
 #include "core/foundation/os/system.h"
@@ -66,6 +67,10 @@ class SharedClient final : ClientHost::LockHooks {
     bool await_turn(Instant deadline);
     // The same for a long wait. It does not wake the client, so a loop of these calls costs nothing while that is idle.
     bool await_activity(Instant deadline);
+    // See explain_denial().
+    [[nodiscard]] ClientError explain(ClientError error, const WantedAccess& wanted = {}) const {
+      return {error.code, explain_denial(shared_.client_->network(), error.code, std::move(error.text), wanted)};
+    }
     void add_observer(Observer& observer) const { shared_.observers_.push_back(&observer); }
     void remove_observer(Observer& observer) const { std::erase(shared_.observers_, &observer); }
 

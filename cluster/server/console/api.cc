@@ -67,7 +67,7 @@ constexpr ApiOperation kApiOperations[] = {
 int32_t status_of(ErrorCode code) {
   using enum ErrorCode;
   if (code == sasl_authentication_failed) return 401;
-  if (error_name(code).ends_with("AUTHORIZATION_FAILED")) return 403;
+  if (is_denial(code)) return 403;
   if (code == unknown_topic_or_partition || code == group_id_not_found || code == resource_not_found ||
       code == transactional_id_not_found) {
     return 404;

@@ -5,6 +5,7 @@
 
 #include "core/broker/runtime/broker_state.h"
 #include "core/coordinators/registry/registry.h"
+#include "core/foundation/model/principal.h"
 
 namespace ottla {
 
@@ -27,6 +28,7 @@ class RegistryPermissions final : public registry::Permissions {
 
   [[nodiscard]] bool on_topic(AclOperation operation, std::string_view topic, bool is_quiet) const override;
   [[nodiscard]] bool on_cluster(AclOperation operation) const override;
+  [[nodiscard]] std::string user() const override { return principal_.name; }
 
  private:
   [[nodiscard]] bool authorize(AclOperation operation, ResourceType type, std::string_view name, bool is_quiet) const;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/client/network/denial.h"
 namespace ottla {
 namespace {
 
@@ -70,7 +71,10 @@ void GroupConsumer::check_topics() {
   for (const std::string& topic : member_.topics()) {
     const ErrorCode error = metadata_->topic_error(topic);
     if (error != ErrorCode::none)
-      return fail(error, "cannot read topic " + topic + ": " + std::string(error_info(error).description));
+      return fail(error,
+                  explain_denial(network_, error,
+                                 "cannot read topic " + topic + ": " + std::string(error_info(error).description),
+                                 {"read", topic}));
   }
 }
 
@@ -81,8 +85,10 @@ void GroupConsumer::resume_requests() {
 void GroupConsumer::fail(ErrorCode error, const std::string& what) {
   has_fatal_error_ |= !is_retriable(error);
   const std::string& group = options_.member.group;
-  if (error_.code == ErrorCode::none)
-    error_ = {error, (group.empty() ? "this consumer" : "group " + group) + " " + what};
+  if (error_.code != ErrorCode::none) return;
+  const std::string_view topic = member_.topics().size() == 1 ? member_.topics().front() : std::string_view();
+  error_ = {error, explain_denial(network_, error, (group.empty() ? "this consumer" : "group " + group) + " " + what,
+                                  {"read", topic, group})};
 }
 
 // --- Polling and acknowledging

@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "core/client/network/denial.h"
 #include "core/foundation/base/backoff.h"
 #include "core/foundation/base/crc32c.h"
 #include "core/foundation/base/endian.h"
@@ -22,8 +23,19 @@ struct Producer::Batch {
   Sequence sequence = kNoSequence;
   int32_t retry_count = 0;
   Backoff backoff;
-  bool sent = false;           // it is in flight
-  bool maybe_written = false;  // it was sent before, and may be stored
+  bool sent = false;                  // it is in flight
+  bool maybe_written = false;         // it has had a retriable error, so it is never sent with another sequence
+  ErrorCode doubt = ErrorCode::none;  // the error of the latest attempt that can have reached a log
+};
+
+// The last error of a partition's Produce requests. It also explains why the batches behind the refused one fail.
+struct LastProduceError {
+  ErrorCode code = ErrorCode::none;
+  std::string message{};  // the broker's
+  Instant at{};
+
+  // An error from before a batch began has nothing to do with it.
+  [[nodiscard]] bool concerns(Instant batch_created) const { return code != ErrorCode::none && at >= batch_created; }
 };
 
 struct Producer::PartitionQueue {
@@ -46,7 +58,7 @@ struct Producer::PartitionQueue {
   bool needs_sequence_reset = false;
   bool flushing = false;
   bool is_busy = false;  // the last batch has filled before its linger time was over, so the next one may grow
-  std::shared_ptr<const std::string> storage_error{};  // the broker's words, if its last response had that error
+  LastProduceError last_error;
   Instant not_before;
   // A broker that the metadata does not name as the leader has acknowledged the last batch. So the named one may be a
   // former leader that lacks this batch, and until then its sequence errors do not prove a loss.
@@ -69,22 +81,64 @@ bool is_size_error(ErrorCode error) {
   return error == ErrorCode::message_too_large || error == ErrorCode::record_list_too_large;
 }
 
+// Whether a broker returns this error only before it appends the batch. Any other can follow an append: a request that
+// waits for replicas ends with NOT_LEADER_OR_FOLLOWER, for example, and the next leader may have the batch.
+bool precedes_append(ErrorCode error) {
+  using enum ErrorCode;
+  constexpr ErrorCode kRefusals[] = {not_enough_replicas,
+                                     unknown_topic_id,
+                                     invalid_topic_exception,
+                                     invalid_required_acks,
+                                     corrupt_message,
+                                     invalid_record,
+                                     invalid_timestamp,
+                                     policy_violation,
+                                     unsupported_compression_type,
+                                     unsupported_for_message_format,
+                                     invalid_producer_epoch,
+                                     producer_fenced,
+                                     invalid_producer_id_mapping,
+                                     invalid_txn_state,
+                                     concurrent_transactions,
+                                     transaction_abortable};
+  return std::ranges::contains(kRefusals, error) || is_size_error(error) || is_sequence_error(error) ||
+         is_denial(error);
+}
+
+std::string_view bounded_message(const wire::Nullable<wire::String>& message) {
+  return message.or_empty().view().substr(0, limits::kRecordErrorSizeMax);
+}
+
+std::string join_sentences(std::string first, std::string_view second) {
+  if (!first.empty() && !second.empty()) first += first.ends_with('.') ? " " : ". ";
+  return first.append(second);
+}
+
+std::string last_error_sentence(ErrorCode code, std::string_view message = {}) {
+  if (code == ErrorCode::timed_out) return "The broker did not respond to the last attempt.";
+  return std::string(is_local(code) ? "The last error was " : "The broker's last error was ") +
+         std::string(error_name(code)) + ": " + std::string(message.empty() ? error_info(code).description : message);
+}
+
+// What has held up a batch that was created at that time; empty if nothing is known.
+std::string delay_cause(const ClientMetadata& metadata, const TopicPartition& partition, const LastProduceError& last,
+                        Instant created) {
+  if (last.concerns(created)) return last_error_sentence(last.code, last.message);
+  const ClientTopic* topic = metadata.find(partition.topic);
+  if (topic != nullptr && topic->error != ErrorCode::none) return last_error_sentence(topic->error);
+  const ClientPartition* known = metadata.find(partition);
+  return known != nullptr && known->leader == kNoBroker ? last_error_sentence(ErrorCode::leader_not_available) : "";
+}
+
+// Whether the producer has ended the batch by itself, so that the error says nothing about the cause.
+bool has_given_up(ErrorCode error) { return is_local(error) || error == ErrorCode::transaction_abortable; }
+
 // The deliveries begin with those of the refused batch. The rest are of a transaction that has failed with it.
-void add_reasons(std::span<Delivery> deliveries, const wire::ProduceResponse::Partition& response) {
-  const auto keep = [](const auto& text) {
-    return std::make_shared<const std::string>(text.or_empty().view().substr(0, limits::kRecordErrorSizeMax));
-  };
-  const ErrorCode error = error_from_wire(response.error_code);
-  // Apache Kafka refuses a large batch without a message.
-  const auto of_batch = response.error_message || !is_size_error(error)
-                            ? keep(response.error_message)
-                            : std::make_shared<const std::string>(error_info(error).description);
-  for (Delivery& delivery : deliveries) {
-    if (delivery.error == error) delivery.reason = of_batch;
-  }
+void add_record_reasons(std::span<Delivery> deliveries, const wire::ProduceResponse::Partition& response) {
   for (const auto& record : response.record_errors) {
     const auto index = static_cast<size_t>(record.batch_index);
-    if (index < deliveries.size()) deliveries[index].reason = keep(record.batch_index_error_message);
+    if (index < deliveries.size() && !record.batch_index_error_message.or_empty().empty())
+      deliveries[index].reason = std::make_shared<const std::string>(bounded_message(record.batch_index_error_message));
   }
 }
 
@@ -180,6 +234,15 @@ void Producer::abort_batches(ErrorCode error) {
 bool Producer::has_batches(const TopicPartition& partition) const {
   const auto found = queues_.find(partition);
   return found != queues_.end() && !found->second.batches.empty();
+}
+
+std::string Producer::last_error_text() const {
+  for (const auto& [partition, queue] : queues_) {
+    if (queue.batches.empty()) continue;
+    std::string cause = delay_cause(metadata_, partition, queue.last_error, queue.batches.front().created);
+    if (!cause.empty()) return cause;
+  }
+  return {};
 }
 
 void Producer::tick() {
@@ -325,6 +388,7 @@ void Producer::on_response(PartitionQueue& queue, uint64_t number, ErrorCode err
     return complete_batch(queue, index, ErrorCode::none, offset);
   }
   ++failures_;
+  if (!precedes_append(error)) at->doubt = error;
   const bool doubts_leader = is_sequence_error(error) && network_.now() < queue.doubts_leader_until;
   if (needs_metadata_refresh(error) || doubts_leader) metadata_.refresh();
   // Batches after a failed one are out of sequence. They are retried after it has succeeded or failed for good.
@@ -359,6 +423,7 @@ void Producer::split(PartitionQueue& queue, size_t index) {
     Batch& made = halves[half];
     made.number = next_number_++;
     made.created = whole.created;
+    made.doubt = whole.doubt;
     BatchBuilder builder;
     builder.start({.base_offset = Offset(static_cast<int64_t>(at)),
                    .compression = options_.compression,
@@ -385,10 +450,32 @@ void Producer::split(PartitionQueue& queue, size_t index) {
 void Producer::complete_batch(PartitionQueue& queue, size_t index, ErrorCode error, Offset offset) {
   const auto at = queue.batches.begin() + static_cast<std::ptrdiff_t>(index);
   if (at->sent) --queue.in_flight_count;
+  const bool may_be_stored = error != ErrorCode::none && (at->sent || at->doubt != ErrorCode::none);
+  std::shared_ptr<const std::string> reason;
+  if (error != ErrorCode::none) {
+    const LastProduceError& last = queue.last_error;
+    const bool has_last = last.concerns(at->created);
+    std::string text = has_given_up(error)              ? delay_cause(metadata_, queue.partition, last, at->created)
+                       : has_last && last.code == error ? last.message
+                                                        : "";
+    if (text.empty()) {
+      text = error == ErrorCode::timed_out ? "No broker acknowledged it within delivery.timeout.ms."
+                                           : error_info(error).description;
+    }
+    if (at->sent)
+      text = join_sentences(text, "An attempt was still in flight.");
+    else if (at->doubt != ErrorCode::none && at->doubt != (has_given_up(error) && has_last ? last.code : error))
+      text = join_sentences(
+          text, "An attempt that ended with " + std::string(error_name(at->doubt)) + " may have stored the record.");
+    const WantedAccess wanted{.operation = "write",
+                              .topic = queue.partition.topic,
+                              .transactional_id = transactions_ == nullptr ? std::string_view() : transactions_->id()};
+    reason = std::make_shared<const std::string>(explain_denial(network_, error, std::move(text), wanted));
+  }
   for (size_t i = 0; i < at->tokens.size(); ++i) {
     const bool known = error == ErrorCode::none && offset.value() >= 0;
-    deliveries_.push_back(
-        {at->tokens[i], error, queue.partition.partition, known ? offset + static_cast<int64_t>(i) : Offset(-1)});
+    deliveries_.push_back({at->tokens[i], error, queue.partition.partition,
+                           known ? offset + static_cast<int64_t>(i) : Offset(-1), reason, may_be_stored});
   }
   buffered_size_ -= at->counted_size;
   if (spare_.size() < kSpareMax) {
@@ -424,10 +511,7 @@ void Producer::expire(PartitionQueue& queue) {
     const ErrorCode error = is_expired ? ErrorCode::timed_out : metadata_.topic_error(queue.partition.topic);
     if (error == ErrorCode::none) return;
     if (queue.batches.front().sequence != kNoSequence) queue.muted = queue.needs_sequence_reset = true;
-    const size_t first = deliveries_.size();
     complete_batch(queue, 0, error, Offset(-1));
-    for (Delivery& delivery : std::span(deliveries_).subspan(first))
-      delivery.reason = is_expired ? queue.storage_error : nullptr;
     if (transactions_ != nullptr) fail_transaction(error);
   }
 }
@@ -523,16 +607,19 @@ void Producer::on_response(const ClientResponse& raw_response, const Sent& sent)
     const ErrorCode missing = raw_response.error == ErrorCode::none ? ErrorCode::malformed : raw_response.error;
     const ErrorCode error = found == nullptr ? missing : error_from_wire(found->error_code);
     const Offset offset(found == nullptr ? -1 : found->base_offset);
-    if (found != nullptr) {
-      const std::string_view why = found->error_message.or_empty().view().substr(0, limits::kRecordErrorSizeMax);
-      queue->storage_error =
-          error == ErrorCode::kafka_storage_error && !why.empty() ? std::make_shared<const std::string>(why) : nullptr;
+    // A lost connection tells less than the broker's error before it, and a sequence error only follows from that one.
+    LastProduceError& last = queue->last_error;
+    const auto is_secondary = [](ErrorCode code) { return is_local(code) || is_sequence_error(code); };
+    const bool has_cause =
+        !queue->batches.empty() && last.concerns(queue->batches.front().created) && !is_secondary(last.code);
+    if (!has_cause || !is_secondary(error)) {
+      last.code = error == ErrorCode::duplicate_sequence_number ? ErrorCode::none : error;
+      last.message = found == nullptr ? std::string_view() : bounded_message(found->error_message);
+      last.at = network_.now();
     }
     const size_t first = deliveries_.size();
     on_response(*queue, number, error, offset);
-    if (found != nullptr &&
-        (error == ErrorCode::invalid_record || error == ErrorCode::policy_violation || is_size_error(error)))
-      add_reasons(std::span(deliveries_).subspan(first), *found);
+    if (found != nullptr) add_record_reasons(std::span(deliveries_).subspan(first), *found);
   }
 }
 

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <set>
 
 #include "core/client/client_settings.h"
 #include "core/client/tests/fake_broker_testing.h"
@@ -224,6 +225,76 @@ TEST(Producer, gives_up_after_the_delivery_timeout) {
   writer.write(0, 2);
   ASSERT_TRUE(writer.finish());
   EXPECT_EQ(writer.count_of(ErrorCode::timed_out), 2U);
+}
+
+// The broker refuses batches before the append, and fails them after it. The producer gives up early in every way.
+TEST(Producer, calls_no_stored_record_not_stored_in_300_seeds) {
+  using enum ErrorCode;
+  constexpr ErrorCode kBefore[] = {not_enough_replicas, not_enough_replicas,        not_leader_or_follower,
+                                   message_too_large,   topic_authorization_failed, invalid_record};
+  constexpr ErrorCode kAfter[] = {not_enough_replicas_after_append,
+                                  request_timed_out,
+                                  not_leader_or_follower,
+                                  kafka_storage_error,
+                                  unknown_server_error,
+                                  unknown_topic_or_partition};
+  size_t failed_but_stored = 0;
+  size_t not_stored = 0;
+  for (uint64_t seed = 1; seed <= 300; ++seed) {
+    FakeCluster cluster(seed);
+    Prng prng(seed);
+    cluster.broker().create_topic("t", 2);
+    cluster.loss_per_mille = static_cast<uint32_t>(prng.below(30));
+    const auto chance = static_cast<uint32_t>(prng.below(80));
+    cluster.broker().injected_error = [&](bool appended) {
+      return prng.chance(chance, 100) ? (appended ? kAfter : kBefore)[prng.below(6)] : none;
+    };
+    Writer writer(cluster, {.idempotent = prng.chance(2, 3),
+                            .batch_size = 200,
+                            .retry_backoff = Duration::from_ms(5),
+                            .delivery_timeout = Duration::from_ms(prng.between(20, 300)),
+                            .retries_max = prng.chance(2, 3) ? INT32_MAX : static_cast<int32_t>(prng.below(3))});
+    for (int round = 0; round < 40; ++round) {
+      writer.write(static_cast<int32_t>(prng.below(2)), 1 + prng.below(8));
+      cluster.run(Duration::from_ms(static_cast<int64_t>(prng.below(10))));
+      if (prng.chance(1, 40)) writer.producer().abort_batches(closed);
+    }
+    ASSERT_TRUE(writer.finish()) << "seed " << seed;
+    cluster.run(Duration::from_ms(100));  // requests of aborted batches may still be on their way
+    std::set<std::string> stored;
+    for (size_t partition = 0; partition < 2; ++partition) {
+      for (const std::string& value : cluster.broker().values("t", partition)) stored.insert(value);
+    }
+    for (const Delivery& delivery : writer.deliveries()) {
+      if (delivery.error == none) continue;
+      const bool is_stored = stored.contains(std::to_string(delivery.token));
+      ASSERT_TRUE(delivery.may_be_stored || !is_stored) << "a stored record is called not stored, seed " << seed;
+      ASSERT_FALSE(delivery.reason->empty()) << "seed " << seed;
+      failed_but_stored += is_stored ? 1 : 0;
+      not_stored += delivery.may_be_stored ? 0 : 1;
+    }
+  }
+  EXPECT_GT(failed_but_stored, 1000U);
+  EXPECT_GT(not_stored, 1000U);
+}
+
+TEST(Producer, names_the_last_error_also_for_records_that_were_never_sent_but_not_for_later_ones) {
+  FakeCluster cluster(1);
+  cluster.broker().create_topic("t", 1);
+  cluster.broker().injected_error = [](bool) { return ErrorCode::not_enough_replicas; };
+  Writer writer(cluster, {.batch_size = 100, .delivery_timeout = Duration::from_s(1)});
+  writer.write(0, 20);
+  ASSERT_TRUE(writer.finish());
+  ASSERT_EQ(writer.count_of(ErrorCode::timed_out), 20U);
+  for (const Delivery& delivery : writer.deliveries()) {
+    EXPECT_FALSE(delivery.may_be_stored);
+    EXPECT_TRUE(delivery.reason->contains("NOT_ENOUGH_REPLICAS")) << *delivery.reason;
+  }
+  cluster.run(Duration::from_s(1));
+  cluster.unresponsive_host = "broker";
+  writer.write(0);
+  ASSERT_TRUE(writer.finish());
+  EXPECT_FALSE(writer.deliveries().back().reason->contains("NOT_ENOUGH_REPLICAS"));
 }
 
 TEST(Producer, limits_its_buffer) {

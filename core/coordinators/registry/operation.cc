@@ -15,13 +15,20 @@ bool Operation::flag(std::string_view parameter) const {
 OrRefusal<void> Operation::authorize(AclOperation operation, std::string_view name) const {
   const std::string_view topic = topic_of_subject(name);
   if (permissions.on_topic(operation, topic, false)) return {};
-  return refuse(Code::forbidden, "Access to the subject " + quoted(name) + " is denied; it needs " +
-                                     std::string(acl_operation_name(operation)) + " on the topic " + quoted(topic));
+  return refuse(Code::forbidden,
+                denial_text("Access to the subject " + quoted(name) + " is denied; it needs " +
+                            std::string(acl_operation_name(operation)) + " on the topic " + quoted(topic)));
 }
 
 OrRefusal<void> Operation::authorize_cluster() const {
   if (permissions.on_cluster(AclOperation::alter_configs)) return {};
-  return refuse(Code::forbidden, "Access is denied; imports and global settings need ALTER_CONFIGS on the cluster");
+  return refuse(Code::forbidden,
+                denial_text("Access is denied; imports and global settings need ALTER_CONFIGS on the cluster"));
+}
+
+std::string Operation::denial_text(const std::string& message) const {
+  return message + ". The user is " + permissions.user() +
+         ". An administrator can find the cause with `ottla acl why`.";
 }
 
 bool Operation::may_read(std::string_view name) {

@@ -79,6 +79,8 @@ struct Operation {
   // --- Access
   OrRefusal<void> authorize(AclOperation operation, std::string_view name) const;
   OrRefusal<void> authorize_cluster() const;
+  // Appends the user, and where to look, to the message of a denial.
+  [[nodiscard]] std::string denial_text(const std::string& message) const;
   [[nodiscard]] bool may_read(std::string_view name);
   // The first version that the caller may read, in its own subject or through a schema that refers to it.
   VersionPtr first_readable(const Versions& versions);

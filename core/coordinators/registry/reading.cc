@@ -30,8 +30,9 @@ OrRefusal<VersionPtr> find_readable_schema(Operation& operation) {
   if (found != nullptr) return found;
   // This logs the denial. Its message would reveal the subject.
   (void)operation.authorize(AclOperation::describe, versions[0]->subject);
-  return refuse(Code::forbidden, "Access to the schema " + name +
-                                     " is denied; it needs DESCRIBE on the topic of a subject that uses it");
+  return refuse(Code::forbidden,
+                operation.denial_text("Access to the schema " + name +
+                                      " is denied; it needs DESCRIBE on the topic of a subject that uses it"));
 }
 
 OrRefusal<VersionPtr> find_readable_version(Operation& operation) {

@@ -21,6 +21,8 @@ class Permissions {
   // `is_quiet`: a denial is not logged, because it only filters a list.
   [[nodiscard]] virtual bool on_topic(AclOperation operation, std::string_view topic, bool is_quiet) const = 0;
   [[nodiscard]] virtual bool on_cluster(AclOperation operation) const = 0;
+  // For the message of a denial.
+  [[nodiscard]] virtual std::string user() const { return "ANONYMOUS"; }
 };
 
 // The status is the code's first three digits.

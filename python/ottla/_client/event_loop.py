@@ -346,7 +346,8 @@ class LoopConnection(Connection):
                 self._created_producer.raise_unseen()
         except DeliveryError as error:
             for sends in OwnSends.of_caller(self):
-                sends.on_flush_error(DeliveryError(error.code, error.message))  # a copy keeps no frames alive
+                # A copy keeps no frames alive.
+                sends.on_flush_error(DeliveryError(error.code, error.message, may_be_stored=error.may_be_stored))
             raise
 
     def flush(self, timeout: float | None = None) -> None:

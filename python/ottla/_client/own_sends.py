@@ -145,4 +145,4 @@ class OwnSends(Sends):
             raise delivery_error(failed)
         if self._is_untraceable and (latest := self._earlier_failure) is not None and latest is not earlier:
             self._failure = latest  # another flush has raised it
-            raise DeliveryError(latest.code, latest.message)
+            raise DeliveryError(latest.code, latest.message, may_be_stored=latest.may_be_stored)

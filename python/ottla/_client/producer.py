@@ -37,7 +37,9 @@ def warn_of_slow_close() -> None:
 
 
 def timed_out(what: str, timeout: float | None) -> TimedOutError:
-    return TimedOutError(ErrorCode.TIMED_OUT, f"{what} within {timeout} s; it may still be stored", retriable=True)
+    error = TimedOutError(ErrorCode.TIMED_OUT, f"{what} within {timeout} s; it may still be stored", retriable=True)
+    error.may_be_stored = True
+    return error
 
 
 class RecordMetadata(NamedTuple):
@@ -59,6 +61,11 @@ class RecordMetadata(NamedTuple):
 def with_reason(text: str, reason: bytes | None) -> str:
     """Appends the broker's reason for rejecting a record."""
     return f"{text}: {reason.decode(errors='replace')}" if reason else text
+
+
+def outcome_text(may_be_stored: bool) -> str:
+    """What has become of a record that has failed."""
+    return "may be stored" if may_be_stored else "was not stored"
 
 
 class Delivery(_native.Delivery, AttributeHints):
@@ -94,6 +101,8 @@ class Delivery(_native.Delivery, AttributeHints):
     def exception(self, timeout: float | None = None) -> Error | None:
         """Waits like `result`, and returns the error, or None if the record was stored.
 
+        The error's `may_be_stored` tells whether the record can have reached a log nevertheless.
+
         >>> _ = kafka.create_topic("small", settings={"max.message.bytes": 1000})
         >>> kafka.topic("small").send(bytes(2000)).exception().name
         'MESSAGE_TOO_LARGE'
@@ -103,7 +112,10 @@ class Delivery(_native.Delivery, AttributeHints):
         self._seen = True
         if not self._code:
             return None
-        return error_with(self._code, with_reason(f"topic {self.topic}: the record was not stored", self._reason))
+        text = f"topic {self.topic}: the record {outcome_text(self._may_be_stored)}"
+        error = error_with(self._code, with_reason(text, self._reason))
+        error.may_be_stored = self._may_be_stored
+        return error
 
     def add_done_callback(self, callback: Callable[[Delivery], Any]) -> None:
         """Calls callback(delivery) on one of the connection's threads when done, or immediately if already done.
@@ -166,7 +178,7 @@ class Unsent:
         self.topic = topic
         self._error = error
         self._code, self._reason = error.code, error.message.encode(errors="replace")
-        self._seen = self._is_raised = False
+        self._seen = self._is_raised = self._may_be_stored = False
 
     def done(self) -> bool:
         return True
@@ -192,7 +204,9 @@ def _is_unchecked(failure: Report) -> bool:
 def delivery_error(failed: list[Report]) -> DeliveryError:
     code = ErrorCode(failed[0]._code or 0)
     first = with_reason(f"the first was for topic {failed[0].topic}: {code.name}", failed[0]._reason)
-    return DeliveryError(code, f"{len(failed)} records were not stored; {first}")
+    in_doubt = sum(report._may_be_stored for report in failed)
+    outcome = f"have failed, of which {in_doubt} may be stored" if in_doubt else "were not stored"
+    return DeliveryError(code, f"{len(failed)} records {outcome}; {first}", may_be_stored=in_doubt > 0)
 
 
 class Producer:
@@ -269,7 +283,7 @@ class Producer:
                 del self._failed[1]  # the oldest stays, because the program may check all later ones
             self._failed.append(delivery)
         why = with_reason(ErrorCode(delivery._code or 0).name, delivery._reason)
-        _log.error("a record for topic %s was not stored: %s", delivery.topic, why)
+        _log.error("a record for topic %s %s: %s", delivery.topic, outcome_text(delivery._may_be_stored), why)
 
     def _start_poller(self) -> threading.Thread | None:
         """Failures must be logged and callbacks called, even if no thread waits for results."""

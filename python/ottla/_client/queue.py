@@ -404,7 +404,8 @@ class Queue[K, V](BaseConsumer):
                 text = f"{job._position()} will be redelivered: its connection was closed"
                 raise ClosedError(ErrorCode.CLOSED, text, fatal=True)
             if job._outcome is None and failure is not None and failure not in job._earlier_failures:
-                raise DeliveryError(failure.code, f"{job._position()} will be redelivered: {failure}")
+                text = f"{job._position()} will be redelivered: {failure}"
+                raise DeliveryError(failure.code, text, may_be_stored=failure.may_be_stored)
 
     def _report(self, jobs: list[Any], outcome: Outcome, reason: str = "") -> None:
         for job in jobs:

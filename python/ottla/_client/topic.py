@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 from ottla import _native
 from ottla._client.base_connection import BaseConnection, Disconnected, OffsetBounds
 from ottla._client.consumer import Consumption, close_idle_members
-from ottla._client.producer import Delivery, Producer, with_reason
+from ottla._client.producer import Delivery, Producer, outcome_text, with_reason
 from ottla._client.queue import Queue, QueueOptions
 from ottla._client.range import Position, Range, record_grid, timestamp_of
 from ottla._client.record import TopicSerdes
@@ -315,8 +315,8 @@ class Topic[K, V](TopicSerdes, Displayable):
         timestamp   the name of the field or column that holds the record's time. If omitted or null, the current time
                     is used. It is rounded down to milliseconds, and is taken as UTC if it has no time zone
 
-        Raises a DeliveryError if a record is not stored. Its `stored` attribute is the number of records before that
-        one.
+        Raises a DeliveryError if a record fails. Its `stored` attribute is the number of records before that one, and
+        its `may_be_stored` is False only if none of the rest can be stored.
 
         >>> orders = kafka.topic("orders", value="json")
         >>> orders.send_many([{"id": 1, "country": "de"}, {"id": 2, "country": "fr"}], key="country")
@@ -326,13 +326,13 @@ class Topic[K, V](TopicSerdes, Displayable):
         check_key(key)
         if timestamp is not None and not isinstance(timestamp, str):
             raise TypeError(f"timestamp: expects the name of a field, not {timestamp!r}; send() takes a record's time")
-        connection, producer = self._connection, self._connection._producer
+        producer = self._connection._producer
         table = await self._table_sending(producer, values, key, timestamp)
         sending = table or await self._value_sending(
             producer, rows_of(values, self._typed_value is not None), key_function(key, self._key), timestamp
         )
         try:
-            await connection._send_all(producer, sending, True)
+            await self._send_all(producer, sending, True)
         except Error as error:
             if table is None or self._typed_value is None or error.code != ErrorCode.INVALID_ARGUMENT:
                 raise
@@ -357,7 +357,7 @@ class Topic[K, V](TopicSerdes, Displayable):
                     for typed in unprepared:
                         await self._connection._call(typed.prepare_writes)
                 sending.feed([value], _constant(key), _constant(time))
-                await self._connection._send_all(producer, sending, False)
+                await self._send_all(producer, sending, False)
                 if sending.has_failed() or all(typed.can_write() for typed in encoders):
                     break
         sending.feed(values, key_of, timestamp_of_value)
@@ -401,7 +401,7 @@ class Topic[K, V](TopicSerdes, Displayable):
         sending = producer._native.record_table(
             self.name, stream, *encoders.get("key", plain), *encoders.get("value", plain)
         )
-        await self._connection._send_all(producer, sending, waits)
+        await self._send_all(producer, sending, waits)
         return self._count_of("send_arrow", sending.outcome()) if waits else sending.outcome()[0]
 
     async def _table_sending(
@@ -431,12 +431,24 @@ class Topic[K, V](TopicSerdes, Displayable):
         stream = arrow_stream(values) if _is_relation(values) else stream
         return producer._native.json_table(self.name, stream, key or "", timestamp or "", *typed.table_encoder())
 
-    def _count_of(self, method: str, outcome: tuple[int, int, int, bytes]) -> int:
-        count, failed, code, reason = outcome
-        if code:
-            text = f"topic {self.name}: record {failed} of {method} was not stored: {ErrorCode(code).name}"
-            raise DeliveryError(ErrorCode(code), with_reason(text, reason), stored=failed)
-        return count
+    async def _send_all(self, producer: Producer, sending: _native.Sending, waits: bool) -> None:
+        try:
+            await self._connection._send_all(producer, sending, waits)
+        except Error as error:
+            count, *_, not_stored_count = sending.outcome()
+            error.may_be_stored = count > not_stored_count  # the records before the error are on their way
+            raise
+
+    def _count_of(self, method: str, outcome: tuple[int, int, int, bytes, bool, int]) -> int:
+        count, failed, code, reason, may_be_stored, not_stored_count = outcome
+        if not code:
+            return count
+        text = f"topic {self.name}: record {failed} of {method} {outcome_text(may_be_stored)}: {ErrorCode(code).name}"
+        text = with_reason(text, reason)
+        in_doubt = count - failed - not_stored_count
+        if later := in_doubt - may_be_stored:
+            text += f" ({later} of the later records may be stored)"
+        raise DeliveryError(ErrorCode(code), text, stored=failed, may_be_stored=in_doubt > 0)
 
     @blocking
     async def read(

@@ -174,12 +174,13 @@ class TransactionalProducer:
 
     async def _init_transactions(self, wait_ms: int) -> None:
         """Waits until older producers with this id are fenced."""
-        code = await self._wait_for_result(self._open_producer(), wait_ms)
+        producer = self._open_producer()
+        code = await self._wait_for_result(producer, wait_ms)
         if code is None:
             text = f"the coordinator of {self._id} did not respond within max.block.ms"
             raise TimedOutError(ErrorCode.TIMED_OUT, text, retriable=True)
         if code:
-            raise error_with(code, f"transactional id {self._id}")
+            raise error_with(code, with_reason(f"transactional id {self._id}", producer._native.result_reason()))
 
     async def _end(self, commit: bool, has_offsets: bool = False) -> tuple[int, BaseException | None]:
         """Ends the transaction. Returns the error code, and any exception that a signal handler raised.
@@ -236,7 +237,9 @@ class TransactionalProducer:
                 reason = None if self._producer is None else self._producer._native.result_reason()
                 outcome = "may or may not have been committed" if code == ErrorCode.TIMED_OUT else "was not committed"
                 text = with_reason(f"the transaction of {self._id} {outcome}", reason)
-                raise interruption or error_with(code, text)
+                failure = error_with(code, text)
+                failure.may_be_stored = code == ErrorCode.TIMED_OUT
+                raise interruption or failure
         except BaseException as error:
             await self._abort(records, error)
             raise

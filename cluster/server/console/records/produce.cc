@@ -79,11 +79,13 @@ std::string produce(Call& call, const admin::Arguments& given) {
   while (!queue->take(events, monotonic_now() + kStep)) {
     call.check_open();
     if (monotonic_now() >= deadline)
-      throw admin::Error(ErrorCode::timed_out, "the record was not acknowledged in time. It may still be written");
+      throw admin::Error(ErrorCode::timed_out,
+                         writer.with_last_error("the record was not acknowledged in time, and may be stored"));
   }
   if (const auto code = static_cast<ErrorCode>(events.codes.front()); code != ErrorCode::none)
-    throw events.texts.empty() ? admin::response_error(code, "topic " + topic)
-                               : admin::Error(code, events.texts.front().second);
+    throw admin::Error(
+        code, std::string(events.may_be_stored(0) ? "the record may be stored: " : "the record was not stored: ") +
+                  events.text(0));
 
   return to_json(
       Fields{{"topic", topic}, {"partition", events.partitions.front()}, {"offset", events.offsets.front()}});

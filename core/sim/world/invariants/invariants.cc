@@ -93,6 +93,11 @@ RecordNumber Invariants::write(uint32_t producer, const std::string& topic, cons
 }
 
 void Invariants::record_observed(Partition& state, Offset offset, RecordNumber number, const char* how) {
+  records_[number].was_observed = true;
+  if (records_[number].is_called_not_stored) {
+    return report_violation(at_text(state.name, offset) + ": record " + std::to_string(number) + " was " + how +
+                            ", though its producer has called it not stored");
+  }
   const auto [observed, inserted] = state.observed.try_emplace(offset, number);
   if (state.policy.unclean) {
     if (std::exchange(observed->second, number) != number) exempt(Exemption::unclean_topic);
@@ -129,6 +134,11 @@ void Invariants::delivered(const Delivery& delivery) {
     return;
   }
   record.status = Status::uncertain;
+  record.is_called_not_stored = !delivery.may_be_stored;
+  if (record.is_called_not_stored && record.was_observed) {
+    return report_violation(record.partition->text() + ": record " + std::to_string(delivery.token) +
+                            " was read, and then its producer has called it not stored");
+  }
   const bool is_producer_state_error = delivery.error == ErrorCode::out_of_order_sequence_number ||
                                        delivery.error == ErrorCode::unknown_producer_id ||
                                        delivery.error == ErrorCode::invalid_producer_epoch;

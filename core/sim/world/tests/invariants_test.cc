@@ -211,6 +211,24 @@ TEST_F(InvariantsTest, notice_unsynced_records_that_were_lost_without_a_power_cu
   EXPECT_NE(end(kReplicatedPartition, {}).find("is lost"), std::string::npos);
 }
 
+TEST_F(InvariantsTest, notice_a_record_that_is_read_after_it_was_called_not_stored) {
+  const Written doubted = write(kPersistedPartition);
+  const Written refused = write(kPersistedPartition);
+  invariants_.delivered({.token = doubted.number, .error = ErrorCode::timed_out, .may_be_stored = true});
+  invariants_.delivered({.token = refused.number, .error = ErrorCode::timed_out});
+  invariants_.observe(fetched(kPersistedPartition, 0, {doubted}));
+  EXPECT_EQ(invariants_.violation(), "");
+  invariants_.observe(fetched(kPersistedPartition, 1, {refused}));
+  EXPECT_NE(invariants_.violation().find("called it not stored"), std::string::npos);
+}
+
+TEST_F(InvariantsTest, notice_a_record_that_is_called_not_stored_after_it_was_read) {
+  const Written a = write(kPersistedPartition);
+  invariants_.observe(fetched(kPersistedPartition, 0, {a}));
+  invariants_.delivered({.token = a.number, .error = ErrorCode::timed_out});
+  EXPECT_NE(invariants_.violation().find("called it not stored"), std::string::npos);
+}
+
 TEST_F(InvariantsTest, notice_a_broker_that_forgot_a_producer) {
   const Written a = write(kPersistedPartition);
   invariants_.delivered({.token = a.number, .error = ErrorCode::out_of_order_sequence_number});

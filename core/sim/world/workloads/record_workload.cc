@@ -63,7 +63,7 @@ class RetryingProducer {
     if (is_retriable(error) || is_local(error)) return client_.client().admin().refresh_metadata();
     is_settled_ = true;
     if (error == ErrorCode::none) return;
-    invariants_.delivered({.token = record_, .error = error});
+    invariants_.delivered({.token = record_, .error = error, .may_be_stored = true});
     fields_.batch.clear();
     ++epoch_;
     sequence_ = 0;
