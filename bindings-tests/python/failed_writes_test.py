@@ -11,7 +11,7 @@ import pytest
 
 pytestmark = pytest.mark.thorough
 
-IMPATIENT = {"delivery_timeout_ms": 600, "request_timeout_ms": 500, "linger_ms": 0}
+IMPATIENT = {"delivery_timeout_ms": 800, "linger_ms": 0}
 REFUSED = {"error": "NOT_ENOUGH_REPLICAS"}
 APPENDED = {"error": "NOT_ENOUGH_REPLICAS_AFTER_APPEND", "applied": True}
 
@@ -57,7 +57,7 @@ def test_a_timeout_names_too_few_replicas():
         (partition,) = cluster.topic("t").partitions()
         follower = next(node for node in partition.replicas if node != partition.leader)
         cluster.nodes[follower - 1].stop()
-        with ottla.connect(cluster.bootstrap_servers, delivery_timeout_ms=2000, request_timeout_ms=1500) as kafka:
+        with ottla.connect(cluster.bootstrap_servers, delivery_timeout_ms=2000) as kafka:
             error = kafka.topic("t").send(b"tea").exception()
     assert "the record was not stored: The broker's last error was NOT_ENOUGH_REPLICAS: The ISR" in error.message
     assert not error.may_be_stored
@@ -99,7 +99,7 @@ def test_every_way_to_send_tells_the_outcome_and_the_cause(cluster, topic, caplo
             send()
         assert caught.value.may_be_stored == (fault is APPENDED)
     assert f"{outcome}: TIMED_OUT: The broker's {cause}" in caplog.text
-    options = ["-b", cluster.bootstrap_servers, "-X", "delivery.timeout.ms=1500", "-X", "request.timeout.ms=500"]
+    options = ["-b", cluster.bootstrap_servers, "-X", "delivery.timeout.ms=1500"]
     command = [sys.executable, "-m", "ottla", "produce", topic.name, *options]
     done = subprocess.run(command, input="tea\n", capture_output=True, text=True, timeout=30)
     assert f"{outcome}: TIMED_OUT: The broker's {cause}" in done.stderr
