@@ -102,6 +102,9 @@ ClientConfigFile base_client_config(const UserOptions& options) {
     config.trusted = std::filesystem::absolute(options.trust);
     config.trusted_pem.clear();
   }
+  // A client refuses settings for TLS on a listener without it.
+  if (!config.is_encrypted)
+    return {.user = config.user, .password = {}, .address = config.address, .is_encrypted = false};
   return config;
 }
 

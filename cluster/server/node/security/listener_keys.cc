@@ -155,8 +155,10 @@ Result<std::shared_ptr<const JaasUsers>, std::string> read_jaas_users(const Sett
   if (own == given.end() && path.empty()) return std::shared_ptr<const JaasUsers>();
   const std::string name = own != given.end() ? own->first : std::string(settings::kJaasFile.name);
   // Otherwise one node's settings could give a password to the admin, which the cluster could not take away.
-  if (node.get(settings::kSecure))
-    return Failure(name + " is refused: a secure cluster has only the users that `ottla user add` creates");
+  if (node.get(settings::kSecure)) {
+    return Failure(name + " is refused: a secure cluster has only the users that `ottla user add` creates" +
+                   (own == given.end() ? ". KAFKA_OPTS sets it with -Djava.security.auth.login.config" : ""));
+  }
   using Text = Result<std::string, std::string>;
   const Text text = own != given.end() ? Text(own->second) : read_user_file(path, limits::kPropertiesSizeMax);
   if (!text.ok()) return Failure(name + ": " + text.error());

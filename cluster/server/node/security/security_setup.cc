@@ -130,7 +130,9 @@ Result<SecuritySetup, std::string> SecuritySetup::configure(SettingValues& node,
   }
   files.given_names_ = names;
   files.password_file_ = node.find(settings::kAdminPasswordFile).value_or("");
-  OTTLA_TRY_DONE(set_default(node, settings::kSecure.name, "true"));
+  // Its secrets keep a node secure whatever the setting says, and the rules for a secure node read the setting.
+  if (const auto set = node.set(settings::kSecure.name, "true", ConfigSource::static_broker); !set.ok())
+    return Failure(set.error().text);
   OTTLA_TRY_DONE(set_listeners(node, files.directory_, names));
   OTTLA_TRY_DONE(set_default(node, settings::kSaslEnabledMechanisms.name, "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN"));
   files.has_own_certificate_ =

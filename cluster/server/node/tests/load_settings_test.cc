@@ -78,6 +78,13 @@ TEST_F(LoadSettings, a_secure_node_advertises_its_name_at_another_port_too) {
   EXPECT_EQ(loaded.values.get(settings::kAdvertisedListeners).next(), "SASL_SSL://kafka.example:9392");
 }
 
+TEST_F(LoadSettings, a_node_with_secrets_keeps_the_rules_of_a_secure_node) {
+  const TemporaryDirectory data;
+  LoadedSettings loaded = load_node_settings({std::nullopt, {"ottla.secure=false", "log.dirs=" + data / "data"}});
+  ASSERT_TRUE(SecuritySetup::configure(loaded.values, {"kafka.example"}).ok());
+  EXPECT_TRUE(loaded.values.get(settings::kSecure));
+}
+
 TEST_F(LoadSettings, report_all_errors) {
   const std::string path = file("node.idd=3\nlog.retention.ms=soon\n");
   const LoadedSettings loaded = load_node_settings({path, {"nonsense secret", "=1", "num.partitions=0"}});
