@@ -79,7 +79,8 @@ build_libraries() {  # WORK SYSTEM: compiles them in the first folder, and insta
     shared=OFF
     [ "$library" != snappy ] || shared=ON  # with OFF, Debian's snappy makes its static library twice and fails
     rm -rf "${1:?}/$library"
-    run "configuring $library" cmake -S "$source" -B "$1/$library" -G Ninja -DCMAKE_BUILD_TYPE=Release -DCMAKE_POSITION_INDEPENDENT_CODE=ON \
+    # Some of these ask for a version of CMake that CMake 4 no longer imitates.
+    CMAKE_POLICY_VERSION_MINIMUM=3.5 run "configuring $library" cmake -S "$source" -B "$1/$library" -G Ninja -DCMAKE_BUILD_TYPE=Release -DCMAKE_POSITION_INDEPENDENT_CODE=ON \
       -DCMAKE_{C,CXX}_FLAGS_RELEASE="$library_flags" -DCMAKE_INSTALL_PREFIX=/usr -DCMAKE_INSTALL_LIBDIR=lib -DBUILD_SHARED_LIBS=$shared -DBUILD_TESTING=OFF \
       -DLZ4_BUILD_CLI=OFF -DLZ4_BUILD_LEGACY_LZ4C=OFF -DZSTD_BUILD_PROGRAMS=OFF -DZSTD_BUILD_SHARED=OFF -DSNAPPY_BUILD_TESTS=OFF \
       -DSNAPPY_BUILD_BENCHMARKS=OFF -DFMT_TEST=OFF -DFMT_DOC=OFF -DSPDLOG_BUILD_EXAMPLE=OFF -DJSON_BuildTests=OFF -DCLI11_BUILD_EXAMPLES=OFF \
