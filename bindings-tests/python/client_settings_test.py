@@ -1,8 +1,8 @@
-"""A setting of the client has its effect, or the client warns that it has none."""
+"""Single settings of the client, and their combinations. setting_effects_test.py goes through all settings."""
 
 import ottla
 import pytest
-from helpers import SECONDS
+from helpers import SECONDS, eventually
 
 
 @pytest.fixture
@@ -76,14 +76,84 @@ def test_transactions_need_an_idempotent_producer(script, servers, settings):
     assert "SettingError: BAD_SETTING: transactions need acks=all" in program.end(1)[1]
 
 
+def test_an_ordinary_file_is_accepted_in_silence(servers, tmp_path, caplog):
+    (tmp_path / "client.properties").write_text("""
+        client.dns.lookup=use_all_dns_ips
+        session.timeout.ms=45000
+        group.id=billing
+        retries=3
+        connections.max.idle.ms=180000
+        enable.metrics.push=False
+        metric.reporters=
+        allow.auto.create.topics=false
+        key.serializer=org.apache.kafka.common.serialization.StringSerializer
+        key.deserializer=org.apache.kafka.common.serialization.StringDeserializer
+        value.deserializer=org.apache.kafka.common.serialization.ByteArrayDeserializer
+        security.protocol=PLAINTEXT
+        ssl.endpoint.identification.algorithm=https
+    """)
+    ottla.connect(servers, config=tmp_path / "client.properties").close()
+    assert caplog.text == ""
+
+
+TLS = {"security.protocol": "SSL"}
+
+
 @pytest.mark.parametrize(
-    "setting, value", [("group.id", "billing"), ("compression.zstd.level", 9), ("send.buffer.bytes", 1), ("retries", 3)]
+    "settings, why",
+    [
+        ({"default.api.timeout.ms": 1}, "each call takes its timeout as an argument. Remove the setting"),
+        ({"allow.auto.create.topics": True}, "create it first"),
+        ({"value.deserializer": "org.apache.kafka.common.serialization.StringDeserializer"}, 'value="str"'),
+        ({"max.in.flight.requests.per.connection": 6}, "enable.idempotence=false"),
+        ({"compression.zstd.level": 9, "compression.type": "gzip"}, "needs compression.type=zstd"),
+        ({"delivery.timeout.ms": 100, "linger.ms": 100}, "expects more than linger.ms"),
+        ({"retry.backoff.ms": 2, "retry.backoff.max.ms": 1}, "is above retry.backoff.max.ms"),
+        ({"reconnect.backoff.ms": 2, "reconnect.backoff.max.ms": 1}, "is above reconnect.backoff.max.ms"),
+        ({"connections.max.idle.ms": 0}, "at least 100"),
+        ({"heartbeat.interval.ms": 6000, "session.timeout.ms": 6000}, "expects less than session.timeout.ms"),
+        ({"group.remote.assignor": "range", "group.protocol": "classic"}, "needs the consumer protocol"),
+        ({"group.remote.assignor": "range", "session.timeout.ms": 6000}, "consumer.session.timeout.ms"),
+        ({"ssl.truststore.location": "x", "security.protocol": "PLAINTEXT"}, "needs a security.protocol with SSL"),
+        (TLS | {"sasl.mechanism": "PLAIN"}, "needs a security.protocol with SASL"),
+        (TLS | {"ssl.keystore.password": "x"}, "needs ssl.keystore.location"),
+        (TLS | {"ssl.truststore.location": "x", "ssl.truststore.certificates": "x"}, "use only one"),
+        ({"basic.auth.user.info": "a:b", "bearer.auth.token": "x"}, "use only one"),
+        ({"basic.auth.credentials.source": "SASL_INHERIT"}, "needs a security.protocol with SASL"),
+    ],
 )
-def test_a_setting_without_its_effect_is_logged_once(servers, caplog, setting, value):
-    ottla.connect(
-        servers, settings={setting: value, "linger.ms": 1, "check.crcs": False, "max.poll.records": 1}
-    ).close()
-    assert [(record.levelname, f"{setting} has" in record.message) for record in caplog.records] == [("WARNING", True)]
+def test_a_setting_that_could_not_take_effect_is_refused(servers, settings, why):
+    with pytest.raises(ottla.SettingError, match=why) as raised:
+        ottla.connect(servers, timeout=0, settings=settings)
+    assert any(name in raised.value.message for name in settings)
+
+
+def test_several_batches_in_flight_without_idempotence_survive_retries_and_splits():
+    given = {"enable.idempotence": False, "max.in.flight.requests.per.connection": 8, "batch.size": 2000}
+    with ottla.Cluster(message_max_bytes=600, client=given | {"retry.backoff.ms": 1}) as cluster:
+        cluster.inject("Produce", error="NOT_ENOUGH_REPLICAS", probability=0.2, seed=1)
+        topic = cluster.topic("numbers", value="int")
+        topic.send_many(range(3000))
+        assert sorted(record.value for record in topic.read()) == list(range(3000))
+
+
+def test_a_queue_says_that_its_group_has_the_session_timeout(servers, numbers, caplog):
+    with ottla.connect(servers, session_timeout_ms=6000) as own, own.topic(numbers.name).queue(numbers.name):
+        eventually(lambda: "set the group's share.session.timeout.ms" in caplog.text)
+
+
+def test_a_chosen_protocol_has_no_fallback():
+    with ottla.Cluster(topics=["orders"]) as cluster:
+        cluster.topic("orders").send(b"tea").result()
+        cluster.inject("ConsumerGroupHeartbeat", error="UNSUPPORTED_VERSION")
+        with cluster.topic("orders").consume("default", follow=False) as records:
+            assert len(list(records)) == 1
+        with (
+            ottla.connect(cluster.bootstrap_servers, group_protocol="consumer") as kafka,
+            pytest.raises(ottla.Error, match="supports only the classic protocol; remove group.protocol"),
+            kafka.topic("orders").consume("chosen", follow=False) as records,
+        ):
+            list(records)
 
 
 def test_a_security_setting_without_its_effect_is_refused(servers):

@@ -45,8 +45,10 @@ def test_the_names_of_librdkafka_have_their_effect(servers, name, caplog):
         ({"queue.buffering.max.kbytes": "2"}, {"buffer.memory": 2048}),
         ({"auto.commit.enable": 0}, {"enable.auto.commit": False}),
         ({"acks": 1, "request.required.acks": "1", "client.id": None}, {"acks": 1}),
-        ({"socket.timeout.ms": 1, "request.timeout.ms": 2}, {"request.timeout.ms": 2}),
-        ({"session.timeout.ms": 6000}, {"session.timeout.ms": 6000, "group.protocol": "classic"}),
+        ({"socket.timeout.ms": 1}, {"request.timeout.ms": 1}),
+        ({"socket.send.buffer.bytes": 0}, {"send.buffer.bytes": -1}),
+        ({"compression.codec": "lz4", "compression.level": 2}, {"compression.type": "lz4", "compression.lz4.level": 2}),
+        ({"max.in.flight": 6}, {"max.in.flight.requests.per.connection": 6, "enable.idempotence": False}),
         ({"ssl.endpoint.identification.algorithm": "none"}, {"ssl.endpoint.identification.algorithm": ""}),
     ],
 )
@@ -100,10 +102,14 @@ def test_the_files_of_a_certificate_are_read(tmp_path):
     assert translate(files) == {"ssl.keystore.certificate.chain": "certificate", "ssl.keystore.key": "key"}
 
 
-@pytest.mark.parametrize("setting, value", [("group.id", "g"), ("error_cb", print), ("socket.keepalive.enable", True)])
-def test_a_setting_without_effect_is_logged(servers, caplog, setting, value):
-    ottla.connect({"bootstrap.servers": servers, setting: value}).close()
-    assert [f"{setting} has no effect" in record.message for record in caplog.records] == [True]
+def test_a_default_passes_and_so_does_what_the_client_does_anyway(servers, caplog):
+    ottla.connect({"bootstrap.servers": servers, "socket.keepalive.enable": True, "batch.num.messages": 10000}).close()
+    assert caplog.text == ""
+
+
+def test_one_error_names_all_settings_that_only_librdkafka_has():
+    with pytest.raises(ottla.SettingError, match="error_cb: .* batch.num.messages: .* debug: "):
+        translate({"error_cb": print, "batch.num.messages": 1, "debug": "all"})
 
 
 @pytest.mark.parametrize(
@@ -115,6 +121,7 @@ def test_a_setting_without_effect_is_logged(servers, caplog, setting, value):
         ("ssl.crl.location", "revoked.pem"),
         ("ssl.key.location", "missing.pem"),
         ("on_delivery", print),
+        ("compression.level", 3),
         ("transactional.id", "billing-1"),
         ("sasl.username", "alice"),
         ("metadata.broker.list", "another:9092"),

@@ -256,6 +256,7 @@ def test_the_environment_names_the_cluster_unless_the_command_line_does(servers,
         (["--param", "who:=ann"], 2, "ann is not JSON"),
         (["--set", "tea"], 2, "expects NAME=VALUE"),
         (["--set", "no.such=1", "SELECT 1"], 1, "no.such"),
+        (["--set", "acks=1", "SELECT 1"], 1, "acks: SQL and connectors choose this themselves"),
         (["-f", "missing.sql"], 1, "missing.sql"),
     ],
 )

@@ -118,11 +118,14 @@ def test_json_that_would_lose_something_is_refused(ottla, line, why):
     assert f"line 1: {why}" in ottla("produce", "inexact", "--json", lines=[line], code=1)
 
 
-def test_a_setting_without_effect_is_named(node):
-    command = [OTTLA, "produce", "quiet", "--set", "group.id=g", "--bootstrap-server", f"127.0.0.1:{node.port}"]
-    assert subprocess.run(command, input="", capture_output=True, text=True, check=True, timeout=60).stderr.startswith(
-        "ottla: group.id has no effect"
-    )
+def test_a_setting_without_effect_is_refused(ottla):
+    assert "is refused" in ottla("produce", "quiet", "--set", "partitioner.rack.aware=true", lines=["tea"], code=1)
+
+
+def test_group_id_names_the_group_unless_a_range_is_read(ottla):
+    ottla("produce", "named", lines=["tea"])
+    read = [ottla("consume", "named", "--set", "group.id=named", *more) for more in ([], [], ["--last", "1"])]
+    assert ["tea" in printed for printed in read] == [True, False, True]
 
 
 def test_a_group_resumes_at_its_committed_offset(ottla):

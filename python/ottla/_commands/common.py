@@ -120,6 +120,7 @@ def _read_config(file: str | None) -> dict[str, str]:
 def _connect(options: argparse.Namespace, *, read_only: bool) -> Connection:
     """Connects by the same rules as the program's other commands."""
     settings = dict(setting.split("=", 1) for setting in options.set)
+    _sql.module("runtime.feed").refuse_overridden(settings)
     servers, config = settings.pop("bootstrap.servers", options.bootstrap_server), options.command_config
     if options.profile is not None or not (servers or config):
         config = _profile_file(options.profile)

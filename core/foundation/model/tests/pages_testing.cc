@@ -46,7 +46,8 @@ for those that begin with `ottla.`. [Configuration](../operating/configuration.m
 
 A node does not start with a name that is not on this page; the error suggests the nearest one. Kafka's settings that
 Ottla does not act on are at the end: [not implemented yet](#not-implemented-yet), [without effect](#without-effect)
-and [refused](#refused).
+and [refused](#refused). A client ignores no setting: it refuses all of these, unless the value is the default or
+describes what it does anyway.
 
 A default is Kafka's unless the entry names Kafka's, too. *Embedded* means a cluster inside a Python or C
 program. A setting of a topic or a group can change at any time. A node's setting has one of Kafka's update modes:
@@ -218,7 +219,9 @@ std::string supported_settings(const std::string& rows_directory) {
 std::string other_settings(SettingSupport support) {
   std::map<std::string, std::map<std::string, std::vector<std::string_view>>> reasons;
   for (const Setting& setting : all_settings()) {
-    if (setting.support == support) reasons[sentence(setting.support_reason)][owner(setting)].push_back(setting.name);
+    if (setting.support != support) continue;
+    const std::string values = setting.allowed.empty() ? "" : " Accepted: " + codes(setting.allowed) + ".";
+    reasons[sentence(setting.support_reason) + values][owner(setting)].push_back(setting.name);
   }
   std::string text = "\n";
   for (auto& [reason, owners] : reasons) {
@@ -255,8 +258,9 @@ std::string render_settings_page(const std::string& rows_directory) {
          "\n## Without effect\n\nOttla checks the values of these settings, and logs a warning when one is set. It has "
          "nothing that they could govern.\n" +
          other_settings(SettingSupport::no_effect) +
-         "\n## Refused\n\nOttla accepts only Kafka's default for these settings. With another value the start or the "
-         "change fails.\n" +
+         "\n## Refused\n\nOttla accepts only Kafka's default for these settings, or the values that are named. With "
+         "another "
+         "value the start or the change fails.\n" +
          other_settings(SettingSupport::refused);
 }
 

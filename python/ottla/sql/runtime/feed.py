@@ -18,7 +18,7 @@ from ottla._common.clock import monotonic
 from ottla._common.error_codes import ErrorCode
 from ottla._common.sync import run_blocking
 from ottla.connection import Connection
-from ottla.errors import ClosedError, Error, UnknownTopicError
+from ottla.errors import ClosedError, Error, SettingError, UnknownTopicError
 from ottla.sql.dialects.options import duration
 from ottla.sql.model import Relation
 from ottla.sql.planning.plan import Plan
@@ -66,6 +66,21 @@ _LEFT_OUT = (
 )
 
 
+def _is_left_out(name: str) -> bool:
+    return name in _LEFT_OUT or name.startswith(("partitioner.", "group."))
+
+
+def refuse_overridden(settings: Mapping[str, str]) -> None:
+    """For settings that are given to SQL alone. A connection or a file may have others, for its other uses."""
+    for name, value in settings.items():
+        is_replaced = value != str(_FIXED[name]) if name in _FIXED else _is_left_out(name)
+        if is_replaced and name != "partitioner.class":  # INSERT uses that
+            raise SettingError(
+                ErrorCode.UNSUPPORTED_SETTING,
+                f"{name}: SQL and connectors choose this themselves, to write each result once. Remove the setting",
+            )
+
+
 class TopicInfo(NamedTuple):
     id: str
     partition_count: int
@@ -77,11 +92,7 @@ class Link(Connection):
     def __init__(
         self, connection: BaseConnection, stopping: threading.Event | None = None, **settings: str | int
     ) -> None:
-        given = {
-            name: value
-            for name, value in connection._settings
-            if name not in _LEFT_OUT and not name.startswith(("partitioner.", "group."))
-        }
+        given = {name: value for name, value in connection._settings if not _is_left_out(name)}
         own = {name.replace("_", "."): value for name, value in settings.items()}
         super().__init__([(name, str(value)) for name, value in {**_DEFAULTS, **given, **_FIXED, **own}.items()])
         base_connection._open.discard(self)  # its thread may still use it when the interpreter exits
