@@ -30,6 +30,25 @@ def test_security_is_never_dropped_silently():
         KafkaContainer().with_env("KAFKA_LISTENER_NAME_PLAINTEXT_PLAIN_SASL_JAAS_CONFIG", "a required;").start()
 
 
+def test_plain_users_come_from_the_jaas_variable_of_the_listener():
+    users = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_shop="tea";'
+    container = KafkaContainer().with_envs(
+        KAFKA_LISTENER_SECURITY_PROTOCOL_MAP="BROKER:SASL_PLAINTEXT,PLAINTEXT:SASL_PLAINTEXT",
+        KAFKA_SASL_ENABLED_MECHANISMS="PLAIN",
+        KAFKA_SASL_MECHANISM_INTER_BROKER_PROTOCOL="PLAIN",
+        KAFKA_LISTENER_NAME_BROKER_PLAIN_SASL_JAAS_CONFIG=users,
+        KAFKA_LISTENER_NAME_PLAINTEXT_PLAIN_SASL_JAAS_CONFIG=users,
+    )
+    login = {"security_protocol": "SASL_PLAINTEXT", "sasl_mechanism": "PLAIN"}
+    with (
+        container,
+        ottla.connect(
+            container.get_bootstrap_server(), sasl_jaas_config="username=shop password=tea;", **login
+        ) as kafka,
+    ):
+        assert kafka.topic("orders").send(b"tea").result(30).offset == 0
+
+
 def test_a_second_listener_has_its_own_port():
     container = KafkaContainer().with_exposed_ports("9094/tcp", 9095, 9999)
     container.with_envs(

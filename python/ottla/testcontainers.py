@@ -24,6 +24,7 @@ _OF_THE_JVM = re.compile(r"KAFKA_(\w+_OPTS|JMX_\w+|\w*LOG4J_\w+)")
 _OF_THE_CONTAINER = re.compile(
     r"(advertised\.)?listeners|listener\.security\.protocol\.map|inter\.broker\.listener\.name|process\.roles"
     r"|(broker|node)\.id|controller\.(listener\.names|quorum\.\S+)|(zookeeper|confluent)\.\S+|log\.dirs?"
+    r"|security\.inter\.broker\.protocol|sasl\.mechanism\.(inter\.broker|controller)\.protocol"
 )
 
 _started: weakref.WeakSet[KafkaContainer] = weakref.WeakSet()
@@ -212,6 +213,9 @@ class KafkaContainer:
         protocols = dict(re.findall(r"(\w+):(\w+)", str(given.get("listener.security.protocol.map", ""))))
         protocols.setdefault(self.listener_name, self.security_protocol)
         listeners = self._listeners()
+        # The nodes share this process, so the listeners at which they would reach each other are not opened.
+        unopened = tuple(f"listener.name.{name.lower()}." for name in protocols if name not in listeners.values())
+        given = {name: value for name, value in given.items() if not name.startswith(unopened)}
         return {name: value for name, value in given.items() if not _OF_THE_CONTAINER.fullmatch(name)} | {
             "listeners": [f"{name}://{_HOST}:{self._host_ports.get(port, 0)}" for port, name in listeners.items()],
             "listener.security.protocol.map": [f"{name}:{protocols.get(name, name)}" for name in listeners.values()],
