@@ -6,6 +6,7 @@ MAKEFLAGS += --no-print-directory
 unexport PYTHONDONTWRITEBYTECODE
 
 VENV = .venv
+EXTRAS = sql
 PYTHONS ?= python3
 PROCESSORS ?= x86_64
 
@@ -35,12 +36,12 @@ demo-connectors: test-env ## Keep a Delta table equal to a join of two tables in
 venv: build ## Install Ottla, its SQL extra and pytest in the Python environment .venv, or in VENV=path
 	@.ci/setup python
 	@[ -e $(VENV)/bin/python ] || python3 -m venv $(VENV)
-	@.ci/wheel --of build/release --into $(VENV) $(VENV)/bin/python
-	@$(VENV)/bin/python -m pip install -q 'ottla[sql]' pytest
+	@.ci/wheel --of build/release --into $(VENV) --extras $(EXTRAS) $(VENV)/bin/python
+	@$(VENV)/bin/python -m pip install -q pytest
 	@printf '\nOttla is installed. To use it in this shell, run:\n\n    source $(VENV)/bin/activate\n'
 
+notebooks: EXTRAS := notebooks
 notebooks: venv ## Add JupyterLab to that environment, and open the notebooks
-	@$(VENV)/bin/python -m pip install -q 'ottla[notebooks]'
 	@$(VENV)/bin/jupyter lab $$([ "$$(id -u)" != 0 ] || echo --allow-root) notebooks
 
 clean: ## Remove build/

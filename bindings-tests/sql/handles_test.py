@@ -1,6 +1,7 @@
 """Persistent and push queries as Python sees them: blocking, under asyncio, and in a notebook."""
 
 import asyncio
+import re
 import signal
 import subprocess
 import sys
@@ -10,6 +11,7 @@ import types
 import ottla
 import polars
 import pytest
+from ottla._common.extras import install_command
 
 ORDERS = """
     CREATE STREAM orders (id BIGINT, customer VARCHAR, amount INT);
@@ -189,7 +191,10 @@ def test_a_cluster_has_sql_and_the_package_does_not_import_it():
 
 @pytest.mark.parametrize("duckdb, reason", [(None, "DuckDB"), ("1.4.1", "DuckDB 2, not 1.4.1")])
 def test_sql_says_how_to_get_what_it_needs(kafka, monkeypatch, duckdb, reason):
-    with monkeypatch.context() as patch, pytest.raises(ImportError, match=rf"{reason}.*pip install 'ottla\[sql\]'"):
+    with (
+        monkeypatch.context() as patch,
+        pytest.raises(ImportError, match=f"{reason}: {re.escape(install_command('sql'))}$"),
+    ):
         patch.setitem(sys.modules, "duckdb", duckdb and types.SimpleNamespace(__version__=duckdb))
         kafka.sql("SELECT 1")
 

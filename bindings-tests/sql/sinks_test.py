@@ -3,6 +3,7 @@
 import asyncio
 import dataclasses
 import json
+import re
 import sys
 import threading
 import time
@@ -10,6 +11,7 @@ import time
 import ottla
 import pytest
 from harness.waiting import eventually
+from ottla._common.extras import install_command
 from ottla.connectors import command
 from ottla.connectors import sink as sink_module
 from ottla.connectors.connections import Connections
@@ -538,7 +540,7 @@ def test_a_missing_library_names_its_extra(kafka, monkeypatch):
     monkeypatch.setitem(sys.modules, "psycopg", None)
     monkeypatch.delitem(sys.modules, "ottla.connectors.postgres.target", raising=False)
     kafka.sql("CREATE STREAM orders (id BIGINT)")
-    with pytest.raises(ImportError, match=r"needs psycopg: pip install 'ottla\[postgres\]'"):
+    with pytest.raises(ImportError, match=f"needs psycopg: {re.escape(install_command('postgres'))}$"):
         kafka.sink("orders", "postgresql://db/shop")
     assert kafka.topics() == ["_ottla_sql", "orders"]
 

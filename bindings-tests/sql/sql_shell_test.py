@@ -14,6 +14,7 @@ import time
 
 import pytest
 from harness.waiting import eventually
+from ottla._common.extras import install_command
 
 pytestmark = pytest.mark.thorough
 
@@ -268,7 +269,7 @@ def test_a_wrong_command_line_is_explained(arguments, code, text):
 def test_without_duckdb_it_says_how_to_get_it():
     program = "import sys, ottla._commands.program; sys.modules['duckdb'] = None; ottla._commands.program.main()"
     done = subprocess.run([sys.executable, "-c", program, "sql"], capture_output=True, text=True, timeout=SECONDS)
-    assert (done.returncode, done.stderr) == (1, "ottla: SQL needs DuckDB: pip install 'ottla[sql]'\n")
+    assert (done.returncode, done.stderr) == (1, f"ottla: SQL needs DuckDB: {install_command('sql')}\n")
 
 
 def test_the_prompt_completes_and_remembers_statements(servers, kafka, orders, tmp_path):

@@ -5,9 +5,9 @@ It starts its own PostgreSQL server and its own broker, and deletes both at the 
 Usage, in a checkout:
     make demo-connectors
 
-Or, with PostgreSQL installed:
-    pip install 'ottla[postgres,delta]'
-    python postgres_to_delta.py
+Or there, with PostgreSQL installed:
+    pip install '.[postgres,delta]'
+    python examples/python/postgres_to_delta.py
 """
 
 import random

@@ -8,6 +8,8 @@ import sys
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from ottla._common.extras import install_command
+
 Parameters = Sequence[Any] | Mapping[str, Any]
 
 _DUCKDB_MAJOR = "2"
@@ -20,9 +22,9 @@ def module(name: str) -> Any:
     except ModuleNotFoundError as error:
         if error.name != "duckdb":
             raise
-        raise ImportError("SQL needs DuckDB: pip install 'ottla[sql]'", name="duckdb") from None
+        raise ImportError(f"SQL needs DuckDB: {install_command('sql')}", name="duckdb") from None
     if version.split(".")[0] != _DUCKDB_MAJOR:
-        raise ImportError(f"SQL needs DuckDB {_DUCKDB_MAJOR}, not {version}: pip install 'ottla[sql]'", name="duckdb")
+        raise ImportError(f"SQL needs DuckDB {_DUCKDB_MAJOR}, not {version}: {install_command('sql')}", name="duckdb")
     return importlib.import_module(f"ottla.sql.{name}")
 
 

@@ -278,7 +278,7 @@ class ClientApi(AttributeHints):
         return producer
 
     def sql(self, text: str, parameters: _sql.Parameters | None = None, *, run: bool = True) -> Any:
-        """Executes SQL statements, and returns the result of the last one. Requires `pip install 'ottla[sql]'`.
+        """Executes SQL statements, and returns the result of the last one. Requires the extra `sql`.
 
         A pull query, SHOW, DESCRIBE and EXPLAIN return `Rows`. A persistent query returns its `Query`, and a push query
         its `Changes`. Other statements return a `Message`. Each statement sees everything that this connection sent
@@ -306,7 +306,7 @@ class ClientApi(AttributeHints):
         Provisional: this API may change in a minor release.
 
         Returns an `ottla.connectors.Connector`, which runs on a thread until the connection is closed. The same call
-        later continues from there, exactly once. Requires `pip install 'ottla[postgres]'` or `'ottla[files]'`.
+        later continues from there, exactly once. Requires the extra `postgres` or `files`.
 
         url       postgresql://host/database, or parquet+, csv+ or jsonl+ before a folder or a bucket
         tables    the tables to copy; for files, the one topic to write

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 
 from ottla import _sql
 from ottla._commands import common
+from ottla._common.extras import install_command
 from ottla.connection import Connection
 
 _DESCRIPTIONS = {
@@ -74,7 +75,7 @@ def main(kind: str, arguments: Sequence[str]) -> int:
     options = _parse(kind, arguments)
     if importlib.util.find_spec("duckdb") is None:
         extras = "postgres or files" if kind == "source" else "postgres, delta, iceberg or files"
-        common.complain(f"a {kind} needs the extra {extras}, as in pip install 'ottla[postgres]'")
+        common.complain(f"a {kind} needs the extra {extras}, as in {install_command('postgres')}")
         return 1
     given = {name: getattr(options, name) for name, *_ in _OPTIONS[kind]}
     if kind == "source":

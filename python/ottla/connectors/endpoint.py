@@ -9,6 +9,7 @@ import re
 import urllib.parse
 from typing import Any, NamedTuple
 
+from ottla._common.extras import install_command
 from ottla.sql.runtime.pipeline import Paused
 
 
@@ -109,7 +110,7 @@ class Endpoint:
             return importlib.import_module(f"ottla.connectors.{driver.module}")
         except ImportError as error:
             raise ImportError(
-                f"a {self.system} {kind} needs {error.name or error}: pip install 'ottla[{driver.extra}]'",
+                f"a {self.system} {kind} needs {error.name or error}: {install_command(driver.extra)}",
                 name=error.name,
             ) from None
 

@@ -1,0 +1,35 @@
+"""Says how to install an extra. No index has Ottla yet, so its bare name could find a stranger's package."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shlex
+import urllib.parse
+from collections.abc import Iterator, Sequence
+
+
+def install_command(extra: str) -> str:
+    """Names the wheel or the checkout that Ottla was installed from. If that is gone, it names the libraries."""
+    import importlib.metadata  # it is slow to import, and only an error needs it
+
+    try:
+        distribution = importlib.metadata.distribution("ottla")
+    except importlib.metadata.PackageNotFoundError:
+        return f"pip install '.[{extra}]' in Ottla's checkout"
+    url = urllib.parse.urlsplit(json.loads(distribution.read_text("direct_url.json") or "{}").get("url", ""))
+    if url.scheme == "file" and os.path.exists(path := urllib.parse.unquote(url.path)):
+        return shlex.join(["pip", "install", f"{path}[{extra}]"])
+    return shlex.join(["pip", "install", *sorted({*_libraries(distribution.requires or [], extra)})])
+
+
+def _libraries(requirements: Sequence[str], extra: str) -> Iterator[str]:
+    for requirement, _, marker in (line.partition(";") for line in requirements):
+        if re.search(rf"extra == .{extra}\b", marker):
+            name, _, others = requirement.strip().partition("[")
+            if name != "ottla":
+                yield requirement.strip()
+                continue
+            for other in re.findall(r"\w+", others):
+                yield from _libraries(requirements, other)
