@@ -286,30 +286,31 @@ def test_the_records_of_other_connectors_are_their_payloads(kafka):
 
 
 def test_a_key_in_an_object_is_read_by_its_name(db):
-    def read(type, *keys, value="{}", **more):
+    def read(type, *keys, value='{"n":1}', **more):
         relation = stream({"id": type, "n": "INTEGER"}, "table", key=("id",), **more)
         return [it if isinstance(it, str) else it[0] for it in decoded(db, relation, [value] * len(keys), keys)]
 
     described = as_json(fields(id=INT), {"id": 1})
+    assert read("BIGINT", '{"id":1}', '{"ID":10}', described, key_format="json") == ["1", "10", "1"]
     for format in ("kafka", "json"):
-        assert read("BIGINT", '{"id":1}', '{"ID":10}', described, key_format=format) == ["1", "10", "1"]
         assert (
             read("DATE", as_json(fields(id=DATE), {"id": 1}), as_json(DATE, 1), key_format=format) == ["1970-01-02"] * 2
         )
-        other, wider = read("BIGINT", '{"no":1}', '{"id":1,"part":2}', key_format=format)
-        assert "id: expects BIGINT" in other and "more fields than the primary key" in wider
+    other, wider = read("BIGINT", '{"no":1}', '{"id":1,"part":2}', key_format="json")
+    assert "id: expects BIGINT" in other and "more fields than the primary key" in wider
     assert read("VARCHAR", '{"id":"a"}', described, key_format="json") == ["a", "1"]
     wider = as_json(fields(id=TEXT, part=INT), {"id": "a", "part": 2})
     for dialect in ("duckdb", "ksqldb"):
         assert "more fields than the primary key" in read("VARCHAR", wider, key_format="json", dialect=dialect)[0]
     assert read("VARCHAR", '{"id":"a"}') == ['{"id":"a"}']
-    assert "set key_format = 'json'" in read("VARCHAR", described, value=as_json(fields(), {}))[0]
-    assert "id: expects BIGINT" in read("BIGINT", '{"id":1}', dialect="ksqldb")[0]
+    for type in ("VARCHAR", "BIGINT"):
+        assert "set key_format = 'json'" in read(type, '{"id":1}', value=as_json(fields(n=INT), {"n": 1}))[0]
 
 
 def test_a_number_whose_bytes_are_an_object_comes_back_as_a_key(kafka):
     [number] = struct.unpack(">q", b'{"id":1}')
-    kafka.sql(f"CREATE TABLE t (id BIGINT PRIMARY KEY, n INT); INSERT INTO t VALUES ({number}, 1), (1, 2)")
+    kafka.sql("CREATE TABLE t (id BIGINT PRIMARY KEY, n INT) WITH (key_format = 'kafka')")
+    kafka.sql(f"INSERT INTO t VALUES ({number}, 1), (1, 2)")
     assert list(kafka.sql("FROM t ORDER BY n")) == [(number, 1), (1, 2)]
 
 
@@ -335,8 +336,10 @@ def test_no_unit_and_no_scale_is_guessed(db):
         assert read(type, value, schema).startswith(f"c: expects {type}")
 
     microseconds = [json.dumps({"c": NOON * 10**6})]
-    assert "outside the years 0 to 9999" in decoded(db, stream({"c": "TIMESTAMP"}), microseconds)[0]
-    timed = stream({"c": "BIGINT"}, timestamp="c")
+    assert (
+        "outside the years 0 to 9999" in decoded(db, stream({"c": "TIMESTAMP"}, timestamp_unit="ms"), microseconds)[0]
+    )
+    timed = stream({"c": "BIGINT"}, timestamp="c", timestamp_unit="ms")
     assert "c: expects a time" in decoded(db, timed, microseconds, columns=["rowtime"])[0]
 
 
@@ -374,7 +377,8 @@ def test_json_that_only_resembles_these_forms_is_read_as_it_is(db):
         '{"schema":"v1","payload":{"n":4}}',
         '{"op":"c","source":"web","after":{"n":0},"n":5}',
     ]
-    assert decoded(db, stream({"n": "INTEGER"}), values) == [("1",), ("2",), ("3",), (None,), ("5",)]
+    rows = decoded(db, stream({"n": "INTEGER"}), values)
+    assert "none of the fields n;" in rows.pop(3) and rows == [("1",), ("2",), ("3",), ("5",)]
     assert decoded(db, stream({"payload": "STRUCT(n INTEGER)"}), [wrapped]) == [("{'n': 1}",)]
     outbox = as_json(*change(fields(payload=TEXT), "c", {"payload": "x"}))
     assert decoded(db, stream({"payload": "VARCHAR"}), [outbox]) == [("x",)]

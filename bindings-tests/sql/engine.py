@@ -24,7 +24,7 @@ def _relation(name, kind, columns, **fields):
 
 
 RELATIONS = {
-    **{name: _relation(name, "stream", _STREAM, timestamp="ts") for name in ("a", "b")},
+    **{name: _relation(name, "stream", _STREAM, timestamp="ts", timestamp_unit="ms") for name in ("a", "b")},
     **{name: _relation(name, "table", _TABLE, key=("id",), key_format="json") for name in ("t", "u", "dim", "prices")},
 }
 DEFAULTS = {name: dataclasses.replace(relation, grace=None) for name, relation in RELATIONS.items()}

@@ -214,7 +214,7 @@ def test_ksqldb_s_sum_and_an_insert_are_translated_again(kafka):
 
 
 def test_a_change_that_cannot_be_followed_changes_nothing(kafka):
-    declare = "CREATE OR REPLACE TABLE t (id {} PRIMARY KEY, a {}, b {})".format
+    declare = "CREATE OR REPLACE TABLE t (id {} PRIMARY KEY, a {}, b {}) WITH (key_format = 'kafka')".format
     kafka.sql(declare("INT", "INT", "INT"))
     kafka.sql("INSERT INTO t VALUES (1, 2, 3); CREATE TABLE copied WITH (value_format = 'avro') AS FROM t").wait()
     kafka.sql("CREATE TABLE by_a AS SELECT a, count(*) AS n FROM copied GROUP BY a", run=False)
@@ -259,7 +259,7 @@ def test_a_state_is_converted_and_filled_from_a_compacted_topic_despite_failures
     kafka.sql("INSERT INTO t VALUES (1, 7, 'one'), (2, 8, 'two'), (3, 9, 'three')")
     kafka.sql(copy("")).wait()
     kafka.sql(f"PAUSE copied; {declare('DECIMAL(12,2)')}; INSERT INTO t VALUES (2, 8.25, 'new')")
-    kafka.topic("t", key="bytes").send(None, key=(3).to_bytes(4, "big"))
+    kafka.topic("t", key="bytes").send(None, key=b"3")
 
     def is_compacted():
         kafka.sql("INSERT INTO t VALUES (4, 0, 'four')")
@@ -312,7 +312,7 @@ def test_a_program_follows_only_the_types_of_its_own_statement(kafka, other):
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("on_error", ["dead_letter", "stop"])
-def test_a_sum_over_an_undeclared_topic_that_began_with_7_takes_a_later_fraction(kafka, on_error, caplog):
+def test_a_sum_over_an_undeclared_topic_that_began_with_7_takes_a_later_fraction(kafka, on_error):
     text = f"CREATE OR REPLACE TABLE total WITH (on_error = '{on_error}') AS SELECT sum(n) AS n, max(o.x) AS x FROM t"
     source = kafka.topic("t", value="json")
     source.send({"n": 7, "o": {"x": 2**60 + 1}})
@@ -321,7 +321,7 @@ def test_a_sum_over_an_undeclared_topic_that_began_with_7_takes_a_later_fraction
     assert rows(twice) == [(14,)]
     source.send_many([{"n": 7.5, "o": {"x": 0.5}}, *[{"n": 0}] * 600])
     assert rows(twice) == [(29,)] and rows(total) == [(14.5, 2**60 + 1)], "a DOUBLE would round x"
-    assert "query total now reads t.n as DOUBLE" in caplog.text and "t.o as" not in caplog.text
+    assert columns(kafka, "total")["n"] == "DECIMAL(38,1)"
     assert kafka.sql(text)._definition.revision == 1
 
 
@@ -331,8 +331,9 @@ def test_a_fraction_in_a_key_of_an_undeclared_topic_stays_a_bad_record(kafka):
     source.send({"n": 7})
     counts = kafka.sql("CREATE TABLE counts AS SELECT n, count(*) FROM t GROUP BY n")
     source.send_many([{"n": 7.5}, {"n": 7}])
-    with pytest.warns(RuntimeWarning, match="1 bad record"):
+    with pytest.warns(RuntimeWarning, match="1 bad record|skips numbers"):
         counts.wait()
+    assert re.search("1 bad record.*skips numbers .* of t: .*its key n would change", counts.status().warning)
     assert list(counts) == [(7, 2)]
 
 

@@ -2,8 +2,9 @@
 
 DECLARATIONS = [
     """CREATE STREAM orders (id BIGINT, customer VARCHAR, shop INTEGER, amount DECIMAL(10,2), ts TIMESTAMP)
-       WITH (timestamp = 'ts', partitions = 2)""",
-    "CREATE STREAM payments (id BIGINT KEY, at BIGINT) WITH (timestamp = 'at', partitions = 2)",
+       WITH (timestamp = 'ts', timestamp_unit = 'ms', partitions = 2)""",
+    """CREATE STREAM payments (id BIGINT KEY, at BIGINT)
+       WITH (key_format = 'kafka', timestamp = 'at', timestamp_unit = 'ms', partitions = 2)""",
     """CREATE TABLE customers (id VARCHAR PRIMARY KEY, country VARCHAR, age INTEGER, rate DOUBLE, seen TIMESTAMP,
        "limit" DECIMAL(21,2)) WITH (partitions = 2)""",
     "CREATE TABLE countries (code VARCHAR PRIMARY KEY, title VARCHAR) WITH (partitions = 1, key_format = 'json')",
@@ -11,7 +12,7 @@ DECLARATIONS = [
        WITH (partitions = 1)""",
     """CREATE STREAM samples (n INTEGER, i INTEGER, b BIGINT, m DECIMAL(10,2), d DOUBLE, f FLOAT, s VARCHAR, ok BOOLEAN,
        t TIMESTAMP, z TIMESTAMPTZ, day DATE, tags VARCHAR[], place STRUCT(city VARCHAR, zip INTEGER), data BLOB)
-       WITH (partitions = 1)""",
+       WITH (timestamp_unit = 'ms', partitions = 1)""",
 ]
 
 EXPRESSIONS = """

@@ -100,6 +100,19 @@ def test_what_has_no_translation_is_refused_by_name(declared, what):
     assert raised.value.reason.startswith(what)
 
 
+def test_an_asof_join_finds_a_number_that_is_text_in_the_key(declared):
+    declared.sql("CREATE TABLE shops (id INTEGER PRIMARY KEY, city VARCHAR)")
+    select = "SELECT city FROM orders o ASOF JOIN shops s ON o.shop = s.id AND o.ts >= s.rowtime"
+    text = script(define(declared, f"CREATE STREAM located AS {select}"))
+    assert "`id` AS CAST(JSON_VALUE('[' || `_key` || ']', '$[0]') AS INT" in text and "PARTITION BY `id` ORDER" in text
+
+
+def test_a_unit_other_than_milliseconds_is_refused(declared):
+    declared.sql("CREATE STREAM seconds (t TIMESTAMP) WITH (timestamp_unit = 's')")
+    with pytest.raises(ottla.SqlError, match="timestamp_unit = 's' in seconds"):
+        script(define(declared, "CREATE STREAM copied_seconds AS FROM seconds"))
+
+
 def test_a_refusal_shows_its_place(declared):
     query = declared.sql(
         "CREATE STREAM placed_wrong AS SELECT 'ü' AS u, lower(reverse(s)) AS r FROM samples", run=False

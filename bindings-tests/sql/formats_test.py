@@ -188,7 +188,7 @@ READINGS = {
         '"2026-01-31"': "2026-01-31 00:00:00",
         "1500": "1970-01-01 00:00:01.5",
         "-1000": "1969-12-31 23:59:59",
-        **dict.fromkeys(['"2026-01-31T12:00:00.0000001Z"', '"2026-02-30"', '"epoch"', "1.5", "9" * 18, '"1500"']),
+        **dict.fromkeys(['"2026-01-31T12:00:00.0000001Z"', '"2026-02-30"', '"epoch"', "1.0001", "9" * 18, '"1500"']),
         '"2026-01-31 12:00:00 Europe/Berlin"': BAD,
     },
     "TIMESTAMP WITH TIME ZONE": {
@@ -197,7 +197,7 @@ READINGS = {
     },
     "TIMESTAMP_NS": {'"2026-01-31T12:00:00.000000001+01:00"': "2026-01-31 11:00:00.000000001", '"9999-01-01"': BAD},
     "TIMESTAMP_S": {"1000": "1970-01-01 00:00:01", "1001": BAD, '"2026-01-31T12:00:00.5"': BAD},
-    "DATE": {"1": "1970-01-02", '"2026-01-31T12:00:00"': BAD, "9" * 10: BAD},
+    "DATE": {"1": BAD, '"2026-01-31T12:00:00"': BAD, "9" * 10: BAD},
     "TIME": {"1500": "00:00:01.5", '"12:00:00+02"': BAD, "86400000": BAD, "-1": BAD},
     "TIME WITH TIME ZONE": {'"12:00:00+01:30:05"': "12:00:00+01:30:05", '"2020-01-01 12:00:00"': BAD, '"epoch"': BAD},
     "BIGNUM": {"1" * 50: "1" * 50, "1" * 10_001: BAD},
@@ -219,7 +219,8 @@ READINGS = {
 def test_a_field_is_read_exactly_or_makes_its_record_bad(db, type):
     cases = READINGS[type]
     values = [f'{{"{name}": {text}}}' for name in ("x", "X") for text in cases]
-    *rows, null, missing = decoded(db, stream({"x": type}), [*values, '{"x":null}', "{}"])
+    relation = stream({"x": type, "y": "INTEGER"}, timestamp_unit="ms")
+    *rows, null, missing = decoded(db, relation, [*values, '{"x":null}', '{"y":1}'], columns=["x"])
     assert null == missing == (None,)
     for row, value, expected in zip(rows, values, [*cases.values()] * 2):
         assert f"x: expects {type}, not " in row if expected is BAD else row == (expected,), (value, row)
@@ -248,7 +249,7 @@ def test_a_name_matches_in_any_case_and_its_own_case_comes_first(db):
     values = [
         '{"USERID":1,"Größe":"Xl"}',
         '{"USERID":1,"userId":2}',
-        '{"other":{"userid":3}}',
+        '{"other":{"userid":3},"größe":null}',
         '{"userId":null,"userid":4}',
     ]
     assert decoded(db, relation, values) == [("1", "Xl"), ("2", None), (None, None), (None, None)]
@@ -291,15 +292,14 @@ def test_what_no_format_can_hold_is_refused():
         formats.check(stream({"count_star()": "BIGINT"}, value_format="avro"))
 
 
-def test_a_number_as_a_key_is_never_taken_for_another(db):
+def test_a_binary_key_has_the_size_of_its_type(db):
     def keys(type, *keys, **more):
         rows = decoded(db, stream({"k": type}, "table", key=("k",), **more), ["{}"] * len(keys), keys)
         return [row[0] if isinstance(row, tuple) else "key_format = 'json'" in row or row for row in rows]
 
-    assert keys("BIGINT", struct.pack(">q", -7), "7", "12345678", "-1234567", "1234") == ["-7", True, True, True, True]
-    assert keys("INTEGER", *map(struct.pack, (">i", ">q", ">q"), (7, 7, 2**31)), "1234") == ["7", "7", True, True]
-    assert keys("DOUBLE", struct.pack(">d", 1.5), "1.5", "1.500000") == ["1.5", True, True]
-    assert keys("BIGINT", "7", "12345678", "x", key_format="json") == ["7", "12345678", "the key is not JSON"]
+    assert keys("BIGINT", struct.pack(">q", -7), "7", "123456789", "1234") == ["-7", True, True, True]
+    assert keys("INTEGER", *map(struct.pack, (">i", ">q", ">q"), (7, 7, 2**31)), "12345") == ["7", "7", True, True]
+    assert keys("DOUBLE", struct.pack(">d", 1.5), "1.5") == ["1.5", True]
 
 
 def test_a_table_needs_keys_and_has_tombstones(db):
@@ -335,14 +335,14 @@ def test_keys_have_the_same_bytes_exactly_if_they_are_in_one_group(db, key_forma
     [("BIGINT", "1500", "9" * 18), ("DOUBLE", "1500.0", "NaN"), ("VARCHAR", '"1970-01-01T01:00:01.5+01:00"', '"noon"')],
 )
 def test_a_number_or_a_text_sets_rowtime(db, type, good, bad):
-    relation = stream({"t": type}, "table", timestamp="t")
-    rows = decoded(db, relation, [f'{{"t":{good}}}', "{}", None, f'{{"t":{bad}}}'], ["k"] * 4, ["rowtime"])
+    relation = stream({"t": type}, "table", timestamp="t", timestamp_unit="ms")
+    rows = decoded(db, relation, [f'{{"t":{good}}}', '{"t":null}', None, f'{{"t":{bad}}}'], ["k"] * 4, ["rowtime"])
     assert rows[:3] == [("1970-01-01 00:00:01.5",), (None,), ("2026-01-01 00:00:00",)]
     assert rows[3].startswith("t: expects a time, not ")
 
 
 def test_pseudocolumns_show_the_record(db):
-    rows = decoded(db, stream({"x": "INTEGER"}), ["{}"] * 3, ["ü", b"\xff", None], [*PSEUDOCOLUMNS, KEY_BYTES])
+    rows = decoded(db, stream({"x": "INTEGER"}), ['{"x":1}'] * 3, ["ü", b"\xff", None], [*PSEUDOCOLUMNS, KEY_BYTES])
     assert rows[0] == ("ü", "2026-01-01 00:00:00", "0", "1", "[]", r"\xC3\xBC")
     assert [row[0] for row in rows[1:]] == [r"\xFF", None]
 
@@ -388,7 +388,7 @@ def test_no_bytes_make_decoding_raise(db, seed):
 
 
 def test_a_record_without_a_timestamp_has_no_time(db):
-    raw = f"""(SELECT * REPLACE (epoch_ms(-1) AS "timestamp") FROM {records("(SELECT NULL AS key, '{}' AS value)")})"""
+    raw = f"""(SELECT * REPLACE (epoch_ms(-1) AS "timestamp") FROM {records("(SELECT NULL AS key, NULL AS value)")})"""
     select = decode(db, stream({"x": "INTEGER"}), ["rowtime"], raw)
     assert db.execute(f"SELECT _timestamp, rowtime, _problem FROM ({select})").fetchall() == [(None, None, None)]
 
@@ -407,7 +407,7 @@ def test_the_decoder_accepts_exactly_the_json_that_python_does(db):
         try:
             parsed = json.loads(value.decode())
             json.dumps(parsed, ensure_ascii=False).encode()  # half of a surrogate pair is no character
-            return (parsed.get("x"),)
+            return (parsed["x"],) if "x" in parsed else None
         except ValueError:
             return None
 

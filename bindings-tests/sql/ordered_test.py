@@ -25,7 +25,7 @@ SEEDS = range(suite.options.seed, suite.options.seed + suite.count(8, 100))
 DECLARATIONS = [
     *(
         f"CREATE STREAM {name} (id BIGINT, k BIGINT, v BIGINT, s VARCHAR, l BIGINT[], ts TIMESTAMP) "
-        f"WITH (timestamp = 'ts', partitions = {PARTITIONS})"
+        f"WITH (timestamp = 'ts', timestamp_unit = 'ms', partitions = {PARTITIONS})"
         for name in "ab"
     ),
     *(
@@ -111,7 +111,8 @@ def test_a_random_chain_over_ordered_records_equals_its_batch_answer(kafka, seed
 
 def declare_events(kafka, name, count, seconds, partitions):
     """Sends records that are so many seconds apart."""
-    kafka.sql(f"CREATE STREAM {name} (id BIGINT, ts TIMESTAMP) WITH (timestamp = 'ts', partitions = {partitions})")
+    options = f"timestamp = 'ts', timestamp_unit = 'ms', partitions = {partitions}"
+    kafka.sql(f"CREATE STREAM {name} (id BIGINT, ts TIMESTAMP) WITH ({options})")
     records = ({"id": at, "ts": START + 1000 * seconds * at} for at in range(count))
     kafka.topic(name, value="json").send_many(records, key="id")
 

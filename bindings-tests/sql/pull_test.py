@@ -62,7 +62,7 @@ def test_topics_that_differ_in_case_are_not_confused(kafka):
 
 
 def test_a_stream_is_in_the_order_of_time_partition_and_offset(kafka):
-    kafka.sql("CREATE STREAM s (n INT, t BIGINT) WITH (timestamp = 't', partitions = 2)")
+    kafka.sql("CREATE STREAM s (n INT, t BIGINT) WITH (timestamp = 't', timestamp_unit = 'ms', partitions = 2)")
     for n, t, partition in [(4, 9, 0), (2, 5, 1), (3, 5, 1), (1, 5, 0), (0, 1, 1)]:
         kafka.topic("s", value="json").send({"n": n, "t": t}, partition=partition)
     assert kafka.sql("SELECT n FROM s")["n"] == [0, 1, 2, 3, 4]

@@ -66,7 +66,8 @@ class Shop:
         kafka.create_topic("orders", PARTITIONS)
         kafka.create_topic("customers", PARTITIONS, settings={"cleanup.policy": "compact", **(customers or {})})
         kafka.sql(
-            "CREATE STREAM orders (id BIGINT, customer VARCHAR, amount INT, ts TIMESTAMP) WITH (timestamp = 'ts')"
+            "CREATE STREAM orders (id BIGINT, customer VARCHAR, amount INT, ts TIMESTAMP) "
+            "WITH (timestamp = 'ts', timestamp_unit = 'ms')"
         )
         kafka.sql("CREATE TABLE customers (id VARCHAR PRIMARY KEY, country VARCHAR)")
         self.queries = {name: kafka.sql(self.statement(name), run=run) for name in names}

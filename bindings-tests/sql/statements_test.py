@@ -283,7 +283,7 @@ def test_a_join_of_streams_has_its_column_as_the_key_and_prefixes_for_twins(kafk
     join = "FROM orders o JOIN paid p WITHIN 1 HOUR ON o.id = p.id"
     for name, columns in (("every", "*"), ("few", "customer")):
         kafka.sql(f"CREATE STREAM {name} AS SELECT {columns} {join}").wait()
-        assert [record.key for record in kafka.topic(name, key="int").read()] == [2]
+        assert [record.key for record in kafka.topic(name).read()] == ["2"]
     assert kafka.sql("FROM every").columns == ["o_id", "customer", "o_amount", "p_id", "p_amount"]
 
 

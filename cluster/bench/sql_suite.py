@@ -501,7 +501,7 @@ def window_delays(node, seconds, partitions):
     """For each window: the time from the first record beyond its end until its result."""
     kafka, count = node.kafka, seconds * 100 + 3
     kafka.create_topic("ticks", 2)
-    kafka.sql("CREATE STREAM ticks (ts TIMESTAMP) WITH (timestamp = 'ts', grace = '0s')")
+    kafka.sql("CREATE STREAM ticks (ts TIMESTAMP) WITH (timestamp = 'ts', timestamp_unit = 'ms', grace = '0s')")
     topic, select = kafka.topic("ticks", value="json"), "SELECT epoch(window_end)::INT AS second, count(*) AS ticks"
     with node.query(
         f"CREATE STREAM result AS {select} FROM tumble(ticks, ts, INTERVAL 1 SECOND) GROUP BY window_end EMIT FINAL"

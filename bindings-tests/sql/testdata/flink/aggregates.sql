@@ -1,5 +1,5 @@
 INSERT INTO `aggregates_flink`
-SELECT `_`.`part`, `_`.`0 count(*)`, `_`.`1 count(s)`, `_`.`2 count(DISTINCT i)`, `_`.`3 count(*) FILTER (i > 0)`, `_`.`4 sum(i)`, `_`.`5 sum(b)`, `_`.`6 sum(m)`, `_`.`7 sum(f)`, `_`.`8 sum(DISTINCT i)`, `_`.`9 sum(i) // 2`, `_`.`10 avg(i)`, `_`.`11 avg(m)`, `_`.`12 min(s)`, `_`.`13 max(s)`, `_`.`14 min(t)`, `_`.`15 max(m)`, `_`.`16 max(d) FILTER (ok)`, `_`.`17 bool_and(ok)`, `_`.`18 bool_or(ok)`, UNHEX(COALESCE(CASE WHEN REGEXP(RIGHT(LPAD(HEX(CAST(`_`.`part` AS BIGINT)), 16, '0'), 8), '^(2D)?(3[0-9])+(2E(3[0-9])+)?$') THEN '00' ELSE '' END || RIGHT(LPAD(HEX(CAST(`_`.`part` AS BIGINT)), 16, '0'), 8), '006E756C6C'))
+SELECT `_`.`part`, `_`.`0 count(*)`, `_`.`1 count(s)`, `_`.`2 count(DISTINCT i)`, `_`.`3 count(*) FILTER (i > 0)`, `_`.`4 sum(i)`, `_`.`5 sum(b)`, `_`.`6 sum(m)`, `_`.`7 sum(f)`, `_`.`8 sum(DISTINCT i)`, `_`.`9 sum(i) // 2`, `_`.`10 avg(i)`, `_`.`11 avg(m)`, `_`.`12 min(s)`, `_`.`13 max(s)`, `_`.`14 min(t)`, `_`.`15 max(m)`, `_`.`16 max(d) FILTER (ok)`, `_`.`17 bool_and(ok)`, `_`.`18 bool_or(ok)`, COALESCE(CAST(`_`.`part` AS STRING), 'null')
 FROM (
 SELECT CAST(MOD(`samples`.`n`, 3) AS INTEGER) AS `part`,
   COUNT(*) AS `0 count(*)`,

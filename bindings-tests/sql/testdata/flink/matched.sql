@@ -1,5 +1,5 @@
 INSERT INTO `matched_flink`
-SELECT `_`.`sold`, `_`.`paid`, UNHEX(COALESCE(CASE WHEN REGEXP(RIGHT(LPAD(HEX(CAST(`_`.`_joined` AS BIGINT)), 16, '0'), 16), '^(2D)?(3[0-9])+(2E(3[0-9])+)?$') THEN '00' ELSE '' END || RIGHT(LPAD(HEX(CAST(`_`.`_joined` AS BIGINT)), 16, '0'), 16), '006E756C6C'))
+SELECT `_`.`sold`, `_`.`paid`, UNHEX(COALESCE(RIGHT(LPAD(HEX(CAST(`_`.`_joined` AS BIGINT)), 16, '0'), 16), '006E756C6C'))
 FROM (
 SELECT `o`.`id` AS `sold`,
   `p`.`id` AS `paid`,

@@ -1,5 +1,5 @@
 INSERT INTO `received_flink`
-SELECT `_`.`shop`, `_`.`id`, UNHEX(COALESCE(CASE WHEN REGEXP(RIGHT(LPAD(HEX(CAST(`_`.`id` AS BIGINT)), 16, '0'), 16), '^(2D)?(3[0-9])+(2E(3[0-9])+)?$') THEN '00' ELSE '' END || RIGHT(LPAD(HEX(CAST(`_`.`id` AS BIGINT)), 16, '0'), 16), '006E756C6C')), CAST(`_`.`_time` AS TIMESTAMP_LTZ(3))
+SELECT `_`.`shop`, `_`.`id`, UNHEX(COALESCE(RIGHT(LPAD(HEX(CAST(`_`.`id` AS BIGINT)), 16, '0'), 16), '006E756C6C')), CAST(`_`.`_time` AS TIMESTAMP_LTZ(3))
 FROM (
 SELECT `o`.`shop` AS `shop`,
   `p`.`id` AS `id`,

@@ -1,5 +1,5 @@
 INSERT INTO `richest_flink`
-SELECT `_`.`shop`, `_`.`total`, UNHEX(COALESCE(CASE WHEN REGEXP(RIGHT(LPAD(HEX(CAST(`_`.`shop` AS BIGINT)), 16, '0'), 8), '^(2D)?(3[0-9])+(2E(3[0-9])+)?$') THEN '00' ELSE '' END || RIGHT(LPAD(HEX(CAST(`_`.`shop` AS BIGINT)), 16, '0'), 8), '006E756C6C'))
+SELECT `_`.`shop`, `_`.`total`, COALESCE(CAST(`_`.`shop` AS STRING), 'null')
 FROM (
 SELECT * FROM (
 SELECT `_1`.`shop` AS `shop`,
