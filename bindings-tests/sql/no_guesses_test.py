@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import datetime
 import decimal
+import functools
 import json
 import math
 import re
@@ -17,6 +18,7 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 from ottla.sql import database
 from ottla.sql.dialects import parser
+from ottla.sql.runtime import pipeline, task
 from ottla.sql.runtime.catalog import Catalog
 from ottla.sql.serialization import discovery
 from shop import definition_of
@@ -103,16 +105,42 @@ def test_a_table_with_json_values_is_refused_if_its_keys_have_a_schema(kafka):
     assert list(kafka.sql("FROM t")) == [(16384, 1)]
 
 
-@pytest.mark.filterwarnings("error::RuntimeWarning")
-def test_stored_definitions_keep_their_binary_keys_and_stay_readable_for_an_earlier_release(kafka):
-    text = """CREATE OR REPLACE TABLE t (id BIGINT PRIMARY KEY, n INT) {0};
-        CREATE OR REPLACE TABLE sums {0} AS SELECT n, sum(id) AS total FROM t GROUP BY n"""
+def as_an_earlier_release(kafka, *names):
+    for name in names:
+        stored = definition_of(kafka, name).to_json().replace(b'"no defaults"', b"")
+        assert b"timestamp_unit" not in stored and b"is_legacy" not in stored, "that release could not read it"
+        kafka.topic("_ottla_sql").send(stored, key=f"definition/{name}", partition=0).result()
+
+
+def test_a_stored_definition_reads_and_writes_as_it_did(kafka):
+    text = """CREATE OR REPLACE TABLE t (id BIGINT PRIMARY KEY, t TIMESTAMP) {0};
+        CREATE OR REPLACE TABLE copied {0} AS FROM t"""
     kafka.sql(text.format("WITH (key_format = 'kafka')"), run=False)  # that was the default
-    kafka.topic("t", key="int", value="json").send({"n": 1}, key=7)
-    sums = kafka.sql(text.format(""))
-    sums.wait()
-    assert list(sums) == [(1, 7)] and sums._definition.revision == 0
-    assert b"timestamp_unit" not in sums._definition.to_json()
+    as_an_earlier_release(kafka, "t", "copied")
+    described = b'{"schema":{"type":"struct"},"payload":{"ID":2}}'
+    for key in (struct.pack(">q", 7), b'{"id":1}', described, b"\x0012345678", b"87654321", b'{"id":1.5}', b'{"no":3}'):
+        kafka.topic("t", key="bytes", value="json").send({"t": 1000}, key=key)
+    copied = kafka.sql(text.format(""))
+    with pytest.warns(RuntimeWarning, match="3 bad records"):
+        copied.wait()
+    ids, second = [1, 2, 7, *struct.unpack(">q", b"12345678")], datetime.datetime(1970, 1, 1, 0, 0, 1)
+    assert sorted(copied) == [(id, second) for id in ids] and copied._definition.revision == 0
+    assert b"\x0012345678" in [record.key for record in kafka.topic("copied", key="bytes").read()]
+
+
+def test_a_replay_pauses_if_a_record_that_was_counted_is_bad_now(kafka, monkeypatch):
+    monkeypatch.setattr(task, "_REPLAY_SECONDS_MIN", 3600)
+    monkeypatch.setattr(task._Attempt, "finish", lambda self: None)
+    with monkeypatch.context() as earlier:
+        earlier.setattr(pipeline, "Decoder", functools.partial(pipeline.Decoder, is_projection=True))
+        total = kafka.sql("CREATE STREAM s (n INT); CREATE TABLE total AS SELECT count(*) FROM s")
+        kafka.topic("s").send(b"{}")
+        total.wait()
+        total.pause()
+    total.resume()
+    kafka.topic("s").send(b'{"n":1}')
+    with pytest.raises(ottla.Error, match="1 record that the query has read would now be bad"):
+        total.wait()
 
 
 # --- Fields
@@ -251,11 +279,12 @@ def test_an_integer_that_an_inferred_double_would_round_is_bad_until_the_column_
 
 @pytest.mark.filterwarnings("error::RuntimeWarning")
 def test_a_program_continues_a_query_that_an_earlier_release_has_inferred(kafka):
-    kafka.topic("t", value="json").send({"n": 1})
+    kafka.topic("t", value="json").send({"t": "2026-01-31 12:00:00"})
     text = "CREATE STREAM IF NOT EXISTS copied AS FROM t"
     kafka.sql(text, run=False)
     stored = definition_of(kafka, "copied")
     Catalog(kafka).put(dataclasses.replace(stored, sources=(dataclasses.replace(stored.sources[0], inferred=()),)))
+    as_an_earlier_release(kafka, "copied")
     kafka.sql(text).wait()
 
 

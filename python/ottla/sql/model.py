@@ -70,6 +70,7 @@ class Relation:
     """Whether nobody has declared the columns of its "key" or "value". A DOUBLE then rounds no number, and in ksqlDB's
     dialect the names stand for capitals."""
     timestamp_unit: Unit | None = None  # of the times that are numbers; readers use `unit`
+    is_legacy: bool = False  # it was stored when times were milliseconds and keys were binary by default
     timestamp_format: str | None = None  # Java's pattern for a `timestamp` that is a text
     wraps: bool = True  # False: a value is its only column, without an object or a record around it
     key_delimiter: str = ","
@@ -85,7 +86,7 @@ class Relation:
 
     @property
     def has_number_key(self) -> bool:
-        return len(self.key) == 1 and is_number(dict(self.columns)[self.key[0]])
+        return len(self.key) == 1 and is_number(dict(self.columns).get(self.key[0], ""))
 
     @property
     def has_number_time(self) -> bool:
@@ -93,14 +94,28 @@ class Relation:
 
     @property
     def unit(self) -> Unit | None:
-        """CREATE demands a unit for an event time that is a number, but the catalog may have older definitions."""
-        return self.timestamp_unit or ("ms" if self.dialect == "ksqldb" or self.has_number_time else None)
+        return self.timestamp_unit or ("ms" if self.dialect == "ksqldb" or self.is_legacy else None)
+
+    @property
+    def may_be_legacy(self) -> bool:
+        """Whether `is_legacy` would make a difference."""
+        has_times = self.timestamp is not None or any("TIME" in type for _, type in self.columns)
+        has_binary_value = self.value_format == "kafka" and any(is_number(type) for _, type in self.columns)
+        has_binary = has_binary_value or (self.key_format == "kafka" and self.has_number_key)
+        return self.dialect == "duckdb" and (has_times or has_binary)
 
     def read_like(self, other: Relation) -> Relation:
         """With the parts of another version that a declaration may change while queries read it, besides columns."""
         if other.dialect != self.dialect or self.dialect == "ksqldb":
             return self
-        return dataclasses.replace(self, inferred=other.inferred, timestamp_unit=other.timestamp_unit)
+        is_legacy = other.is_legacy and self.may_be_legacy
+        return dataclasses.replace(
+            self, inferred=other.inferred, timestamp_unit=other.timestamp_unit, is_legacy=is_legacy
+        )
+
+    def succeeding(self, old: Relation) -> Relation:
+        """A definition that replaces another one for the same topic must read its records in the same way."""
+        return dataclasses.replace(self, is_legacy=old.is_legacy and old.topic == self.topic and self.may_be_legacy)
 
     @property
     def event_time(self) -> str:

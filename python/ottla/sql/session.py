@@ -362,7 +362,9 @@ class Session:
                     value_format="avro" if first.value_format == "avro" else "json",
                 )
             definition = self._query(statement.name, statement.text, statement.relation(found), select, plan)
-        definition = _with_key_format_of(self.catalog.get(statement.name), definition, statement)
+        if (old := self.catalog.get(statement.name)) is not None:
+            relation = _with_key_format_of(old, definition, statement).relation.succeeding(old.relation)
+            definition = dataclasses.replace(definition, relation=relation)
         formats.check(definition.relation, writes=not (statement.discovers or statement.infers_key))
         return definition
 
@@ -934,7 +936,8 @@ class _StoredNames(_Names):
             return found
         stored, needed = self._stored[found.name]
         had, has = dict(stored.columns), dict(found.columns)
-        is_same = dataclasses.replace(found, columns=stored.columns, inferred=stored.inferred) == stored
+        kept = {name: getattr(stored, name) for name in ("columns", "inferred", "is_legacy")}
+        is_same = dataclasses.replace(found, **kept) == stored
         has_all = all(column in has and _is_same_kind(type, has[column]) for column, type in had.items())
         return stored if is_same and has_all and needed.isdisjoint(map(str.lower, has.keys() - had)) else found
 
@@ -953,9 +956,9 @@ def _key_format(result: Relation, plan: Plan) -> Format:
     return "json" if has_number else "kafka"
 
 
-def _with_key_format_of(old: Definition | None, new: Definition, statement: parser.Create) -> Definition:
+def _with_key_format_of(old: Definition, new: Definition, statement: parser.Create) -> Definition:
     """A statement without a key_format does not change how the keys that its topic already has are read."""
-    if old is None or "key_format" in statement.given or old.relation.topic != new.relation.topic:
+    if "key_format" in statement.given or old.relation.topic != new.relation.topic:
         return new
     is_alike = (old.is_query and new.is_query) or (old.relation.has_number_key and new.relation.has_number_key)
     if not is_alike or not {old.relation.key_format, new.relation.key_format} <= {"kafka", "json"}:

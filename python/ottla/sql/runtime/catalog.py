@@ -41,6 +41,8 @@ TASKS_MAX = 1024  # of one query
 
 _SETTINGS: dict[str, str | int] = {"cleanup.policy": "compact", "segment.bytes": 1 << 20, "segment.ms": 3_600_000}
 _VERSION = 1
+# An earlier release refuses a field that it does not know. So this mark is an item of `inferred`, which it ignores.
+_NOT_LEGACY = "no defaults"
 _CHANGE_SECONDS = 60  # how long a change is repeated while others fence it
 _STALE_SECONDS = 3600  # after this time all is read again, long before compaction may remove an unread tombstone
 
@@ -48,12 +50,25 @@ _log = logging.getLogger("ottla")
 
 
 def as_json(value: Any) -> dict[str, Any]:
-    """The fields of a dataclass. An earlier release refuses a field that it does not know, so those need a value."""
+    """The fields of a dataclass, in a form that an earlier release can read unless they have a timestamp_unit."""
 
-    def known(fields: list[tuple[str, Any]]) -> dict[str, Any]:
-        return {name: member for name, member in fields if name != "timestamp_unit" or member is not None}
+    def written(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+        fields = dict(pairs)
+        if "is_legacy" in fields:
+            relation = Relation(**fields)
+            if not fields.pop("is_legacy") and relation.may_be_legacy:
+                fields["inferred"] = (*relation.inferred, _NOT_LEGACY)
+            if relation.timestamp_unit is None:
+                del fields["timestamp_unit"]
+        return fields
 
-    return dataclasses.asdict(value, dict_factory=known)
+    return dataclasses.asdict(value, dict_factory=written)
+
+
+def _as_stored(relation: Relation) -> Relation:
+    inferred = tuple(what for what in relation.inferred if what != _NOT_LEGACY)
+    is_legacy = relation.may_be_legacy and _NOT_LEGACY not in relation.inferred
+    return dataclasses.replace(relation, inferred=inferred, is_legacy=is_legacy)
 
 
 class _Stored:
@@ -170,7 +185,8 @@ def typed(hint: Any, value: Any) -> Any:
     """Converts a JSON value to this type. Numbers and the types of columns become parts of SQL, so none is trusted."""
     origin, arguments = typing.get_origin(hint), typing.get_args(hint)
     if isinstance(hint, type) and dataclasses.is_dataclass(hint):
-        return hint(**{name: typed(_hints(hint)[name], member) for name, member in value.items()})
+        found = hint(**{name: typed(_hints(hint)[name], member) for name, member in value.items()})
+        return _as_stored(found) if isinstance(found, Relation) else found
     if hint is Column:
         name, text = typed(list[str], value)
         with database.for_types().cursor() as db:

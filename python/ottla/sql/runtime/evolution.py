@@ -37,12 +37,13 @@ def declare(link: Link, catalog: Catalog, relation: Relation) -> None:
         old = catalog.get(new.name)
         if old is not None and old.is_query:
             raise SqlError(f"{new.name} is the name of a query; drop it, or choose another name")
-        if old is not None and old.relation == new.relation:
+        wanted = new.relation if old is None else new.relation.succeeding(old.relation)
+        if old is not None and old.relation == wanted:
             return old
-        if old is not None and (reason := replacing.unfit_for_readers(old.relation, new.relation)):
+        if old is not None and (reason := replacing.unfit_for_readers(old.relation, wanted)):
             raise SqlError(f"{old.relation.kind} {old.name} cannot change, because {reason}")
         formats.Codec(link, new.relation).check_subjects()
-        return dataclasses.replace(new, read_only=old is not None and old.read_only)
+        return dataclasses.replace(new, relation=wanted, read_only=old is not None and old.read_only)
 
     catalog.refresh()
     if decide() is not catalog.get(new.name):

@@ -394,7 +394,7 @@ class _Attempt:
         if first.state is not None:
             self.feed.pipeline.load(str(files), first.state)
         loaded = time.thread_time()
-        self._replay(steps)
+        self._replay(steps, first.totals.get("bad", 0))
         for stored in (Stored(first, files), *steps):
             if stored.entry.files:
                 shutil.rmtree(stored.directory)
@@ -523,7 +523,8 @@ class _Attempt:
 
     # --- Replay
 
-    def _replay(self, steps: list[Stored]) -> None:
+    def _replay(self, steps: list[Stored], bad: int) -> None:
+        """`bad` is the number of bad records before these steps."""
         feed = self.feed
         needed = [entry for entry, _ in steps if self._plan.has_state]
         polled = {key for entry in needed for key in entry.offsets if key[0] in entry.counts.keys() - entry.copies}
@@ -536,8 +537,14 @@ class _Attempt:
                 feed.seek({key: feed.offsets.get(key, 0) for key in polled})
                 batches = self._records_of(group, {key: ends.get(key, 0) for key in polled})
                 skipped = [tuple(position) for entry, _ in group for position in entry.skipped]
-                for _ in feed.pipeline.run(batches, group[-1].entry.watermark, replay=skipped):
-                    pass
+                found = sum(it.bad for it in feed.pipeline.run(batches, group[-1].entry.watermark, replay=skipped))
+                if (lost := bad + found - group[-1].entry.totals.get("bad", 0)) > 0:
+                    raise Paused(
+                        f"the state cannot be recovered: {counted(lost, 'record')} that the query has read would now "
+                        "be bad. Restore what read them, such as a schema or the earlier release of Ottla, then RESUME "
+                        "and PAUSE it there; or drop the query and create it again"
+                    )
+            bad = group[-1].entry.totals.get("bad", 0)
             feed.offsets.update(ends)
             marks = {(name, at): mark for entry, _ in group for name, at, mark in entry.marks}
             feed.pipeline.watermarks.marks.update(

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 from ottla import _native
 from ottla.sql.database import Connection, literal, quote
 from ottla.sql.model import KEY_BYTES, UNIT_EXPONENTS, WINDOW_BOUNDS, Column, Relation, Unit, is_number
-from ottla.sql.serialization import connect, formats, json_values, patterns
+from ottla.sql.serialization import connect, formats, json_values, legacy, patterns
 from ottla.sql.serialization.formats import NULL, NUMBER_SIZES, field_name, is_typed, parts_of
 
 _REASON_MAX = 300  # characters; a reason ends with the wrong value
@@ -111,7 +111,7 @@ class Decoder:
         self._is_projection = is_projection
         self._columns = columns
         self._payloads: list[Payload] = []
-        self._printed: dict[str, str] = {}  # the JSON of the key or the value, if a schema decodes it
+        self._printed: dict[str, str] = {}  # what the decoder gets in place of the key or the value, mostly JSON
         no_key = """if("key" IS NULL, coalesce(if(_is_from_connect, _reason, NULL), 'the record has no key'), NULL)"""
         self._problems = [no_key] * (relation.kind == "table")  # Debezium's record of a TRUNCATE has none
         self._problems += ["problem"] * (is_typed(relation, "key") or is_typed(relation, "value"))
@@ -148,9 +148,13 @@ class Decoder:
         elif layout == "kafka" and columns and (size := NUMBER_SIZES.get(columns[0].type)):
             layout, hint = "kafka number", f" as {size} bytes, big-endian"
             hint += " (key_format = 'json' reads digits)" * (what == "key")
+            if relation.is_legacy:
+                source = f"_{what}_json"
+                self._printed[what] = legacy.unescaped(quote(what), columns[0], is_key=what == "key")
         elif (what, layout) == ("key", "json") and is_number(every[0].type):
             hint = " as digits (key_format = 'kafka' reads a binary number, and 'avro' one with a schema)"
-        takes_any_bytes = layout == "kafka number" or (layout == "kafka" and every[0].type == "VARCHAR")
+        is_binary = layout == "kafka number" and not relation.is_legacy
+        takes_any_bytes = is_binary or (layout == "kafka" and every[0].type == "VARCHAR")
         if (what, relation.dialect) == ("key", "duckdb") and takes_any_bytes:
             advice = literal(f"the key is a JSON object; set key_format = 'json' to read its field {every[0].name}")
             self._problems.append(f"""if(_is_from_connect AND "key"[1:2] = '{{"'::BLOB, {advice}, NULL)""")

@@ -11,7 +11,7 @@ from ottla._serialization.schema import Schema
 from ottla.errors import Error, SqlError
 from ottla.sql.database import Connection, for_types, literal, quote
 from ottla.sql.model import INTERNAL_COLUMNS, REGISTRY_FORMATS, Column, Format, Relation
-from ottla.sql.serialization import avro, connect, json_schema, json_values, protobuf
+from ottla.sql.serialization import avro, connect, json_schema, json_values, legacy, protobuf
 from ottla.sql.serialization.discovery import FORMATS, latest_schema, sampled_key_schema, schema_columns
 from ottla.sql.serialization.json_values import Form
 
@@ -113,9 +113,11 @@ def _unquoted(type: str, value: str, form: Form, is_ksqldb: bool) -> str:
     return f"CASE WHEN starts_with({text}, '\"') THEN json_extract_string({text}, '$') ELSE {text} END"
 
 
-def _write_kafka(type: str, value: str, form: Form, is_ksqldb: bool) -> str:
+def _write_kafka(relation: Relation, type: str, value: str, form: Form) -> str:
+    is_ksqldb = relation.dialect == "ksqldb"
     if type in NUMBER_SIZES:
         data = f"{json_values.normal(type, value) if form == 'key' else value}::BIT::BLOB"
+        data = legacy.escaped(data) if relation.is_legacy else data
         return data if is_ksqldb else f"coalesce({data}, {NULL})"
     data = f"({value})" if type == "BLOB" else f"encode({_unquoted(type, value, form, is_ksqldb)})"
     escaped = f"CASE WHEN {data}[1:5] = {NULL} THEN {NULL} || {data} ELSE coalesce({data}, {NULL}) END"
@@ -129,7 +131,7 @@ def _write(relation: Relation, what: str, values: dict[Column, str]) -> str:
     form: Form = "key" if what == "key" else "typed" if typed else "json"
     if layout == "kafka":
         [(column, value)] = values.items()
-        return _write_kafka(column.type, value, form, is_ksqldb)
+        return _write_kafka(relation, column.type, value, form)
     if layout == "delimited":
         delimiter = delimiter_of(relation, what)
         special = literal(f'^$|["\\r\\n\\x{{{ord(delimiter):x}}}]')
