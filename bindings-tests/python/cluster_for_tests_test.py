@@ -224,9 +224,10 @@ def test_a_stopped_registry_refuses_connections_until_it_is_healed(cluster):
 
 def test_a_registry_stops_during_a_request(cluster):
     with connect_to_registry(cluster) as connection:
-        assert get_subjects(connection) == []
-        cluster.nodes[0].pause()
-        connection.request("GET", "/subjects")
+        cluster.subject("first").register('"long"')
+        cluster.slow_disk(1, 60)
+        body = json.dumps({"schema": '"int"'})
+        connection.request("POST", "/subjects/s/versions", body, {"Content-Type": "application/json"})
         assert select.select([connection.sock], [], [], 0.05)[0] == []
         with cluster.stop_registry(), pytest.raises(ConnectionError):
             connection.getresponse()

@@ -1,7 +1,6 @@
 """An incompatibility has the name that Confluent's registry gives it."""
 
 import json
-import re
 
 import ottla
 import pytest
@@ -107,6 +106,6 @@ def cluster():
 def test_a_check_and_a_refusal_name_the_incompatibility(cluster, old, new, error_type):
     subject = cluster.subject(f"subject-{len(cluster.subjects())}")
     subject.register(old)
-    assert {re.fullmatch(r".* \((\w+)\)", message)[1] for message in subject.check(new)} == {error_type}
+    assert {message.rpartition(" ")[2] for message in subject.check(new)} == {f"({error_type})"}
     with pytest.raises(ottla.RegistryError, match=rf"\({error_type}\)"):
         subject.register(new)

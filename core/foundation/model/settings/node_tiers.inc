@@ -22,7 +22,7 @@ node("remote.log.metadata.custom.metadata.max.bytes", int32, "128",
 node("remote.log.index.file.cache.total.size.bytes", int64, "1073741824", "Space for indexes of remote segments.")
     .at_least(1).cluster_wide().no_effect(kNoTiers),
 node("remote.log.index.file.cache.ttl.ms", int64, "900000",
-     "How long the index of a remote segment is kept after its last use.").at_least(1).no_effect(kNoTiers),
+     "How long the index of a remote segment is kept after its last use.").at_least(-1).no_effect(kNoTiers),
 node("remote.log.manager.thread.pool.size", int32, "2", "Threads that schedule the work of tiered storage.").at_least(1)
     .no_effect(kNoTiers),
 node("remote.log.manager.copier.thread.pool.size", int32, "10", "Threads that copy segments to remote storage.")
