@@ -26,7 +26,9 @@ def test_a_compressed_record_may_have_the_limit_and_no_more(codec, limit):
         orders = cluster.create_topic("orders")
         orders.send(value_of_record(limit)).result()
         error = orders.send(value_of_record(limit + 1)).exception()
-        assert error.name == "INVALID_RECORD" and f"maximum record size of {limit}" in str(error) and LIMIT in str(error)
+        assert (
+            error.name == "INVALID_RECORD" and f"maximum record size of {limit}" in str(error) and LIMIT in str(error)
+        )
         orders.send_many([bytes(limit // 2)] * 5)
         assert len(orders.read()) == 6
         cluster.create_topic("scans", settings={LIMIT: limit + 1}).send(value_of_record(limit + 1)).result()

@@ -66,6 +66,12 @@ def test_a_second_listener_has_its_own_port():
                 container.get_exposed_port(port)
 
 
+def test_the_listener_between_brokers_needs_no_protocol():
+    container = KafkaContainer().with_env("KAFKA_LISTENERS", "PLAINTEXT://:9093,BROKER://:9092")
+    with container.with_exposed_ports(9092):
+        assert container.get_exposed_port(9092) != container.get_exposed_port(9093)
+
+
 def test_redpanda_has_a_schema_registry():
     with RedpandaContainer("docker.redpanda.com/redpandadata/redpanda:v23.1.13") as redpanda:
         servers, url = redpanda.get_bootstrap_server(), redpanda.get_schema_registry_address()

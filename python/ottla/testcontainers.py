@@ -212,6 +212,7 @@ class KafkaContainer:
                 given[name] = value
         protocols = dict(re.findall(r"(\w+):(\w+)", str(given.get("listener.security.protocol.map", ""))))
         protocols.setdefault(self.listener_name, self.security_protocol)
+        protocols.setdefault("BROKER", "PLAINTEXT")  # as in the map that Testcontainers sets
         listeners = self._listeners()
         # The nodes share this process, so the listeners at which they would reach each other are not opened.
         unopened = tuple(f"listener.name.{name.lower()}." for name in protocols if name not in listeners.values())

@@ -34,6 +34,9 @@ export interface FaultArguments {
   /** Cuts the links between a node and others. Clients still reach it. */ cut: { node: number; others?: number[] };
   /** Heals the links between a node and others. */ reconnect: { node: number; others?: number[] };
   /** Shows which nodes are running, and which links are cut. */ nodes: { node?: number };
+  /** Closes the schema registry's connections, and refuses new ones. */ stop_registry: Record<string, never>;
+  /** Makes the schema registry accept connections, but answer nothing. */ pause_registry: Record<string, never>;
+  /** Shows the bootstrap servers of each client listener. */ listeners: Record<string, never>;
   /** Shows the leader of a partition, waiting for an election if needed. */ leader: { topic: string; partition?: number };
   /** Makes another in-sync replica the leader of a partition. */ move_leader: { topic: string; partition?: number; to?: number };
   /** Moves the coordinator of a group or a transactional id to another node. */ move_coordinator: { group?: string; transactionalId?: string; to?: number };
