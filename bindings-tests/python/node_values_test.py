@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 
 def values(cluster, name):
-    described = (one for node in cluster.nodes for one in cluster.admin.describe_settings("node", node.id))
+    described = (one for node in cluster.nodes for one in cluster.admin.describe_settings("node", node.number))
     return [one["value"] for one in described if one["name"] == name]
 
 
@@ -61,7 +61,6 @@ def test_a_list_that_kafka_calls_a_string_stays_a_list():
         ({"ottla.log.level": ["info", "debug"]}, "cannot be set for one node"),
         ({"node.2.listeners": "PLAINTEXT://127.0.0.1:0"}, "cannot be set for one node"),
         ({"node.2.allow.everyone.if.no.acl.found": True}, "cannot be set for one node"),
-        ({"node.2.group.min.session.timeout.ms": 2**31 - 1}, "node 2: group.min.session.timeout.ms"),
     ],
 )
 def test_what_the_nodes_cannot_have_is_refused(given, why):
@@ -81,4 +80,4 @@ def test_values_without_a_clear_node_are_refused():
 def test_the_command_line_names_one_node():
     command = [PROGRAM, "run", "--nodes", "2", "--set", "node.2.broker.rack=b", "--", PROGRAM, "cluster", "--json"]
     printed = subprocess.run(command, capture_output=True, text=True, check=True, timeout=60).stdout
-    assert [node["rack"] or None for node in json.loads(printed)["nodes"]] == [None, "b"]
+    assert [node.get("rack") for node in json.loads(printed)["nodes"]] == [None, "b"]

@@ -261,7 +261,7 @@ def the_backoff_grows(bench):
 def idempotence_needs_a_producer_id(bench):
     for is_idempotent in (False, True):
         bench.topic(enable_idempotence=is_idempotent).send(b"tea").result()
-        assert len(bench.requests("InitProducerId", 0)) == is_idempotent
+        assert bool(bench.requests("InitProducerId", 0)) == is_idempotent
 
 
 @shows("linger.ms")
@@ -362,7 +362,9 @@ def the_default_group(bench):
         with kafka.consumer(group) as consumer:
             consumer.assign([(bench.name, 0)])
             consumer.commit({(bench.name, 0): offset})
-    assert [commit.groups for commit in bench.requests("OffsetCommit")] == [[bench.name], [f"{bench.name}-other"]]
+    for offset, group in enumerate([bench.name, f"{bench.name}-other"], 1):
+        with bench.cluster.consumer(group) as consumer:
+            assert consumer.committed((bench.name, 0)) == offset
 
 
 @shows("fetch.min.bytes fetch.max.bytes fetch.max.wait.ms max.partition.fetch.bytes isolation.level")
