@@ -162,6 +162,15 @@ def test_a_letter_that_was_written_twice_counts_once(cluster):
     assert workers.revive(append=True) == (0, 2, 0, 0)
 
 
+def test_letters_of_different_jobs_with_one_offset_both_count(cluster):
+    workers = kill_jobs(cluster, 1)
+    [letter] = cluster.topic("dlq.jobs").read()
+    headers = [header for header in letter.headers if header[0] != "__dlq.errors.topic.id"]
+    for value in (b"of an earlier topic", letter.value):
+        cluster.topic("dlq.old").send(value, key=letter.key, headers=headers).result()
+    assert workers.revive(dead_letters="dlq.old", skip=True) == (1, 0, 0, 1) and drain(cluster) == [0]
+
+
 def test_a_job_that_a_reset_has_brought_back_stays_as_it_is(cluster):
     workers = kill_jobs(cluster, 3)
     workers.reset(1)
@@ -179,7 +188,8 @@ def test_a_revival_stops_at_a_full_partition_and_continues_there(cluster):
 
 def test_a_job_that_retention_has_removed_is_appended_or_skipped(cluster):
     jobs, workers = cluster.topic("jobs", value="int"), cluster.group("workers")
-    jobs.send_many(range(3), key=str, headers=[("trace", b"1")])
+    for number in range(3):
+        jobs.send(number, key=str(number), headers=[("trace", b"1")])
     drain(cluster, rejects=lambda value: True)
     cluster.admin.delete_records("jobs", {0: 2})
     with pytest.raises(ottla.Error, match=r"offset 0 of jobs-0 cannot come back: retention.*skip.*append"):
@@ -252,7 +262,7 @@ def test_only_a_share_group_with_dead_letters_has_jobs_to_revive(cluster):
 
 
 def test_a_client_that_cannot_store_its_progress_revives_nothing():
-    with ottla.Cluster(secure=True) as cluster:
+    with ottla.Cluster(secure=True, settings={"ottla.audit.enable": True}) as cluster:
         workers = kill_jobs(cluster, 1)
         cluster.admin.set_password("eve", "secret")
         for kind, name in (("group", "workers"), ("topic", "jobs"), ("topic", "dlq.jobs")):
@@ -264,7 +274,7 @@ def test_a_client_that_cannot_store_its_progress_revives_nothing():
             assert workers.lag() == 0
             cluster.admin.create_acl("eve", "read", "group", "workers.revived")
             assert eve.group("workers").revive(dead_letters="dlq.jobs").revived == 1
-        eventually(lambda: any(b"ReviveRecords" in entry.value for entry in cluster.topic("__ottla_audit").read()))
+        eventually(lambda: any(b"ReviveRecords" in entry.value for entry in cluster.topic("__audit_log").read()))
 
 
 def test_revived_jobs_and_the_progress_survive_the_failure_of_each_node():

@@ -44,6 +44,12 @@ struct Letter {
   std::vector<std::pair<std::string, NullableText>> headers{};  // those of the job
 
   [[nodiscard]] bool has_record() const { return key || value || !headers.empty(); }
+  [[nodiscard]] size_t record_hash() const {
+    const std::hash<NullableText> hash;
+    size_t all = hash(key) * 31 + hash(value);
+    for (const auto& [name, text] : headers) all = (all * 31 + hash(name)) * 31 + hash(text);
+    return all;
+  }
   [[nodiscard]] std::string job() const {
     return "the job at offset " + std::to_string(offset.value()) + " of " + source.text();
   }
@@ -216,8 +222,9 @@ class Reviver : public std::enable_shared_from_this<Reviver> {
   const FutureState::Ptr result_ = std::make_shared<FutureState>();
   std::deque<Unread> unread_;
   std::deque<Letter> letters_;  // those of the first partition that are read and not handled
-  // A failover of the job's leader may have written a letter twice.
-  std::set<std::tuple<TopicPartition, std::string, Offset>> seen_;
+  // A failover of the job's leader may have written a letter twice. The hash tells jobs apart that had the same offset,
+  // in a recreated topic whose id the letters lack, or in a truncated log.
+  std::set<std::tuple<TopicPartition, std::string, Offset, size_t>> seen_;
   std::map<std::string, SourceTopic> sources_;
   Instant room_deadline_ = Instant::never();
 };
@@ -291,7 +298,7 @@ Future<Done> Reviver::read_letters() {
     if (seen_.size() > kRememberedLettersMax) seen_.clear();
     visit_fetched(fetched, [&](const RecordView& record) {
       auto letter = record.offset() < unread.end ? read_letter(record, goal_.group) : std::nullopt;
-      if (letter && seen_.emplace(letter->source, letter->topic_id, letter->offset).second)
+      if (letter && seen_.emplace(letter->source, letter->topic_id, letter->offset, letter->record_hash()).second)
         letters_.push_back(std::move(*letter));
     });
     unread.from = std::min(fetched.next(), unread.end);
