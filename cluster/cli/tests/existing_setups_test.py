@@ -129,6 +129,10 @@ def test_brokers_whose_listeners_all_have_tls_replicate(launch, tmp_path):
     assert ottla(address, certified, "config", "set", "topic", "orders", "min.insync.replicas=2").returncode == 0
     with library.connect(address, settings=certified) as connection:
         assert connection.topic("orders").send(b"tea").result(30).offset == 0
+        # After a restart, the broker has another port for the other nodes.
+        assert brokers[1].stop() == 0
+        ready(launch(broker | {"NODE_ID": 3}))
+        assert connection.topic("orders").send(b"more").result(60).offset == 1
     assert brokers[0].lines("level=warn", "the nodes do not authenticate each other")
     assert "hunter2" not in brokers[0].log()
 
@@ -138,7 +142,8 @@ def test_a_limit_that_is_too_high_is_lowered(launch):
     node = ready(launch(variables | {"LISTENERS": "PLAINTEXT://127.0.0.1:0"}, insecure="false"))
     assert len(node.lines("level=warn", "has no effect beyond 104857600")) == 2
     assert "104857600" in node.run("config", "show", "node", "1", "message.max.bytes").stdout
-    assert "is not valid" in node.run("config", "set", "node", "all", "message.max.bytes=200000000").stderr
+    refused = node.run("config", "set", "node", "all", "message.max.bytes=200000000")
+    assert "from 0 to 104857600" in refused.stderr, "a request cannot carry a warning"
 
 
 def test_an_address_is_taken_as_a_node_prints_it_unless_its_protocol_would_be_lost(launch):
