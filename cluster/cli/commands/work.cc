@@ -143,7 +143,9 @@ void set_up_queue(SharedClient& shared, const WorkOptions& options) {
       .finally([&](Result<admin::Done, admin::Error> result) { outcome.emplace(std::move(result)); });
   client.wake();
   while (!outcome) client.await_activity(monotonic_now() + kQueueTimeout);
-  if (!outcome->ok()) throw CommandError(outcome->error().what());
+  if (outcome->ok()) return;
+  const admin::Error& error = outcome->error();
+  throw CommandError(client.explain({error.code, error.what()}, {.topic = options.topic, .group = options.group}).text);
 }
 
 // Commands inherit the output. With a broken one, every job would fail until it is dead.
