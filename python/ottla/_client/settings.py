@@ -63,7 +63,7 @@ def values_of_nodes(node_count: int, name: str, values: Iterable[object]) -> lis
     return [(f"node.{number}.{name}", item) for number, item in enumerate(items, 1)]
 
 
-def _is_per_node(name: str, value: object) -> TypeGuard[Iterable[object]]:
+def _is_per_node(value: object, name: str) -> TypeGuard[Iterable[object]]:
     is_of_nodes = _native.setting_exists("node", name) or name.startswith("listener.name.")
     return _is_list(value) and is_of_nodes and not _native.setting_is_list("node", name)
 
@@ -99,7 +99,7 @@ def pairs_of(
             continue
         if name == "log.dir" and path is not None:
             raise TypeError("log.dir is given twice, because path sets it too")
-        parts = divide(name, value) if divide is not None and _is_per_node(name, value) else [(name, value)]
+        parts = divide(name, value) if divide is not None and _is_per_node(value, name) else [(name, value)]
         for own_name, own_value in parts:
             if own_value is None:
                 continue
