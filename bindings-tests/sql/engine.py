@@ -100,7 +100,8 @@ class Run:
         for value in values:
             fields = {"id": value} if isinstance(value, int) else dict(value)
             time = START + round(fields.pop("ts", 0) * 1000)
-            text = None if isinstance(value, int) else json.dumps({**fields, "ts": time})
+            fields |= {"ts": time} if RELATIONS[name].kind == "stream" else {}
+            text = None if isinstance(value, int) else json.dumps(fields)
             records.append(Record(partition, self._ends[name, partition], time, str(fields.get("id", 0)), text))
             self._ends[name, partition] += 1
         for step in self.pipeline.run({name: Batch(records)}):

@@ -107,7 +107,7 @@ def test_latest_by_offset_goes_by_offset_in_a_partition_and_by_time_between_them
 
 def test_a_record_from_the_future_makes_no_other_late(start):
     run = start(f"SELECT window_end, count(*) FROM {TEN} GROUP BY ALL")
-    values = f'{{"ts": {START + 3_600_001}}}', "{}", f'{{"ts": {START}}}'
+    values = f'{{"ts": {START + 3_600_001}}}', '{"id": 1}', f'{{"ts": {START}}}'
     (step,) = run.pipeline.run(
         {"a": engine.Batch([engine.Record(0, at, START, "", value) for at, value in enumerate(values)])}
     )
@@ -290,7 +290,7 @@ def test_zero_is_one_key_whatever_its_sign(start):
 @pytest.mark.parametrize("key, dead", [("rowkey", [("a", 0, 0)]), ("rowpartition", [])])
 def test_tasks_that_split_by_key_take_no_record_without_one(start, key, dead):
     run = start(f"SELECT {key}, count(*) FROM a GROUP BY ALL", tasks=2)
-    records = [engine.Record(0, at, START, record_key, "{}") for at, record_key in enumerate((None, "x"))]
+    records = [engine.Record(0, at, START, record_key, '{"id": 1}') for at, record_key in enumerate((None, "x"))]
     (step,) = run.pipeline.run({"a": engine.Batch(records)})
     run.commit(step)
     assert list(run.dead) == dead, "each task would write its own count under the key NULL"
