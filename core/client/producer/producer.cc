@@ -424,6 +424,8 @@ void Producer::split(PartitionQueue& queue, size_t index) {
     made.number = next_number_++;
     made.created = whole.created;
     made.doubt = whole.doubt;
+    // The halves get new sequences, so the broker would not recognize records that it has stored.
+    made.maybe_written = whole.doubt != ErrorCode::none;
     BatchBuilder builder;
     builder.start({.base_offset = Offset(static_cast<int64_t>(at)),
                    .compression = options_.compression,

@@ -467,6 +467,20 @@ TEST(Producer, splits_a_batch_that_is_too_large_for_a_segment) {
   EXPECT_EQ(cluster.broker().partition("t", 0).batches.size(), 2U);
 }
 
+TEST(Producer, does_not_send_the_halves_of_a_batch_that_may_be_stored) {
+  FakeCluster cluster(1);
+  cluster.broker().create_topic("t", 1);
+  cluster.broker().injected_error = [call = 0](bool) mutable {
+    ++call;
+    return call == 2 ? ErrorCode::request_timed_out : call == 3 ? ErrorCode::message_too_large : ErrorCode::none;
+  };
+  Writer writer(cluster);
+  writer.write(0, 4);
+  ASSERT_TRUE(writer.finish());
+  EXPECT_EQ(cluster.broker().values("t", 0), (std::vector<std::string>{"0", "1", "2", "3"}));
+  EXPECT_EQ(writer.count_of(ErrorCode::none), 0U);
+}
+
 TEST(Producer, splits_a_batch_that_is_too_large_for_the_broker) {
   FakeCluster cluster(1);
   cluster.broker().create_topic("t", 1);
