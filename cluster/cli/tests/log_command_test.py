@@ -423,7 +423,8 @@ def test_prints_the_records_of_a_journal(journal):
     found, _ = lines(journal)
     assert {o["type"] for o in found} == {"journalRecord"}
     frames = sorted({(o["frame"], o["position"]) for o in found})
-    assert [frame for frame, _ in frames] == list(range(1, len(frames) + 1))
+    # The founder's first frame only creates the journal, and has no records.
+    assert [frame for frame, _ in frames] == list(range(2, len(frames) + 2))
     assert all(position % 4096 == 0 for _, position in frames)
     created = next(o for o in found if o.get("partition") == "orders-0")
     (metadata,), _ = lines(journal.parent / "orders-0/partition.metadata")
