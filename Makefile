@@ -6,7 +6,7 @@ MAKEFLAGS += --no-print-directory
 unexport PYTHONDONTWRITEBYTECODE
 
 VENV = .venv
-EXTRAS = sql
+EXTRAS ?= $(if $(filter notebooks,$(MAKECMDGOALS)),notebooks,sql)
 PYTHONS ?= python3
 PROCESSORS ?= x86_64
 
@@ -40,7 +40,6 @@ venv: build ## Install Ottla, its SQL extra and pytest in the Python environment
 	@$(VENV)/bin/python -m pip install -q pytest
 	@printf '\nOttla is installed. To use it in this shell, run:\n\n    source $(VENV)/bin/activate\n'
 
-notebooks: EXTRAS := notebooks
 notebooks: venv ## Add JupyterLab to that environment, and open the notebooks
 	@$(VENV)/bin/jupyter lab $$([ "$$(id -u)" != 0 ] || echo --allow-root) notebooks
 
