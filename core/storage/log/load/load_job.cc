@@ -80,7 +80,7 @@ LoadJob::Next LoadJob::prepare() {
     return Phase::prepare;
   }
   if (has_lost_earlier_producers())
-    return Failure(Damage{directory_.path(known_.segments.front().base, kSnapshotSuffix) + " is missing"});
+    return Failure(Damage{directory_.name + " was deleted, and its snapshot is missing"});
   if (is_recovery() || known_.status.is_new) {
     const bool is_synced = input_.is_synced || !(known_.status.is_new || known_.needs_import());
     OTTLA_TRY(known_.topic_id, identify_topic(directory_, known_.topic_id, is_synced));
@@ -188,7 +188,7 @@ LoadResult<> LoadJob::find_files() {
 bool LoadJob::has_lost_earlier_producers() const {
   const LogStatus& status = known_.status;
   if (!is_recovery() || !status.may_lack_records || status.is_new || known_.needs_import()) return false;
-  if (known_.end() <= status.log_start || known_.segments.front().snapshot_crc == 0) return false;
+  if (known_.end() <= status.log_start || status.log_start == Offset(0)) return false;
   const auto found = directory_.disk.status(directory_.name + "/" + std::string(kPartitionMetadataFile));
   return !found.ok() && found.error() == IoError::not_found;
 }

@@ -87,7 +87,7 @@ TEST(EarlierProducers, count_as_damaged_if_the_journal_has_only_the_batches_of_a
   ASSERT_TRUE(world.disk.remove_directory("t-0").ok());
   world.kill();
   EXPECT_EQ(world.load().state(), LogState::quarantined);
-  EXPECT_EQ(world.lines.count_of("00000000000000000005.snapshot is missing"), 1U) << world.lines.text();
+  EXPECT_EQ(world.lines.count_of("its snapshot is missing"), 1U) << world.lines.text();
 }
 
 TEST(EarlierProducers, do_not_keep_retention_from_freeing_a_full_disk) {
