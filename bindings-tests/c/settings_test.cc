@@ -43,9 +43,9 @@ TEST(CSettings, a_bad_value_gives_name_value_and_what_would_be_right) {
 }
 
 TEST(CSettings, an_unsupported_one_is_rejected) {
-  const auto [code, text] = open_error({{"sasl.kerberos.service.name", "kafka"}});
+  const auto [code, text] = open_error({{"delegation.token.secret.key", "secret"}});
   EXPECT_EQ(code, OTTLA_ERROR_UNSUPPORTED_SETTING);
-  EXPECT_TRUE(has(text, "sasl.kerberos.service.name")) << text;
+  EXPECT_TRUE(has(text, "delegation.token.secret.key")) << text;
 }
 
 TEST(CSettings, all_wrong_ones_are_reported_at_once) {
@@ -191,16 +191,18 @@ TEST(CLog, gets_more_lines_at_lower_levels) {
     EXPECT_TRUE(level >= OTTLA_LOG_DEBUG && level <= OTTLA_LOG_ERROR) << line;
 }
 
-// Opens and closes a cluster that logs three warnings, and nothing else.
-void log_three_warnings(ottla::Options& options) {
-  options.set("ottla.log.level", "warn");
+// A cluster with these options logs three warnings, and nothing else.
+ottla::Options options_with_three_warnings() {
+  ottla::Options options({{"ottla.log.level", "warn"}});
   for (const char* name : {"background.threads", "num.io.threads", "num.replica.fetchers"}) options.set(name, "3");
-  const ottla::Cluster cluster(options);
+  return options;
 }
+
+void log_three_warnings(const ottla::Options& options) { const ottla::Cluster cluster(options); }
 
 TEST(CLogQueue, has_the_lines_that_a_callback_would_get) {
   std::vector<std::pair<uint64_t, std::string>> called;
-  ottla::Options options;
+  ottla::Options options = options_with_three_warnings();
   options.set_log(
       [&](ottla::LogLevel level, std::string_view line) { called.emplace_back(static_cast<uint64_t>(level), line); });
   log_three_warnings(options);
@@ -226,7 +228,7 @@ TEST(CLogQueue, has_the_lines_that_a_callback_would_get) {
 
 TEST(CLogQueue, counts_the_lines_that_do_not_fit_and_has_room_again_after_a_poll) {
   const ottla::Queue queue(2);
-  ottla::Options options;
+  ottla::Options options = options_with_three_warnings();
   log_three_warnings(options.set_log_queue(queue));
   EXPECT_EQ(queue.dropped_count(), 1U);
   log_three_warnings(options);

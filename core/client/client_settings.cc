@@ -135,7 +135,7 @@ Result<void, SettingError> check_support(const Setting& row, std::string_view va
   if (row.support == SettingSupport::supported || (row.type == SettingType::list && value.empty())) return {};
   Setting refused = row;
   refused.support = SettingSupport::refused;
-  const auto checked = check_setting(refused, row.name, value);
+  auto checked = check_setting(refused, row.name, value);
   if (checked.ok() || checked.error().code != ErrorCode::unsupported_setting) return checked;
   return Failure(SettingError{ErrorCode::unsupported_setting, checked.error().text + ". Remove the setting"});
 }

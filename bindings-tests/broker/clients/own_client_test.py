@@ -78,8 +78,9 @@ def test_one_group_has_members_of_both_clients(confluent, cluster, protocol):
     seen = {"ours": {}, "theirs": {}}
     end = time.monotonic() + 60
     ottla = pytest.importorskip("ottla")
+    heartbeats = {"heartbeat_interval_ms": 100} if protocol == "classic" else {}
     with ottla.connect(
-        cluster.bootstrap_servers, group_protocol=protocol, heartbeat_interval_ms=100, auto_commit_interval_ms=100
+        cluster.bootstrap_servers, group_protocol=protocol, auto_commit_interval_ms=100, **heartbeats
     ) as kafka:
         with kafka.topic(topic, value="int").consume(topic) as records:
             reader = threading.Thread(

@@ -6,6 +6,7 @@
 #include "core/access/credentials.h"
 #include "core/access/jaas.h"
 #include "core/broker/connection/password_verifier.h"
+#include "core/foundation/model/principal.h"
 
 namespace ottla {
 namespace {
