@@ -45,6 +45,7 @@ class Error(Exception):
     """
 
     may_be_stored = False
+    """Whether the failed write can have reached a log."""
 
     def __init__(
         self, code: ErrorCode, message: str, retriable: bool = False, fatal: bool = False, abortable: bool = False

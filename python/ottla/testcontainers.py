@@ -244,7 +244,9 @@ class RedpandaContainer(KafkaContainer):
     """
 
     redpanda_port = 9092
+    """The container's port for Kafka clients."""
     schema_registry_port = 8081
+    """The container's port for the schema registry."""
 
     def __init__(
         self,
