@@ -170,7 +170,9 @@ def test_group_errors(ottla):
     assert "--partition also needs a topic" in ottla(
         "group", "reset", "g", "--partition", "1", "--to", "latest", code=1
     )
-    assert run("group").stderr == "ottla: ottla group needs a command: list, describe, reset, revive, delete; see --help\n"
+    assert (
+        run("group").stderr == "ottla: ottla group needs a command: list, describe, reset, revive, delete; see --help\n"
+    )
     assert (
         "Also accepts --bootstrap-server, --command-config, --profile, --json; see `ottla group --help`."
         in run("group", "list", "--help").stdout
