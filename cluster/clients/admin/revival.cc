@@ -18,7 +18,8 @@
 namespace ottla::admin {
 namespace {
 
-constexpr wire::Version kLastVersionWithTopicNames = 12;  // of Fetch and of Produce
+// Later versions of Fetch and Produce name a topic by its id.
+constexpr wire::Version kLastVersionWithTopicNames = 12;
 constexpr Duration kRoomWaitMax = Duration::from_s(3);
 constexpr Duration kRoomPause = Duration::from_ms(50);
 constexpr Duration kProgressTimeout = Duration::from_s(15);

@@ -14,10 +14,11 @@ namespace ottla::admin {
 
 struct RevivalGoal {
   std::string group;
-  std::string dead_letters{};      // a topic; empty: the one in the group's settings
-  std::optional<int64_t> limit{};  // of letters
-  bool appends = false;            // copies of the letters go to the jobs' topic, where every group sees them
-  bool skips = false;              // a letter whose job cannot come back is passed over, and is no error
+  std::string dead_letters{};  // a topic; empty: the one in the group's settings
+  // A run handles at most this many dead letters.
+  std::optional<int64_t> limit{};
+  bool appends = false;  // copies of the letters go to the jobs' topic, where every group sees them
+  bool skips = false;    // a letter whose job cannot come back is passed over, and is no error
 };
 
 // Each letter counts once.

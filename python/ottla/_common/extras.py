@@ -1,4 +1,4 @@
-"""Says how to install an extra. No index has Ottla yet, so its bare name could find a stranger's package."""
+"""Says how to install an extra. No index has Ottla yet, so its bare name could find an unrelated package."""
 
 from __future__ import annotations
 

@@ -25,7 +25,8 @@ size_t node_number(std::string_view directory);
 
 // A name such as node.2.broker.rack. The view points into the text that was given.
 struct OwnSettingName {
-  size_t number;  // of the node
+  // The setting applies to the node with this number.
+  size_t number;
   std::string_view name;
 };
 // Nothing if the name does not begin with the number of a node.
