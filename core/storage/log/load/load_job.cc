@@ -79,8 +79,8 @@ LoadJob::Next LoadJob::prepare() {
     OTTLA_TRY_DONE(std::exchange(input_.closed, {}).sync(directory_.disk));
     return Phase::prepare;
   }
-  if (has_lost_earlier_producers())
-    return Failure(Damage{directory_.name + " was deleted, and its snapshot is missing"});
+  OTTLA_TRY(const bool has_lost_producers, has_lost_earlier_producers());
+  if (has_lost_producers) return Failure(Damage{directory_.name + " was deleted, and its snapshot is missing"});
   if (is_recovery() || known_.status.is_new) {
     const bool is_synced = input_.is_synced || !(known_.status.is_new || known_.needs_import());
     OTTLA_TRY(known_.topic_id, identify_topic(directory_, known_.topic_id, is_synced));
@@ -185,12 +185,17 @@ LoadResult<> LoadJob::find_files() {
 
 // The journal's copies may have brought back all batches of a deleted folder. They cannot bring back the producers of
 // the batches before those, and a follower asks its leader for them only if its log is empty.
-bool LoadJob::has_lost_earlier_producers() const {
+IoResult<bool> LoadJob::has_lost_earlier_producers() const {
   const LogStatus& status = known_.status;
   if (!is_recovery() || !status.may_lack_records || status.is_new || known_.needs_import()) return false;
   if (known_.end() <= status.log_start || status.log_start == Offset(0)) return false;
-  const auto found = directory_.disk.status(directory_.name + "/" + std::string(kPartitionMetadataFile));
-  return !found.ok() && found.error() == IoError::not_found;
+  // A log that was imported without a topic id has never had a partition.metadata.
+  if (known_.topic_id.is_zero()) return false;
+  const auto found = directory_.disk.status(directory_.path(kPartitionMetadataFile));
+  if (found.ok() || found.error() != IoError::not_found) return false;
+  // The journal writes only segments. If the log's very first one is among them, it has all producers.
+  OTTLA_TRY(const PartitionFiles files, list_partition_directory(directory_));
+  return !files.has_auxiliary_files && !std::ranges::binary_search(files.segments, Offset(0));
 }
 
 IoResult<> LoadJob::choose_reads() {

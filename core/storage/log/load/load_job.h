@@ -93,7 +93,7 @@ class LoadJob final : public Job, private SegmentScan::Visitor {
   IoResult<> store_earlier_producers(const PendingSeal::Snapshot& snapshot);
   LoadResult<> list_segments();
   LoadResult<> find_files();
-  [[nodiscard]] bool has_lost_earlier_producers() const;
+  [[nodiscard]] IoResult<bool> has_lost_earlier_producers() const;
   IoResult<> choose_reads();
   IoResult<> load_producers();
   IoResult<bool> load_snapshot(Offset offset, uint32_t crc);
