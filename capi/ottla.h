@@ -458,7 +458,7 @@ OTTLA_API const char* ottla_events_text(const ottla_events* events, size_t index
 /* Whether the event is about a record that has failed, but may be stored nevertheless, so that sending it again could
  * store it twice. If this is false for a failed record, no attempt to send it can have reached a log. The error code
  * does not tell: after TIMED_OUT, for example, both are possible. The event's text names the broker's last error.
- * (since 0.1) */
+ * For a commit that has failed, it tells whether the transaction may be committed nevertheless. (since 0.1) */
 OTTLA_API bool ottla_events_may_be_stored(const ottla_events* events, size_t index) OTTLA_NOEXCEPT;
 
 /* Frees the events. (since 0.1) */
@@ -626,6 +626,12 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_flush(ottla_producer* prod
  * linger.ms, and returns immediately. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_start_flush(ottla_producer* producer) OTTLA_NOEXCEPT;
 
+/* Says why records are still waiting, for a caller that gives up on their events. The error has the code TIMED_OUT,
+ * and its message names the broker's last error. Returns NULL if no waiting record has met an error. `topic` may be
+ * NULL for all topics. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_last_error(ottla_producer* producer,
+                                                                 const char* topic) OTTLA_NOEXCEPT;
+
 /* Creates and initializes a transactional producer. An event with the tag arrives once older producers with the same id
  * have been fenced and their open transaction has been aborted. The setting transaction.timeout.ms limits how long a
  * transaction may take. (since 0.1) */
@@ -655,7 +661,8 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_send_group_offset_to_trans
 
 /* Waits until the transaction's records are stored, commits the transaction, and waits for the result.
  * delivery.timeout.ms limits the first wait, and max.block.ms the second. After an error, the transaction must be
- * aborted. After TIMED_OUT, the commit may still have succeeded. (since 0.1) */
+ * aborted. If a response was lost, the commit may have succeeded nevertheless, whatever the code. The message says so,
+ * and so does ottla_events_may_be_stored for the event of ottla_producer_commit_transaction_async. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_commit_transaction(ottla_producer* producer) OTTLA_NOEXCEPT;
 
 /* Aborts the transaction, so that read_committed consumers see none of its records. It waits up to max.block.ms for the

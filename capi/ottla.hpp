@@ -464,6 +464,11 @@ class Producer {
   // Waits until each record is stored or has failed. Its event says which (ottla_producer_flush).
   void flush(int64_t wait_ms = -1) const { throw_if(ottla_producer_flush(handle_.get(), wait_ms)); }
   void start_flush() const { throw_if(ottla_producer_start_flush(handle_.get())); }
+  // Says why records of the topic, or of any topic, are still waiting. Empty if none has met an error.
+  [[nodiscard]] std::string last_error(const std::string& topic = {}) const {
+    ottla_error* error = ottla_producer_last_error(handle_.get(), topic.c_str());
+    return error == nullptr ? std::string() : std::string(Error(error).message());
+  }
   [[nodiscard]] ottla_producer* handle() const noexcept { return handle_.get(); }
 
  private:

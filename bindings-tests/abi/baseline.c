@@ -121,6 +121,7 @@ SIGNATURE(ottla_producer_send_with_headers, ottla_error*, ottla_producer*, const
           uint64_t);
 SIGNATURE(ottla_producer_flush, ottla_error*, ottla_producer*, int64_t);
 SIGNATURE(ottla_producer_start_flush, ottla_error*, ottla_producer*);
+SIGNATURE(ottla_producer_last_error, ottla_error*, ottla_producer*, const char*);
 SIGNATURE(ottla_producer_destroy, void, ottla_producer*);
 SIGNATURE(ottla_producer_send_group_offset_to_transaction, ottla_error*, ottla_producer*, const char*, const char*,
           int32_t, int64_t);

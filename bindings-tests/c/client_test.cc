@@ -511,6 +511,17 @@ TEST_F(CClient, tells_a_record_that_may_be_stored_from_one_that_is_not) {
   }
 }
 
+TEST_F(CClient, says_why_records_are_still_waiting) {
+  const ottla::Producer producer(client, queue);
+  EXPECT_EQ(producer.last_error(), "");
+  (void)cluster.fault("inject", R"({"api": "Produce", "error": "NOT_ENOUGH_REPLICAS"})");
+  producer.send("t", {.value = "tea"}, 0);
+  for (int waited_ms = 0; waited_ms < kTimeoutMs && producer.last_error().empty(); waited_ms += 10)
+    EXPECT_EQ(queue.poll(10).size(), 0U);
+  EXPECT_THAT(producer.last_error("t"), HasSubstr("NOT_ENOUGH_REPLICAS"));
+  EXPECT_EQ(producer.last_error("another"), "");
+}
+
 TEST_F(CClient, lets_a_thread_poll_while_another_waits) {
   ottla::Consumer consumer(client, "g", {"t"});
   ottla_reader* reader = nullptr;

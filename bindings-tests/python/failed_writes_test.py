@@ -8,6 +8,7 @@ import sys
 
 import ottla
 import pytest
+from helpers import SECONDS, eventually
 
 pytestmark = pytest.mark.thorough
 
@@ -157,3 +158,54 @@ def test_no_stored_record_is_called_not_stored_under_random_faults(cluster, topi
     assert stored
     for value in stored:
         assert "may be stored" in errors[value].message and errors[value].may_be_stored, errors[value]
+
+
+def test_a_wait_that_is_given_up_names_the_last_error_of_its_topic(cluster, name):
+    slow = cluster.create_topic(f"{name}-slow").name
+    with ottla.connect(cluster.bootstrap_servers) as kafka:
+        with cluster.inject("Produce", topic=name, **REFUSED) as fault:
+            refused = kafka.topic(name).send(b"tea")
+            eventually(lambda: fault.hits > 1)
+            for wait in (refused.result, kafka.flush):
+                with pytest.raises(ottla.TimedOutError, match="may still be stored: .* was NOT_ENOUGH_REPLICAS"):
+                    wait(0.01)
+            with cluster.inject("Produce", topic=slow, delay=1), pytest.raises(ottla.TimedOutError) as caught:
+                kafka.topic(slow).send(b"tea").result(0.01)
+        assert caught.value.message.endswith("may still be stored")
+
+
+def test_a_wait_in_an_event_loop_names_the_last_error(cluster, name):
+    async def main():
+        async with ottla.aio.connect(cluster.bootstrap_servers) as kafka:
+            with cluster.inject("Produce", **REFUSED) as fault:
+                refused = kafka.topic(name).send(b"tea")
+                while fault.hits < 2:
+                    await asyncio.sleep(0.01)
+                for wait in (refused.result, kafka.flush):
+                    with pytest.raises(ottla.TimedOutError, match="NOT_ENOUGH_REPLICAS"):
+                        await wait(0.01)
+
+    asyncio.run(asyncio.wait_for(main(), SECONDS))
+
+
+@pytest.mark.parametrize(
+    ("first_attempt", "is_in_doubt"),
+    [
+        ({"drop": "response"}, True),
+        ({"disconnect": True, "applied": True}, True),
+        ({"error": "NOT_COORDINATOR", "applied": True}, True),
+        ({"error": "CONCURRENT_TRANSACTIONS"}, False),
+        (None, False),
+    ],
+)
+def test_a_commit_that_is_refused_is_in_doubt_if_an_earlier_attempt_was(cluster, name, first_attempt, is_in_doubt):
+    with ottla.connect(cluster.bootstrap_servers) as kafka, kafka.transactional(name) as producer:
+        if first_attempt:
+            cluster.inject("EndTxn", times=1, **first_attempt)
+        cluster.inject("EndTxn", error="PRODUCER_FENCED")
+        with pytest.raises(ottla.FencedError) as caught, producer.transaction() as out:
+            out.send(name, b"tea")
+    assert caught.value.may_be_stored == is_in_doubt
+    assert ("may or may not have been committed" if is_in_doubt else "was not committed") in caught.value.message
+    if is_in_doubt:
+        eventually(lambda: values(cluster, name) == [b"tea"])

@@ -279,6 +279,12 @@ ottla_error* ottla_producer_flush(ottla_producer* producer, int64_t wait_ms) noe
                                                " ms; they may still be stored"));
 }
 
+ottla_error* ottla_producer_last_error(ottla_producer* producer, const char* topic) noexcept {
+  if (ottla_error* error = check(producer, __func__)) return error;
+  std::string text = producer->writer.last_error_text(topic == nullptr ? "" : topic);
+  return text.empty() ? nullptr : fail(ErrorCode::timed_out, std::move(text));
+}
+
 ottla_error* ottla_producer_start_flush(ottla_producer* producer) noexcept {
   if (ottla_error* error = check(producer, __func__)) return error;
   producer->writer.flush();

@@ -210,7 +210,7 @@ class Delivery:
             try:
                 await asyncio.wait({completed}, timeout=timeout)
                 if not completed.done():
-                    raise timed_out("the record was not acknowledged", timeout)
+                    raise timed_out(self._producer, self.topic, timeout)
             except BaseException:
                 completed.cancel()
                 self._when_done(Delivery._report_failure)

@@ -104,6 +104,8 @@ class PythonProducer {
   }
   // What the broker has said about that code.
   [[nodiscard]] py::bytes result_reason() const { return started_ ? py::bytes(started_->bulk->reason) : py::bytes(); }
+  [[nodiscard]] bool result_may_be_stored() const { return started_ && started_->bulk->may_be_stored; }
+  [[nodiscard]] py::bytes last_error(const std::string& topic) const { return producer_->last_error(topic); }
 
   // Waits until the delivery has its result, or all have if there is none. False: the time is over. -1 waits for ever.
   // It sends them first. Both steps have the GIL, so it never waits for a record of another thread that still lingers.
@@ -595,6 +597,8 @@ void add_producer(py::module_& module) {
       .def("end_transaction", &PythonProducer::end_transaction, py::arg("commit"))
       .def("wait_for_result", &PythonProducer::wait_for_result, py::arg("wait_ms"))
       .def("result_reason", &PythonProducer::result_reason)
+      .def("result_may_be_stored", &PythonProducer::result_may_be_stored)
+      .def("last_error", &PythonProducer::last_error, py::arg("topic"))
       .def("wait", &PythonProducer::wait, py::arg("delivery"), py::arg("wait_ms"))
       .def("close_generation", &PythonProducer::close_generation)
       .def("is_complete", &PythonProducer::is_complete, py::arg("generation"))

@@ -364,7 +364,7 @@ Arrow child_of(const std::shared_ptr<Arrow>& parent, int64_t index) {
 class DecodedStream {
  public:
   DecodedStream(const py::capsule& records, const py::sequence& payloads) {
-    for (const py::handle payload : payloads) payloads_.emplace_back(payload);
+    for (const auto& payload : payloads) payloads_.emplace_back(payload);
     *records_ = std::exchange(*stream_in(records), ArrowArrayStream{});
     if (records_->get_schema(records_.get(), schema_.get()) != 0) throw py::value_error("the records have no schema");
     for (const Payload& payload : payloads_) sources_.push_back(find(payload.source()));

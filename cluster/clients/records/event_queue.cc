@@ -24,10 +24,11 @@ size_t EventQueue::reserve(size_t wanted) {
   return granted;
 }
 
-void EventQueue::add(uint64_t tag, ErrorCode code, std::string text) {
+void EventQueue::add(uint64_t tag, ErrorCode code, std::string text, bool may_be_stored) {
   const std::lock_guard lock(mutex_);
   const bool was_empty = events_.tags.empty();
   events_.add_text(std::move(text));
+  if (may_be_stored) events_.in_doubt.push_back(events_.tags.size());
   events_.tags.push_back(tag);
   events_.codes.push_back(static_cast<int32_t>(code));
   events_.partitions.push_back(-1);

@@ -27,8 +27,10 @@ struct Events {
   std::vector<std::pair<size_t, std::shared_ptr<const std::string>>> texts;
   std::vector<size_t> in_doubt;
 
-  void add_text(std::string text);                     // for the next event
-  [[nodiscard]] const char* text(size_t index) const;  // "" if it has none
+  // Sets the text of the next event.
+  void add_text(std::string text);
+  // Returns "" for an event without a text.
+  [[nodiscard]] const char* text(size_t index) const;
   // See Delivery::may_be_stored.
   [[nodiscard]] bool may_be_stored(size_t index) const;
   void clear() { tags.clear(), codes.clear(), partitions.clear(), offsets.clear(), texts.clear(), in_doubt.clear(); }
@@ -49,7 +51,7 @@ class EventQueue {
     if (count > 0) reserved_ -= count;  // each record comes here, and an atomic write is slow
   }
 
-  void add(uint64_t tag, ErrorCode code, std::string text);
+  void add(uint64_t tag, ErrorCode code, std::string text, bool may_be_stored = false);
   void add(const std::vector<Delivery>& deliveries);
 
   // Replaces `events` by all that are there, and waits for the first one until the deadline. False if there is none.

@@ -77,8 +77,11 @@ void RecordWriter::on_turn() {
     });
     if (failed != deliveries_.end()) failed_ = *failed;
   }
-  for (const auto& [waiter, error] : std::exchange(ended_, {}))
-    waiter.first->add(waiter.second, error, transaction_error_text(error));
+  for (const auto& [waiter, error, may_have_committed] : std::exchange(ended_, {})) {
+    std::string text = transaction_error_text(error);
+    if (may_have_committed) text = with_cause("the transaction may or may not have been committed", text);
+    waiter.first->add(waiter.second, error, std::move(text), may_have_committed);
+  }
   if (init_tag_ && (producer_->is_ready() || producer_->fatal_error() != ErrorCode::none)) {
     queue_->add(*std::exchange(init_tag_, std::nullopt), producer_->fatal_error(),
                 transaction_error_text(producer_->fatal_error()));
@@ -173,7 +176,10 @@ void RecordWriter::end_transaction(bool commit, Waiter waiter) {
   const SharedClient::Locked client = client_->lock();
   producer_->end_transaction(
       commit, std::exchange(offsets_, {}), monotonic_now() + block_max_,
-      [this, waiter = std::move(waiter)](ErrorCode error) { ended_.emplace_back(waiter, error); });
+      [this, commit, waiter = std::move(waiter)](ErrorCode error) {
+        const bool is_refused = error == ErrorCode::invalid_state;
+        ended_.push_back({waiter, error, commit && !is_refused && producer_->may_have_committed()});
+      });
   client.wake();
 }
 
@@ -311,8 +317,12 @@ bool RecordWriter::await_flush(Instant deadline) {
 }
 
 std::string RecordWriter::with_last_error(std::string text) {
+  return with_cause(std::move(text), last_error_text({}));
+}
+
+std::string RecordWriter::last_error_text(std::string_view topic) {
   const SharedClient::Locked client = client_->lock();
-  return with_cause(std::move(text), producer_->last_error_text());
+  return producer_->last_error_text(topic);
 }
 
 Result<const TopicPartition*, ClientError> RecordWriter::choose(TopicStates::value_type& topic,

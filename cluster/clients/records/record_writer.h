@@ -46,6 +46,8 @@ class RecordWriter final : SharedClient::Observer {
   bool await_flush(Instant deadline);
   // For a caller that stops waiting: appends the last error of the records that wait, if there is one.
   std::string with_last_error(std::string text);
+  // See Producer::last_error_text().
+  std::string last_error_text(std::string_view topic);
 
   // Adds an event with the tag when InitProducerId has fenced older producers of the same transactional id.
   Result<void, ClientError> notify_initialized(uint64_t tag);
@@ -133,7 +135,12 @@ class RecordWriter final : SharedClient::Observer {
   std::optional<uint64_t> init_tag_;  // of the pending notify_initialized()
   std::optional<Delivery> failed_;    // the first record of the open transaction that has failed by itself
   // The waiters and results of end_transaction(). on_turn() reports them, when it knows why a record has failed.
-  std::vector<std::pair<Waiter, ErrorCode>> ended_;
+  struct TransactionEnd {
+    Waiter waiter;
+    ErrorCode error = ErrorCode::none;
+    bool may_have_committed = false;
+  };
+  std::vector<TransactionEnd> ended_;
   size_t flushing_count_ = 0;  // threads in await_flush()
   Prng prng_;
 };

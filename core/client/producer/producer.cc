@@ -236,9 +236,9 @@ bool Producer::has_batches(const TopicPartition& partition) const {
   return found != queues_.end() && !found->second.batches.empty();
 }
 
-std::string Producer::last_error_text() const {
+std::string Producer::last_error_text(std::string_view topic) const {
   for (const auto& [partition, queue] : queues_) {
-    if (queue.batches.empty()) continue;
+    if (queue.batches.empty() || (!topic.empty() && partition.topic != topic)) continue;
     std::string cause = delay_cause(metadata_, partition, queue.last_error, queue.batches.front().created);
     if (!cause.empty()) return cause;
   }

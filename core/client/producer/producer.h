@@ -114,6 +114,8 @@ class Producer {
   // Sends the records that wait and commits, or drops them and aborts. After a commit that failed the transaction is
   // still open, and must be aborted.
   void end_transaction(bool commit, TransactionOffsets offsets, Instant deadline, TransactionManager::Done done);
+  // See TransactionManager::may_have_committed().
+  [[nodiscard]] bool may_have_committed() const { return transactions_->may_have_committed(); }
 
   // Stops waiting for the end of the transaction: its callback gets this error, and it may still complete.
   void cancel_end_transaction(ErrorCode error);
@@ -137,8 +139,8 @@ class Producer {
   // The number of errors in responses to batches, those included that were followed by a retry.
   [[nodiscard]] uint64_t failure_count() const { return failures_; }
   // For a caller that stops waiting: a sentence with the last error of a partition whose records wait. Empty if there
-  // is none.
-  [[nodiscard]] std::string last_error_text() const;
+  // is none. A `topic` limits it to the partitions of that topic.
+  [[nodiscard]] std::string last_error_text(std::string_view topic = {}) const;
 
  private:
   struct Batch;

@@ -23,6 +23,12 @@ constexpr wire::Version kTxnOffsetCommitMaxVersions[] = {4, 5};
 constexpr wire::Version kEndTxnMaxVersions[] = {4, 5};
 constexpr wire::Version kAddPartitionsMaxVersion = 3;  // only brokers use later ones
 
+// Most retriable errors can follow the write of the decision to the coordinator's log, and so can an unknown one.
+bool precedes_commit(ErrorCode error) {
+  if (error == ErrorCode::concurrent_transactions || error == ErrorCode::coordinator_load_in_progress) return true;
+  return error != ErrorCode::none && error != ErrorCode::unknown_server_error && !is_retriable(error);
+}
+
 }  // namespace
 
 TransactionManager::TransactionManager(ClientNetwork& network, ClientAdmin& admin, Options options)
@@ -227,6 +233,7 @@ void TransactionManager::send_end_txn(bool commit, Instant deadline, Done done) 
     partitions_.clear();
     pending_partitions_.clear();
     is_started_ = false;
+    unrefused_commit_count_ = 0;
     abortable_error_ = ErrorCode::none;
     if (commit || is_v2_) return done(error);
     // A record of the aborted transaction may still be in flight. The new epoch keeps it out of the next one.
@@ -243,9 +250,11 @@ void TransactionManager::send_end_txn(bool commit, Instant deadline, Done done) 
         request.producer_id = identity_.id.value();
         request.producer_epoch = identity_.epoch.value();
         request.committed = commit;
+        if (commit) ++unrefused_commit_count_;
       },
-      [this](const Response& response) {
+      [this, commit](const Response& response) {
         const ErrorCode error = error_from_wire(response.error_code);
+        if (commit && precedes_commit(error)) --unrefused_commit_count_;
         if (error == ErrorCode::none && is_v2_) {
           identity_ = {ProducerId(response.producer_id), ProducerEpoch(response.producer_epoch)};
         }

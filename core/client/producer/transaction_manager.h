@@ -68,9 +68,11 @@ class TransactionManager {
   // Whether an abort must wait until no batch is in flight. Otherwise it could overtake one of them.
   [[nodiscard]] bool abort_waits_for_in_flight() const { return !is_v2_; }
   [[nodiscard]] bool is_adding() const { return is_adding_; }
-  // Ends the transaction, and commits the offsets with it. Retries retriable errors until the deadline. After
-  // `timed_out` and `transport` the outcome is unknown.
+  // Ends the transaction, and commits the offsets with it. Retries retriable errors until the deadline.
   void end(bool commit, TransactionOffsets offsets, Instant deadline, Done done);
+  // Whether an attempt to commit the open transaction can have taken effect. The error of the last attempt does not
+  // tell: a successor may have fenced this producer after a commit whose response was lost.
+  [[nodiscard]] bool may_have_committed() const { return unrefused_commit_count_ > 0; }
 
   void tick();
   [[nodiscard]] Instant next_deadline() const;
@@ -101,6 +103,7 @@ class TransactionManager {
   bool is_adding_ = false;
   bool is_started_ = false;  // the coordinator may know of it
   ErrorCode abortable_error_ = ErrorCode::none;
+  size_t unrefused_commit_count_ = 0;
 
   struct Retry {
     Instant at;

@@ -340,7 +340,7 @@ class LoopConnection(Connection):
 
     async def _flush(self, timeout: float | None = None) -> None:
         if not await self._drains_within(timeout):
-            raise timed_out("not all records were acknowledged", timeout)
+            raise timed_out(self._created_producer, "", timeout)
         try:
             if self._created_producer is not None:
                 self._created_producer.raise_unseen()

@@ -36,8 +36,14 @@ def warn_of_slow_close() -> None:
     )
 
 
-def timed_out(what: str, timeout: float | None) -> TimedOutError:
-    error = TimedOutError(ErrorCode.TIMED_OUT, f"{what} within {timeout} s; it may still be stored", retriable=True)
+def timed_out(producer: Producer | None, topic: str, timeout: float | None) -> TimedOutError:
+    """The error of a wait for one record of `topic`, or for all records if that is empty."""
+    if topic:
+        text = f"the record was not acknowledged within {timeout} s; it may still be stored"
+    else:
+        text = f"not all records were acknowledged within {timeout} s; they may still be stored"
+    reason = None if producer is None or producer._closed else producer._native.last_error(topic)
+    error = TimedOutError(ErrorCode.TIMED_OUT, with_reason(text, reason), retriable=True)
     error.may_be_stored = True
     return error
 
@@ -108,7 +114,7 @@ class Delivery(_native.Delivery, AttributeHints):
         'MESSAGE_TOO_LARGE'
         """
         if self._code is None:
-            self._producer.wait(self, timeout, "the record was not acknowledged")
+            self._producer.wait(self, timeout)
         self._seen = True
         if not self._code:
             return None
@@ -242,13 +248,13 @@ class Producer:
     def drains_within(self, seconds: float) -> bool:
         return self._native.wait(None, milliseconds(seconds))
 
-    def wait(self, delivery: Delivery | None, timeout: float | None, what: str) -> None:
+    def wait(self, delivery: Delivery | None, timeout: float | None) -> None:
         """Sends everything at once, and waits for one delivery, or for all."""
         if not self._native.wait(delivery, -1 if timeout is None else milliseconds(timeout)):
-            raise timed_out(what, timeout)
+            raise timed_out(self, "" if delivery is None else delivery.topic, timeout)
 
     def flush(self, timeout: float | None, on_error: Callable[[list[Report]], None]) -> None:
-        self.wait(None, timeout, "not all records were acknowledged")
+        self.wait(None, timeout)
         self.raise_unseen(on_error)
 
     def raise_unseen(self, on_error: Callable[[list[Report]], None] | None = None) -> None:

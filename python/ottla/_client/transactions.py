@@ -15,7 +15,7 @@ from ottla._common.error_codes import ErrorCode
 from ottla._common.sync import run_blocking
 from ottla._common.validation import check_name
 from ottla._serialization.registry import Registry
-from ottla.errors import ClosedError, FencedError, TimedOutError, error_with
+from ottla.errors import ClosedError, Error, FencedError, TimedOutError, error_with
 
 _log = logging.getLogger("ottla")
 
@@ -234,12 +234,7 @@ class TransactionalProducer:
                 await records._send_offsets_to_transaction(self._open_producer())
             code, interruption = await self._end(True, has_offsets=records is not None)
             if code:
-                reason = None if self._producer is None else self._producer._native.result_reason()
-                outcome = "may or may not have been committed" if code == ErrorCode.TIMED_OUT else "was not committed"
-                text = with_reason(f"the transaction of {self._id} {outcome}", reason)
-                failure = error_with(code, text)
-                failure.may_be_stored = code == ErrorCode.TIMED_OUT
-                raise interruption or failure
+                raise interruption or self._commit_error(code)
         except BaseException as error:
             await self._abort(records, error)
             raise
@@ -247,6 +242,15 @@ class TransactionalProducer:
             records._end_transaction(is_committed=True)
         if interruption is not None:
             raise interruption
+
+    def _commit_error(self, code: int) -> Error:
+        native = self._open_producer()._native
+        is_in_doubt = native.result_may_be_stored()
+        # The library's text says so if the outcome is unknown.
+        text = f"transactional id {self._id}" if is_in_doubt else f"the transaction of {self._id} was not committed"
+        error = error_with(code, with_reason(text, native.result_reason()))
+        error.may_be_stored = is_in_doubt
+        return error
 
     async def _abort(self, records: Consumption[Any, Any] | None, cause: BaseException) -> None:
         try:
