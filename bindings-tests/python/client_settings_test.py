@@ -187,3 +187,18 @@ def test_a_cluster_refuses_a_wrong_client_setting_at_once(tmp_path):
     with pytest.raises(TypeError, match="a Cluster starts its own nodes"):
         ottla.Cluster(bootstrap_servers="broker:9092")
     ottla.Cluster(tmp_path).close()  # the first one has freed its directory
+
+
+@pytest.mark.parametrize("name", ["client.rack", "client.id", "acks"])
+def test_a_list_is_refused_for_a_setting_with_one_value(servers, name):
+    with pytest.raises(TypeError, match=f"{name}: expects a single value"):
+        ottla.connect(servers, settings={name: ["1", "0"]})
+
+
+@pytest.mark.parametrize("setting", ["enable.auto.commit=false", "auto.offset.reset=none"])
+def test_a_queue_warns_of_a_setting_that_is_only_for_consumer_groups(servers, name, setting, caplog):
+    with ottla.connect(servers, settings=dict([setting.split("=")])) as kafka:
+        kafka.topic(name).send(b"tea").result()
+        with kafka.topic(name).queue(name, follow=False) as jobs:
+            assert [job.value for job in jobs] == [b"tea"]
+    assert f"{setting} applies only to consumer groups" in caplog.text

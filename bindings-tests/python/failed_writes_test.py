@@ -209,3 +209,9 @@ def test_a_commit_that_is_refused_is_in_doubt_if_an_earlier_attempt_was(cluster,
     assert ("may or may not have been committed" if is_in_doubt else "was not committed") in caught.value.message
     if is_in_doubt:
         eventually(lambda: values(cluster, name) == [b"tea"])
+
+
+def test_a_record_without_a_response_fails_long_before_its_request_times_out(cluster, topic):
+    with cluster.inject("Produce", drop="request", delay=60):
+        error = topic.send(b"tea").exception(timeout=15)
+    assert error.code == ottla.ErrorCode.TIMED_OUT and error.may_be_stored

@@ -59,6 +59,10 @@ JobReader::JobReader(std::shared_ptr<SharedClient> client, const ClientSettings&
   // The connection may also have consumers, for which these settings are.
   if (settings_.member.session_timeout != MemberOptions().session_timeout)
     warn("session.timeout.ms applies only to consumer groups; for a queue, set the group's share.session.timeout.ms");
+  if (!settings_.auto_commit)
+    warn("enable.auto.commit=false applies only to consumer groups; a queue finishes jobs as its worker says");
+  if (!settings_.reset.at && !settings_.reset.back)
+    warn("auto.offset.reset=none applies only to consumer groups; a new queue starts at the earliest offset");
   locked.add_observer(*this);
 }
 

@@ -316,9 +316,7 @@ bool RecordWriter::await_flush(Instant deadline) {
   return producer_->idle();
 }
 
-std::string RecordWriter::with_last_error(std::string text) {
-  return with_cause(std::move(text), last_error_text({}));
-}
+std::string RecordWriter::with_last_error(std::string text) { return with_cause(std::move(text), last_error_text({})); }
 
 std::string RecordWriter::last_error_text(std::string_view topic) {
   const SharedClient::Locked client = client_->lock();

@@ -68,6 +68,8 @@ struct Producer::PartitionQueue {
 namespace {
 
 constexpr size_t kSpareMax = 8;  // batches kept for reuse
+// An attempt just before the delivery timeout gets this long. Without its response, the outcome would be in doubt.
+constexpr Duration kAttemptTimeoutMin = Duration::from_s(2);
 
 bool is_sequence_error(ErrorCode error) {
   return error == ErrorCode::out_of_order_sequence_number || error == ErrorCode::unknown_producer_id;
@@ -533,6 +535,7 @@ bool Producer::send_produce_request(BrokerId broker) {
   };
   std::vector<Part> parts;  // in the order of queues_, so the partitions of a topic are together
   size_t size = 0;
+  Duration timeout = options_.request_timeout;
   for (auto& [partition, queue] : queues_) {
     if (queue.batches.size() == queue.in_flight_count) continue;
     const ClientPartition* known = metadata_.find(partition);
@@ -545,6 +548,9 @@ bool Producer::send_produce_request(BrokerId broker) {
     if (!parts.empty() && size + batch->bytes.size() > options_.request_size_max) break;
     size += batch->bytes.size();
     parts.push_back({&queue, batch, id});
+    // A batch cannot expire while it is in flight, so its request must time out first.
+    const Duration left = options_.delivery_timeout - (network_.now() - batch->created);
+    timeout = std::min(timeout, std::max(left, kAttemptTimeoutMin));
   }
   if (parts.empty()) return false;
 
@@ -573,7 +579,7 @@ bool Producer::send_produce_request(BrokerId broker) {
   const bool expects_response = options_.acks != 0;
   ClientNetwork::Handler handler;
   if (expects_response) handler = [this, sent](const ClientResponse& raw_response) { on_response(raw_response, sent); };
-  if (!network_.send(broker, request, *version, std::move(handler))) return false;
+  if (!network_.send(broker, request, *version, std::move(handler), timeout - options_.request_timeout)) return false;
   if (expects_response) ++pending_responses_;
   for (const Part& part : parts) {
     part.batch->sent = true;

@@ -68,6 +68,12 @@ def _is_per_node(value: object, name: str) -> TypeGuard[Iterable[object]]:
     return _is_list(value) and is_of_nodes and not _native.setting_is_list("node", name)
 
 
+def _takes_one_value(name: str) -> bool:
+    """Whether a client's setting is no list. The registry's URL is a text, but it may name several."""
+    scopes = [scope for scope in ("producer", "consumer") if _native.setting_exists(scope, name)]
+    return name != "schema.registry.url" and any(not _native.setting_is_list(scope, name) for scope in scopes)
+
+
 def pairs_of(
     path: str | os.PathLike[str] | None,
     settings: Mapping[str, SettingValue] | None,
@@ -105,6 +111,8 @@ def pairs_of(
                 continue
             if own_name in seen:
                 raise TypeError(f"{own_name} is given twice")
+            if _is_list(own_value) and _takes_one_value(own_name):
+                raise TypeError(f"{own_name}: expects a single value, not a {type(own_value).__name__}")
             seen.add(own_name)
             yield own_name, text_of(name, own_value)
 
