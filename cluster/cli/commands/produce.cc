@@ -223,30 +223,58 @@ HeaderView read_header_option(std::string_view text) {
   return {BytesView::of(text.substr(0, end)), BytesView::of(text.substr(end + 1))};
 }
 
-// Takes the results that are there, and throws for the first record that failed. Returns their number.
-size_t take_results(EventQueue& queue, Instant deadline) {
-  Events events;
-  if (!queue.take(events, deadline)) return 0;
-  for (size_t i = 0; i < events.tags.size(); ++i) {
-    if (events.codes[i] == 0) continue;
-    const auto code = static_cast<ErrorCode>(events.codes[i]);
-    throw CommandError("line " + std::to_string(events.tags[i]) +
-                       (events.may_be_stored(i) ? " may be stored: " : " was not stored: ") +
-                       std::string(error_name(code)) + ": " + events.text(i));
+// What has become of the lines that were sent. Lines after a failed one are on their way already, and may be stored.
+struct LineResults {
+  uint64_t sent_count = 0;
+  uint64_t stored_count = 0;
+  uint64_t failed_count = 0;
+  uint64_t first_failed = 0;
+  std::string failure;
+  uint64_t later_in_doubt_count = 0;
+  bool is_first_in_doubt = false;
+
+  [[nodiscard]] uint64_t in_flight() const { return sent_count - stored_count - failed_count; }
+
+  // Takes the results that are there. Returns false if there are none.
+  bool take(EventQueue& queue, Instant deadline) {
+    Events events;
+    if (!queue.take(events, deadline)) return false;
+    for (size_t i = 0; i < events.tags.size(); ++i) {
+      ++(events.codes[i] == 0 ? stored_count : failed_count);
+      if (events.codes[i] == 0) continue;
+      bool is_in_doubt = events.may_be_stored(i);
+      if (failed_count == 1 || events.tags[i] < first_failed) {
+        first_failed = events.tags[i];
+        failure = std::string(error_name(static_cast<ErrorCode>(events.codes[i]))) + ": " + events.text(i);
+        std::swap(is_first_in_doubt, is_in_doubt);
+      }
+      if (is_in_doubt) ++later_in_doubt_count;
+    }
+    return true;
   }
-  return events.tags.size();
-}
+
+  void throw_if_failed() const {
+    if (failed_count == 0) return;
+    std::string text = "line " + std::to_string(first_failed) +
+                       (is_first_in_doubt ? " may be stored: " : " was not stored: ") + failure;
+    if (sent_count > first_failed) {
+      text += "\nOf the later lines up to line " + std::to_string(sent_count) + ", " +
+              std::to_string(stored_count - (first_failed - 1)) + " are stored, " +
+              std::to_string(later_in_doubt_count) + " may be stored, and " +
+              std::to_string(failed_count - 1 - later_in_doubt_count) + " are not. No line after those was sent.";
+    }
+    throw CommandError(text);
+  }
+};
 
 // Returns when all records are stored. After an interruption it does not wait for ever, since the broker may never
 // respond.
-void finish(RecordWriter& writer, EventQueue& queue, size_t in_flight, const std::string& topic) {
+void finish(RecordWriter& writer, EventQueue& queue, LineResults& results, const std::string& topic) {
   writer.flush();
   Instant give_up = Instant::never();
   Instant warn_at = monotonic_now() + kWarnAfter;
-  while (in_flight > 0) {
-    const size_t stored = take_results(queue, monotonic_now() + Duration::from_ms(200));
-    in_flight -= stored;
-    if (stored > 0) warn_at = monotonic_now() + kWarnAfter;
+  while (results.in_flight() > 0) {
+    if (results.take(queue, monotonic_now() + Duration::from_ms(200))) warn_at = monotonic_now() + kWarnAfter;
     if (monotonic_now() >= warn_at) {
       warn_at = Instant::never();
       print_warning(writer.with_last_error(
@@ -254,11 +282,14 @@ void finish(RecordWriter& writer, EventQueue& queue, size_t in_flight, const std
     }
     if (!is_interrupted()) continue;
     if (give_up == Instant::never()) give_up = monotonic_now() + kTimeoutWhenInterrupted;
-    if (in_flight > 0 && monotonic_now() >= give_up) {
-      throw CommandError(writer.with_last_error("interrupted; the last " + std::to_string(in_flight) +
+    if (results.in_flight() > 0 && monotonic_now() >= give_up) {
+      const uint64_t count =
+          results.failed_count > 0 ? results.sent_count - results.first_failed + 1 : results.in_flight();
+      throw CommandError(writer.with_last_error("interrupted; the last " + std::to_string(count) +
                                                 " records may not have been stored"));
     }
   }
+  results.throw_if_failed();
 }
 
 // The size of a file that deserves a progress bar, because it is long and somebody watches. Otherwise 0.
@@ -288,14 +319,14 @@ void produce(const ProduceOptions& options) {
   const uint64_t whole_size = watched_size(file.get());
   ProgressBar bar(stderr, "written", whole_size);
   uint64_t read_size = 0;
-  size_t in_flight = 0;
+  LineResults results;
   uint64_t number = 0;
   char* buffer = nullptr;
   size_t capacity = 0;
   const auto free_buffer = [](char** held) { std::free(*held); };
   const std::unique_ptr<char*, decltype(free_buffer)> held(&buffer, free_buffer);
   ssize_t size = 0;
-  while (!is_interrupted() && (size = ::getline(&buffer, &capacity, file.get())) >= 0) {
+  while (!is_interrupted() && results.failed_count == 0 && (size = ::getline(&buffer, &capacity, file.get())) >= 0) {
     ++number;
     read_size += static_cast<uint64_t>(size);
     if (read_size < whole_size) bar.show(read_size, number, read_size);
@@ -315,15 +346,15 @@ void produce(const ProduceOptions& options) {
       const auto sent = writer.send(options.topic, partition, made, number, settings.block_max());
       if (!sent.ok()) throw BadJson(sent.error().text);
     } catch (const BadJson& error) {
-      finish(writer, *queue, in_flight, options.topic);  // the lines before it are good
+      finish(writer, *queue, results, options.topic);  // the lines before it are good
       throw CommandError("line " + std::to_string(number) + ": " + error.what());
     }
-    ++in_flight;
-    in_flight -= take_results(*queue, Instant());
+    ++results.sent_count;
+    results.take(*queue, Instant());
   }
   if (std::ferror(file.get()) != 0 && !is_interrupted())
     throw CommandError("cannot read the input: " + std::string(std::strerror(errno)));
-  finish(writer, *queue, in_flight, options.topic);
+  finish(writer, *queue, results, options.topic);
   if (whole_size > 0 && !is_interrupted()) bar.show(whole_size, number, read_size);
 }
 

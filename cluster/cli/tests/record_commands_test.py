@@ -211,6 +211,16 @@ def test_a_record_without_a_response_may_be_stored(produce_to_paused_node):
     assert "line 2 may be stored: TIMED_OUT" in producing.stderr.read()
 
 
+def test_a_failed_line_says_what_has_become_of_the_later_ones(ottla):
+    ottla("topic", "create", "narrow", "--set", "max.message.bytes=200")
+    error = ottla("produce", "narrow", lines=["a", "x" * 500, "b", "y" * 500, "c"], code=1)
+    last, stored, refused = map(
+        int, re.search(r"up to line (\d), (\d) are stored, 0 may .* (\d) are not", error).groups()
+    )
+    assert error.startswith("ottla: line 2 was not stored") and stored + refused == last - 2
+    assert len(ottla("consume", "narrow")) == 1 + stored
+
+
 def test_errors_say_what_is_wrong(ottla):
     assert ottla("consume", "nowhere", code=1) == "ottla: there is no topic nowhere\n"
     assert (
