@@ -158,6 +158,16 @@ def test_a_value_without_a_declared_field_is_bad_whatever_is_selected(db, object
         assert all(row.startswith("the value has none of the fields a, b;") for row in rows if isinstance(row, str))
 
 
+def test_that_holds_for_fields_that_a_json_schema_allows_without_naming_them(kafka):
+    schema = {"type": "object", "properties": {"n": {"type": "integer"}}}
+    prefix = struct.pack(">bi", 0, kafka.subject("events-value").register(ottla.Schema(json.dumps(schema), "JSON")).id)
+    for value in ({"n": 1}, {}, {"specversion": "1.0", "data": {"n": 5}}, {"n": 2, "x": 1}):
+        kafka.topic("events").send(prefix + json.dumps(value).encode())
+    kafka.sql("CREATE STREAM events (n BIGINT) WITH (value_format = 'json_sr')")
+    with pytest.warns(RuntimeWarning, match="none of the fields n"):
+        assert [row.n for row in kafka.sql("SELECT n FROM events")] == [1, None, 2]
+
+
 def test_that_holds_in_each_layer_and_dialect(db):
     event = json.dumps({"specversion": "1.0", "data": {"n": 1}})
     change = json.dumps({"after": {"x": 1}, "source": {"connector": "c"}, "op": "c"})

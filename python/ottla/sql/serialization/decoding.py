@@ -95,6 +95,16 @@ def _expects(name: str, type: str) -> str:
     return f"{name}: expects {_shortened(type)}, not "
 
 
+def _lacks_fields(printed: str, names: Sequence[str], keys: Sequence[str], reason: str) -> str:
+    """A JSON schema may allow other fields, and its decoder drops them. Only a row of NULLs is parsed a second time."""
+    text = """try(decode(if("value"[1:1] = '\\x00'::BLOB, "value"[6:], "value")))"""
+    found = f"list_transform(try(json_keys({text})), lambda name: lower(name))"
+    fields, key_fields = (f"[{', '.join(literal(name.lower()) for name in it)}]::VARCHAR[]" for it in (names, keys))
+    is_foreign = f"NOT list_has_any({found}, {fields}) AND NOT list_has_all({key_fields}, {found})"
+    problem = f"CASE WHEN {is_foreign} THEN {literal(reason)} || left({text}, 100) END"
+    return f"CASE WHEN NOT regexp_matches({printed}, ':[^n]') THEN {problem} END"
+
+
 class Decoder:
     """Produces a row for each record, and never raises for a bad one.
 
@@ -171,6 +181,12 @@ class Decoder:
         names = [field_name(relation, name) for name, _ in fields_read] if is_checked else []
         keys = [field_name(relation, name) for name in relation.key] if names and layout == "object" else []
         declared = [Field(name, "json", minds_case=name.lower() in twins) for name in (*names, *keys)]
+        no_field = (
+            f"the value has none of the fields {_shortened(', '.join(names))}; if they are in a wrapper, declare the "
+            "field around them as a STRUCT: "
+        )
+        if names and relation.value_format == "json_sr":
+            self._problems.append(_lacks_fields(source, names, keys, no_field))
         letters = {letter for field in (*row.walk(), *declared) for letter in field.name if not letter.isascii()}
         self._payloads.append(
             Payload(
@@ -181,8 +197,7 @@ class Decoder:
                 expects=[_expects(name, type + hint) for name, type in columns],
                 declared=Field("", "structure", parts=declared),
                 key_field_count=len(keys),
-                no_field=f"the value has none of the fields {_shortened(', '.join(names))}; if they are in a wrapper, "
-                "declare the field around them as a STRUCT: ",
+                no_field=no_field,
                 places=[at for at, column in enumerate(every) if column in columns],
                 place_count=len(every),
                 delimiter=formats.delimiter_of(relation, what),
