@@ -174,12 +174,14 @@ Result<void, ClientError> RecordWriter::end_transaction(bool commit, uint64_t ta
 
 void RecordWriter::end_transaction(bool commit, Waiter waiter) {
   const SharedClient::Locked client = client_->lock();
-  producer_->end_transaction(
-      commit, std::exchange(offsets_, {}), monotonic_now() + block_max_,
-      [this, commit, waiter = std::move(waiter)](ErrorCode error) {
-        const bool is_refused = error == ErrorCode::invalid_state;
-        ended_.push_back({waiter, error, commit && !is_refused && producer_->may_have_committed()});
-      });
+  producer_->end_transaction(commit, std::exchange(offsets_, {}), monotonic_now() + block_max_,
+                             [this, commit, waiter = std::move(waiter)](ErrorCode error) {
+                               // A producer that is being closed still sends the requests of a commit that has begun.
+                               const bool is_in_doubt =
+                                   error == ErrorCode::closed ||
+                                   (error != ErrorCode::invalid_state && producer_->may_have_committed());
+                               ended_.push_back({waiter, error, commit && is_in_doubt});
+                             });
   client.wake();
 }
 

@@ -68,8 +68,8 @@ struct Producer::PartitionQueue {
 namespace {
 
 constexpr size_t kSpareMax = 8;  // batches kept for reuse
-// An attempt just before the delivery timeout gets this long. Without its response, the outcome would be in doubt.
-constexpr Duration kAttemptTimeoutMin = Duration::from_s(2);
+// A batch in flight expires this much later, because its outcome is in doubt without the response.
+constexpr Duration kResponseGrace = Duration::from_s(2);
 
 bool is_sequence_error(ErrorCode error) {
   return error == ErrorCode::out_of_order_sequence_number || error == ErrorCode::unknown_producer_id;
@@ -299,9 +299,8 @@ Instant Producer::next_deadline() const {
       next = std::min(next, queue.flushing ? now : queue.open.created + options_.linger);
     if (queue.batches.empty()) continue;
     if (queue.not_before > now) next = std::min(next, queue.not_before);
-    for (const Batch& batch : queue.batches) {
-      if (!batch.sent) next = std::min(next, batch.created + options_.delivery_timeout);
-    }
+    const Batch& oldest = queue.batches.front();
+    next = std::min(next, oldest.created + options_.delivery_timeout + (oldest.sent ? kResponseGrace : Duration()));
   }
   return next;
 }
@@ -510,11 +509,14 @@ void Producer::reset_sequences(PartitionQueue& queue) {
 
 // Fails the batches whose delivery timeout has expired, and those for a topic with a non-retriable metadata error.
 void Producer::expire(PartitionQueue& queue) {
-  while (!queue.batches.empty() && !queue.batches.front().sent) {
-    const bool is_expired = queue.batches.front().created + options_.delivery_timeout <= network_.now();
+  while (!queue.batches.empty()) {
+    const Batch& oldest = queue.batches.front();
+    const Duration timeout = options_.delivery_timeout + (oldest.sent ? kResponseGrace : Duration());
+    const bool is_expired = oldest.created + timeout <= network_.now();
+    if (oldest.sent && !is_expired) return;
     const ErrorCode error = is_expired ? ErrorCode::timed_out : metadata_.topic_error(queue.partition.topic);
     if (error == ErrorCode::none) return;
-    if (queue.batches.front().sequence != kNoSequence) queue.muted = queue.needs_sequence_reset = true;
+    if (oldest.sequence != kNoSequence) queue.muted = queue.needs_sequence_reset = true;
     complete_batch(queue, 0, error, Offset(-1));
     if (transactions_ != nullptr) fail_transaction(error);
   }
@@ -535,7 +537,6 @@ bool Producer::send_produce_request(BrokerId broker) {
   };
   std::vector<Part> parts;  // in the order of queues_, so the partitions of a topic are together
   size_t size = 0;
-  Duration timeout = options_.request_timeout;
   for (auto& [partition, queue] : queues_) {
     if (queue.batches.size() == queue.in_flight_count) continue;
     const ClientPartition* known = metadata_.find(partition);
@@ -548,9 +549,6 @@ bool Producer::send_produce_request(BrokerId broker) {
     if (!parts.empty() && size + batch->bytes.size() > options_.request_size_max) break;
     size += batch->bytes.size();
     parts.push_back({&queue, batch, id});
-    // A batch cannot expire while it is in flight, so its request must time out first.
-    const Duration left = options_.delivery_timeout - (network_.now() - batch->created);
-    timeout = std::min(timeout, std::max(left, kAttemptTimeoutMin));
   }
   if (parts.empty()) return false;
 
@@ -579,7 +577,7 @@ bool Producer::send_produce_request(BrokerId broker) {
   const bool expects_response = options_.acks != 0;
   ClientNetwork::Handler handler;
   if (expects_response) handler = [this, sent](const ClientResponse& raw_response) { on_response(raw_response, sent); };
-  if (!network_.send(broker, request, *version, std::move(handler), timeout - options_.request_timeout)) return false;
+  if (!network_.send(broker, request, *version, std::move(handler))) return false;
   if (expects_response) ++pending_responses_;
   for (const Part& part : parts) {
     part.batch->sent = true;

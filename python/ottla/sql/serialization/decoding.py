@@ -97,7 +97,8 @@ def _expects(name: str, type: str) -> str:
 
 def _lacks_fields(printed: str, names: Sequence[str], keys: Sequence[str], reason: str) -> str:
     """A JSON schema may allow other fields, and its decoder drops them. Only a row of NULLs is parsed a second time."""
-    text = """try(decode(if("value"[1:1] = '\\x00'::BLOB, "value"[6:], "value")))"""
+    start = r"""CASE "value"[1:1] WHEN '\x00'::BLOB THEN 6 WHEN '\x01'::BLOB THEN 18 ELSE 1 END"""  # after the id
+    text = f'try(decode("value"[{start}:]))'
     found = f"list_transform(try(json_keys({text})), lambda name: lower(name))"
     fields, key_fields = (f"[{', '.join(literal(name.lower()) for name in it)}]::VARCHAR[]" for it in (names, keys))
     is_foreign = f"NOT list_has_any({found}, {fields}) AND NOT list_has_all({key_fields}, {found})"
