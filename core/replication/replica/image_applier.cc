@@ -227,6 +227,24 @@ Log* ImageApplier::create_log(const TopicImage& topic, PartitionIndex index) {
   const TopicPartition partition{topic.name, index};
   LogDirectory* directory = logs_.choose_directory(*topic.find(index));
   if (directory == nullptr || directory->stopping()) return nullptr;
+  // The disk that a folder was moved to may fail before the controller has heard of the move. An empty log must not
+  // take its place while the replica can be elected.
+  const PartitionImage& image = *topic.find(index);
+  const bool may_be_elected =
+      std::ranges::contains(image.isr(), context_.self) || std::ranges::contains(image.elr(), context_.self);
+  if (may_be_elected && std::ranges::any_of(logs_.directories(), [&](const OpenDirectory& each) {
+        const Log* lost = each.logs->has_failed() ? each.logs->find(partition) : nullptr;
+        return lost != nullptr && lost->topic_id() == topic.id;
+      })) {
+    if (image.leader != kNoBroker && image.leader != context_.self) {
+      context_.alter_isr_requests.push_back({.topic = topic.id,
+                                             .index = index,
+                                             .leader_epoch = image.leader_epoch,
+                                             .members = {},
+                                             .failure = ReplicaFailure::damaged});
+    }
+    return nullptr;
+  }
   logs_.budget().spend(PartitionLogs::kLogFilesWork);
   if (const Log* other = directory->find(partition); other != nullptr && removing_.contains(other->topic_id()))
     remove(TopicId(other->topic_id()), partition);

@@ -328,6 +328,11 @@ void ReplicaManager::update_disk_states(const MetadataImage& image) {
     const bool is_full = self != nullptr && std::ranges::binary_search(self->full, logs_.directories()[at].id);
     context_.disks[at] = is_full ? DiskState::full : DiskState::usable;
   }
+  if (!has_full_disks_) return;
+  // A write that waits for its log to be loaded is refused now. On a full disk, that load may not end.
+  for (const std::unique_ptr<Replica>& replica : table_.all()) {
+    if (replica->is_leader() && !replica->ready()) replica->mark_changed();
+  }
 }
 
 // The controller has removed full replicas from the ISR, where enough others have space.

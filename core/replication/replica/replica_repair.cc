@@ -80,6 +80,11 @@ void ReplicaRepair::on_log_notice(const Replica& replica) {
     const auto found = found_.find(replica.partition());
     if (found != found_.end() && std::exchange(found->second.is_mended, false))
       note_repaired(found->first, found->second);
+    // The log may have been loading when the replica joined, as after a failed sync.
+    if (found != found_.end() && found->second.state == DamageState::copying && replica.is_in_isr()) {
+      if (!on_joined_isr(replica)) keep_damaged_folders(replica);
+      delete_damaged_folders(replica.topic_id(), replica.partition());
+    }
   }
   if (state != LogState::quarantined && state != LogState::offline) return;
   const auto [entry, is_new] = failed_.try_emplace(replica.number(), Failed{.epoch = replica.leader_epoch()});

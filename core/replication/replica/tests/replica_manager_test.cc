@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "core/foundation/io/whole_file.h"
+#include "core/metadata/features.h"
 #include "core/replication/replica/tests/replica_testing.h"
 #include "core/storage/log/journal/journal_recovery.h"
 
@@ -239,6 +240,45 @@ TEST(ReplicaManager, moves_a_replica_that_is_added_again_to_the_directory_that_t
   world.change(records);
   EXPECT_EQ(directory_of(world.find("t")->number()), 1U);
   EXPECT_EQ(world.directory(0).partition_count(), 0U);
+}
+
+TEST(ReplicaManager, creates_no_electable_empty_log_for_a_folder_that_was_moved_to_a_failed_disk) {
+  ReplicaWorld world(9, {.disk_count = 2});
+  const Uuid named = world.open().directories[1].id;
+  world.create_topic("t", 1, {}, world.open().directories[0].id);
+  world.assign("t", 0, {2, 1}, {2, 1}, 2, named);
+  world.settle();
+  world.replicas().fail_directory(0);
+  world.assign("t", 0, {2, 1}, {2, 1}, std::nullopt, named);
+  EXPECT_EQ(world.directory(1).partition_count(), 0U);
+  EXPECT_TRUE(std::ranges::contains(world.replicas().take_alter_isr_requests(), ReplicaFailure::damaged,
+                                    &AlterIsrRequest::failure));
+  world.assign("t", 0, {2, 1}, {2}, std::nullopt, named);
+  EXPECT_EQ(world.directory(1).partition_count(), 1U);
+}
+
+TEST(ReplicaManager, counts_a_copy_as_repaired_that_joins_the_isr_while_its_log_is_loading) {
+  ReplicaWorld world(9);
+  wire::FeatureLevelRecord feature;
+  feature.name = kOttlaVersion;
+  feature.feature_level = ottla_version::kRepair;
+  RecordList records;
+  records.add(feature);
+  world.change(records);
+  world.create_topic("t", 1);
+  world.ready("t").log().quarantine("damage");
+  world.settle();
+  world.assign("t", 0, {2, 1}, {2}, 2);
+  for (int second = 0; second < 3; ++second) {
+    world.pass(Duration::from_s(1));
+    world.settle();
+  }
+  ASSERT_EQ(world.lines.count_of("set a damaged replica aside"), 1U) << world.lines.text();
+  ASSERT_TRUE(world.ready("t").log().loader.restart_at(Offset(5)).ok());
+  world.assign("t", 0, {2, 1}, {2, 1});
+  ASSERT_FALSE(world.find("t")->ready());
+  world.settle();
+  EXPECT_EQ(world.lines.count_of("repaired a damaged replica"), 1U) << world.lines.text();
 }
 
 TEST(ReplicaManager, applies_changed_settings) {
