@@ -14,6 +14,18 @@ namespace {
 
 std::string metadata_folder() { return TopicPartition{std::string(kMetadataTopic), PartitionIndex(0)}.text(); }
 
+// In its first second, a node's journal does not know yet that the metadata log is durable. Without that folder, such a
+// copy equals a disk after a power cut in the first start. So it takes back the node's votes, as the folder itself would.
+bool looks_never_started(SimMachine& machine, const std::vector<DiskImage>& copy) {
+  const auto manifest = read_stored_manifest(machine.disk(), {std::string(kMetadataTopic), PartitionIndex(0)});
+  const auto has_other_log = [](const DiskImage& disk) {
+    return std::ranges::any_of(disk.files, [](const auto& file) {
+      return file.first.ends_with(".log") && !file.first.starts_with(metadata_folder());
+    });
+  };
+  return (!manifest.has_value() || manifest->status.is_new) && std::ranges::none_of(copy, has_other_log);
+}
+
 }  // namespace
 
 FaultInjector::FaultInjector(const FaultPlan& plan, World& world, ClusterMonitor& monitor, Invariants& invariants,
@@ -44,6 +56,7 @@ void FaultInjector::start(std::vector<TopicPartition> partitions, Duration inter
   for (size_t node = 0; plan_.has(Fault::older_copy) && node < world_.broker_count(); ++node) {
     machines_[node].old_copy = world_.machine(node).copy_disks();
     machines_[node].old_positions = world_.machine(node).broker().journal_positions();
+    machines_[node].is_old_copy_blank = looks_never_started(world_.machine(node), machines_[node].old_copy);
   }
   const auto repeat = [this](int64_t longest_ms, std::function<void()> act) {
     tasks_.emplace_back(world_, prng_.fork(), Duration::from_ms(5), Duration::from_ms(longest_ms), std::move(act));
@@ -406,7 +419,14 @@ void FaultInjector::restart(size_t node) {
       machine.disk(1).faults().clear();  // it is back, with its stale logs
     if (plan_.has(Fault::unequal_settings))
       machine.write_setting("min.insync.replicas", std::to_string(prng_.between(1, 3)));
-    if (!machine.start()) invariants_.report_violation("the broker does not start: " + machine.start_error());
+    if (!machine.start()) {
+      const auto space = machine.disk().space();
+      const bool is_full = space.ok() && space->capacity != SimDiskOptions().capacity;
+      const bool lacks_space = is_full && machine.start_error().ends_with("meta.properties: no space left");
+      if (machines_[node].has_lost_files && lacks_space && invariants_.exempt(Exemption::start_on_full_disk))
+        return restart(node);
+      invariants_.report_violation("the broker does not start: " + machine.start_error());
+    }
     // An early stop finds logs that nobody has synced since the kill.
     const bool was_killed = std::exchange(machines_[node].was_killed, false);
     if (plan_.has(Fault::after_start) && prng_.chance(1, was_killed ? 2 : 6)) {
@@ -591,6 +611,7 @@ bool FaultInjector::may_forget_metadata(size_t node) {
 bool FaultInjector::lose_files(Fault fault, size_t node) {
   constexpr size_t kLossesInTurn = 4;  // so that one broker of three loses two disks
   if (!may_lose_files(node)) return false;
+  if (fault == Fault::older_copy && machines_[node].is_old_copy_blank && !may_forget_metadata(node)) return false;
   SimMachine& machine = world_.machine(node);
   Machine& state = machines_[node];
   if (world_.is_broker(node)) last_wiped_ = node;

@@ -51,6 +51,7 @@ class FaultInjector {
     uint64_t io_errors_at_boot = 0;
     std::vector<DiskImage> old_copy{};  // of its disks, from before the first fault
     std::vector<DirectoryPosition> old_positions{};
+    bool is_old_copy_blank = false;
     uint64_t io_errors_seen = 0;
     Instant down_until{};
     uint64_t io_errors_handled = 0;  // the node has had the time to record these in its journal

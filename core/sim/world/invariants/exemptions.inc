@@ -44,6 +44,9 @@ OTTLA_EXEMPTION(restart_after_io_error,
                 "The simulator restarts a node whose disk has returned an error, with or without a reboot, if it has then "
                 "taken a log or a disk offline, or has given up",
                 "Only an operator knows when the disk works again. Kafka needs a restart, too")
+OTTLA_EXEMPTION(start_on_full_disk,
+                "A node that has lost its metadata log may refuse to start while its disk is full, and is started again",
+                "It must store its new voter id before it answers any other voter")
 OTTLA_EXEMPTION(kill_after_failed_sync, "A kill becomes a power cut if a sync has failed and the journal cannot have recorded that yet",
                 "The page cache shows data that no disk has, and only the killed process knew that. The next one "
                 "would have to treat every kill as a failed sync")
