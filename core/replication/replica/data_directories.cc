@@ -142,9 +142,13 @@ Result<void, DirectoryError> adopt_moved_folders(std::span<Disk* const> disks, s
     for (const LogManifest& log : moved) {
       const std::optional<size_t> to = find_moved_folder(disks, from, log);
       if (!to.has_value()) return refuse(source.disk, log.partition.text() + " disappeared during startup");
-      if (!log.copies.empty()) return refuse_move_after_crash(source.disk, *disks[*to], log.partition);
-      // A log that is known to be damaged cannot be compared with its manifest.
       const Log* found = directories[*to].logs->find(log.partition);
+      if (!log.copies.empty()) {
+        // The node has created that log itself, as after this disk had failed. The disk could not note the removal.
+        if (found != nullptr && !found->manifest().needs_import()) continue;
+        return refuse_move_after_crash(source.disk, *disks[*to], log.partition);
+      }
+      // A log that is known to be damaged cannot be compared with its manifest.
       if (found != nullptr && found->manifest().needs_import() && !log.status.may_lack_records &&
           log.status.intent == Intent::none) {
         OTTLA_TRY(const FolderCopy folder, read_folder(*disks[*to], log.partition));
