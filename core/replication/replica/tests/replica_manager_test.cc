@@ -8,6 +8,7 @@
 #include "core/foundation/io/whole_file.h"
 #include "core/metadata/features.h"
 #include "core/replication/replica/tests/replica_testing.h"
+#include "core/sim/disk_image.h"
 #include "core/storage/log/journal/journal_recovery.h"
 
 namespace ottla {
@@ -255,6 +256,34 @@ TEST(ReplicaManager, creates_no_electable_empty_log_for_a_folder_that_was_moved_
                                     &AlterIsrRequest::failure));
   world.assign("t", 0, {2, 1}, {2}, std::nullopt, named);
   EXPECT_EQ(world.directory(1).partition_count(), 1U);
+}
+
+TEST(ReplicaManager, tells_a_rebuilt_log_from_a_folder_that_was_moved_after_a_crash) {
+  for (const bool is_rebuilt : {true, false}) {
+    ReplicaWorld world(9, {.disk_count = 2});
+    const TopicId topic =
+        world.create_topic("t", 1, {{"ottla.durability", "persisted"}}, world.open().directories[0].id);
+    const Log& log = world.ready("t").log();
+    for (const char* value : {"a", "b"}) {
+      ASSERT_TRUE(world.append("t", 0, {value}).ok());
+      world.settle();
+    }
+    ASSERT_FALSE(log.manifest().copies.empty());
+    const auto settings = std::make_shared<const LogSettings>(log.settings());
+    if (is_rebuilt) {
+      ASSERT_TRUE(world.directory(1).create(log.partition(), topic, settings).ok());
+    }
+    world.settle();
+    world.kill();
+    std::vector<sim::DiskImage> files{sim::DiskImage::of(*world.disks[0]), sim::DiskImage()};
+    for (const std::string& path : files[0].paths("t-0/", "")) {
+      files[1].files.emplace(path, files[0].files.at(path));
+      ASSERT_TRUE(world.disks[0]->unlink(path).ok());
+    }
+    ASSERT_TRUE(world.disks[0]->remove_directory("t-0").ok());
+    if (!is_rebuilt) files[1].write_to(*world.disks[1]);
+    EXPECT_EQ(world.start(), is_rebuilt);
+  }
 }
 
 TEST(ReplicaManager, counts_a_copy_as_repaired_that_joins_the_isr_while_its_log_is_loading) {
