@@ -361,6 +361,7 @@ def the_default_group(bench):
     for offset, group in enumerate([None, f"{bench.name}-other"], 1):
         with kafka.consumer(group) as consumer:
             consumer.assign([(bench.name, 0)])
+            consumer.position((bench.name, 0))  # a position that is found after the commit would be committed over it
             consumer.commit({(bench.name, 0): offset})
     for offset, group in enumerate([bench.name, f"{bench.name}-other"], 1):
         with bench.cluster.consumer(group) as consumer:
