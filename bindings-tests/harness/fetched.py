@@ -141,6 +141,15 @@ def make_flink(to):
         jar = to / f"{'-'.join(artifact.split(':')[1:])}.jar"
         if hashlib.sha256(jar.read_bytes()).hexdigest() != checksum:
             raise Missing(f"{jar.name} does not have the checksum that jars.txt names")
+    # On Java 25, Flink's client for YARN fails to load without Hadoop, and takes the SQL Gateway with it.
+    (dist,) = to.glob("flink-dist-*.jar")
+    with zipfile.ZipFile(dist) as whole, zipfile.ZipFile(to / "without-yarn", "w") as kept:
+        for name in whole.namelist():
+            data = whole.read(name)
+            if name.startswith("META-INF/services/"):
+                data = b"".join(line for line in data.splitlines(True) if b".yarn." not in line)
+            kept.writestr(name, data)
+    (to / "without-yarn").replace(dist)
     run("the local Flink", ["javac", "-proc:none", "-d", to, "-cp", f"{to}/*", sources / "LocalFlink.java"])
 
 

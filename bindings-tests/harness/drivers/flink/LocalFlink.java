@@ -18,6 +18,8 @@ public class LocalFlink {
         .start();
     try {
       SqlGateway.main(arguments);
+    } catch (Throwable error) {
+      error.printStackTrace();
     } finally {
       System.exit(1); // the cluster's threads would keep the process without a gateway
     }
