@@ -3,7 +3,7 @@
 Create them with `Connection.source` and `Connection.sink`, with `ottla source` and `ottla sink`, or in SQL.
 """
 
-from ottla.connectors.handle import Connector, Status
+from ottla.connectors.handle import Connector, Status, TableStatus
 from ottla.connectors.target import Step, Target
 
-__all__ = ["Connector", "Status", "Step", "Target"]
+__all__ = ["Connector", "Status", "Step", "TableStatus", "Target"]

@@ -13,6 +13,7 @@ from ottla._common.error_codes import ErrorCode
 from ottla._display.render import count, printable
 from ottla.connectors import statements
 from ottla.connectors.handle import Connector
+from ottla.connectors.run import table_text
 from ottla.errors import Error, SqlError, TimedOutError
 from ottla.sql.context import Context
 from ottla.sql.runtime import catalog, worker
@@ -104,13 +105,15 @@ class _Watcher:
             raise Error(ErrorCode.INVALID_STATE, f"connector {name} was {'replaced' if current else 'dropped'}")
         if current.paused and any(task.state == "paused" for task in tasks):
             worker.check_not_paused(current, tasks)
-        failing = next((task for task in tasks if task.state == "recovering"), None)
+        failures = [task.reason for task in tasks if task.state == "recovering"]
+        failures += [table_text(*table[:3]) for task in tasks for table in task.tables if table[1] == "recovering"]
+        failing = next(iter(failures), None)
         if (written := self.written()) != self._written:  # the state is also "running" during a failing attempt
             self._written, self._failed_at = written, None
         if failing is not None and self._failed_at is None:
             self._failed_at = now
         if failing is not None and self._gives_up and now > (self._failed_at or now) + _FAILURE_SECONDS:
-            raise Error(ErrorCode.TIMED_OUT, f"connector {name} has failed for {_FAILURE_SECONDS} s: {failing.reason}")
+            raise Error(ErrorCode.TIMED_OUT, f"connector {name} has failed for {_FAILURE_SECONDS} s: {failing}")
         text = f"it is paused until RESUME {name}" if current.paused else tasks[0].progress or ""
         if tasks[0].worker not in ("", context.local.name):
             text = f"{tasks[0].worker} runs it now, and this process stands by"

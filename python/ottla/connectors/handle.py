@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import collections
 import dataclasses
 
 from ottla._common.error_codes import ErrorCode
-from ottla._display.render import Displayable, Grid, Page
+from ottla._display.render import Displayable, Grid, Page, count
 from ottla.connectors import statements
+from ottla.connectors.run import table_text
 from ottla.errors import Error
 from ottla.sql.context import Context, dead_letters_text
 from ottla.sql.pull import warn
@@ -14,6 +16,25 @@ from ottla.sql.rows import Rows
 from ottla.sql.runtime import catalog
 
 _SLOT_WARNING = "while it does not run, its replication slot makes the database keep all new WAL"
+
+
+@dataclasses.dataclass(frozen=True)
+class TableStatus:
+    """A table of a connector that is not simply running. The connector's other tables continue.
+
+    name     the table of a source, or the stream or table that a sink reads
+    state    "copying", "recovering", "paused" or "left_out"
+    reason   why, and the command that helps
+    topic    its topic, if it has one
+    """
+
+    name: str
+    state: str
+    reason: str
+    topic: str
+
+    def __str__(self) -> str:
+        return table_text(self.name, self.state, self.reason)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -30,6 +51,7 @@ class Status(Displayable):
     records_out   the number that it has written
     bad           the number that it has sent to the NAME_dead_letters topic
     warning       something that needs attention although it is no error, or None
+    tables        a `TableStatus` for each table that is not simply running, the worst first, and at most 200
     """
 
     state: str
@@ -42,13 +64,24 @@ class Status(Displayable):
     records_out: int
     bad: int
     warning: str | None
+    tables: tuple[TableStatus, ...]
 
     def _page(self) -> Page:
-        rows = [[name, str(value)] for name, value in vars(self).items() if value not in (None, "")]
-        return Page(self._summary(), [Grid(["status", "value"], rows)])
+        return Page(self._summary(), [Grid(["status", "value"], _status_rows(self))])
 
     def _summary(self) -> str:
-        return "; ".join(filter(None, [f"{self.state}, lag {self.lag}", self.progress, self.reason, self.warning]))
+        parts = f"{self.state}, lag {self.lag}", self.progress, self.reason, _tables_summary(self), self.warning
+        return "; ".join(filter(None, parts))
+
+
+def _tables_summary(status: Status) -> str | None:
+    counts = collections.Counter(table.state.replace("_", " ") for table in status.tables)
+    return ", ".join(f"{count(total, 'table')} {state}" for state, total in counts.items()) or None
+
+
+def _status_rows(status: Status) -> list[list[str]]:
+    rows = [[name, str(it)] for name, it in vars(status).items() if it not in (None, "") and name != "tables"]
+    return rows + [[f"table {it.name}", ": ".join(filter(None, [it.state, it.reason]))] for it in status.tables]
 
 
 def status_of(context: Context, connector: catalog.Connector) -> Status:
@@ -57,14 +90,16 @@ def status_of(context: Context, connector: catalog.Connector) -> Status:
     holds_wal = found.wal_size is not None and found.state in ("paused", "stopped", "recovering")
     warnings = [_SLOT_WARNING * holds_wal, dead_letters_text(connector, 0, found.bad), found.warning]
     known = {**vars(found), "warning": "; ".join(filter(None, warnings)) or None}
+    known["tables"] = tuple(TableStatus(*table) for table in found.tables)
     return Status(**{field.name: known[field.name] for field in dataclasses.fields(Status)})
 
 
 def show(context: Context) -> Rows:
-    rows = [
-        (it.name, statements.describe(it), *vars(status_of(context, it)).values())
-        for it in context.catalog.connectors()
-    ]
+    rows = []
+    for connector in context.catalog.connectors():
+        status = status_of(context, connector)
+        values = {**vars(status), "tables": _tables_summary(status)}
+        rows.append((connector.name, statements.describe(connector), *values.values()))
     fields = [field.name + " BIGINT" * str(field.type).startswith("int") for field in dataclasses.fields(Status)]
     return context.store.report(f"Connectors: {len(rows)}", ", ".join(["name", "definition", *fields]), rows)
 
@@ -79,8 +114,8 @@ def describe(context: Context, connector: catalog.Connector) -> Rows:
         parts = [f"without {name}" for name in table.exclude] + [f"{name} {type}" for name, type in table.types]
         parts += [f"{name} AS {new}" for name, new in table.rename.items()]
         given[f"topic {table.topic}"] = ", ".join([f"{table.schema}.{table.name}" if table.schema else "files", *parts])
-    fields = {**vars(status_of(context, connector)), **given}
-    rows = [(name, str(value)) for name, value in fields.items() if value not in (None, "")]
+    rows = _status_rows(status_of(context, connector))
+    rows += [[name, str(value)] for name, value in given.items() if value not in (None, "")]
     return context.store.report(f"Connector {connector.name}: {statements.describe(connector)}", "name, value", rows)
 
 
@@ -115,7 +150,7 @@ class Connector(Displayable):
         """Waits until it has copied everything that exists now. It ends its step early for that.
 
         A sink also waits for the queries that lead to it, but not for a source. Raises a TimedOutError on timeout, or
-        an Error if the connector is paused. New dead letters cause a RuntimeWarning.
+        an Error if the connector or one of its tables is paused. New dead letters cause a RuntimeWarning.
         """
         statements.wait(self._context, self._definition, timeout)
 
@@ -131,8 +166,8 @@ class Connector(Displayable):
             warn(f"connector {self.name}: {_SLOT_WARNING}")
 
     def resume(self) -> None:
-        """Resumes the connector, like RESUME."""
-        self._context.resume(self._current())
+        """Resumes the connector, and tries its paused tables again, like RESUME."""
+        statements.resume(self._context, self._current())
 
     def recopy(self, table: str | None = None, *, delete_topic: bool = False) -> None:
         """Makes a Postgres source copy this table or all tables again, like RECOPY. It also resumes the source.

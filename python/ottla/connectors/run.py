@@ -12,16 +12,24 @@ from typing import Any
 
 from ottla._client.transactions import Transaction
 from ottla._common.sync import run_blocking
+from ottla._display.render import count
 from ottla.connectors.endpoint import Endpoint
 from ottla.sql.runtime.catalog import Catalog, Connector
 from ottla.sql.runtime.feed import Link
 from ottla.sql.runtime.snapshot import Entry, StateLog
-from ottla.sql.runtime.task import create_dead_letter_topic, dead_letter_topic
+from ottla.sql.runtime.task import TABLE_STATES, create_dead_letter_topic, dead_letter_topic
 
 _CUT_SIZE = 1 << 20  # older positions are deleted when they have this many bytes
 _COUNTERS = ("records_in", "records_out", "bad")
+_WARNINGS_MAX, _TABLES_MAX = 10, 200  # in a status, which is one record. The log has all
+_TEXT_SIZE_MAX = 1000  # characters of a warning, or of a table's reason
 
 _log = logging.getLogger("ottla.sql")
+
+
+def table_text(name: str, state: str, reason: str) -> str:
+    text = f"table {name} is {'being copied' if state == 'copying' else state.replace('_', ' ')}"
+    return f"{text}: {reason}" if reason else text
 
 
 class Run:
@@ -54,7 +62,9 @@ class Run:
         self._last = last
         self._uncut_size = _CUT_SIZE
         self._answered = 0
-        self._warning: str | None = None
+        self._warnings: dict[str, str] = {}
+        self._tables: dict[str, list[str]] = {}
+        self._notices = self._collect_notices()
         self._has_dead_letter_topic = False
 
     @contextlib.contextmanager
@@ -82,14 +92,45 @@ class Run:
 
     def report(self, **fields: Any) -> None:
         """Says that the task is running, and sets these fields of its `Status`. The others keep their values."""
-        if warning := fields.get("warning"):
-            fields["warning"] = warning = self.endpoint.scrub(warning)
-            if warning != self._warning:
-                _log.warning("connector %s: %s", self.connector.name, warning)
-            self._warning = warning
         counters = {name: self._last.totals.get(name, 0) for name in _COUNTERS}
         own = {"state": "running", "reason": None, "steps": self._last.number, "revision": self.connector.revision}
-        self._on_report(**{**own, **counters, "reported": time.time(), **fields})
+        self._on_report(**{**own, **counters, **self._notices, "reported": time.time(), **fields})
+
+    def warn(self, key: str, text: str | None) -> None:
+        """Shows a warning in the status, until the run ends or this is called with the same key and None."""
+        text = text and self.endpoint.scrub(text)[:_TEXT_SIZE_MAX]
+        if self._set_notice(self._warnings, key, text or None) and text:
+            _log.warning("connector %s: %s", self.connector.name, text)
+
+    def report_table(self, name: str, state: str | None, reason: str = "", *, topic: str = "") -> None:
+        """Shows that a table has one of TABLE_STATES, until the run ends or this is called with None."""
+        assert state is None or state in TABLE_STATES
+        table = state and [name, state, self.endpoint.scrub(reason)[:_TEXT_SIZE_MAX], topic]
+        if self._set_notice(self._tables, name, table) and table and state != "copying":
+            _log.warning("connector %s: %s", self.connector.name, table_text(*table[:3]))
+
+    def _set_notice(self, notices: dict[str, Any], key: str, value: Any) -> bool:
+        """Returns whether this has changed the status."""
+        if notices.get(key) == value:
+            return False
+        if value is None:
+            del notices[key]
+        else:
+            notices[key] = value
+        self._notices = self._collect_notices()
+        self._on_report(**self._notices)
+        return True
+
+    def _collect_notices(self) -> dict[str, Any]:
+        warnings = list(self._warnings.values())
+        if (more := len(warnings) - _WARNINGS_MAX) > 0:
+            warnings[_WARNINGS_MAX:] = [f"the log has {count(more, 'more warning')}"]
+        return {
+            "warning": "; ".join(warnings) or None,
+            "warning_count": len(self._warnings),
+            "tables": sorted(self._tables.values(), key=lambda table: TABLE_STATES.index(table[1]))[:_TABLES_MAX],
+            "table_counts": dict(collections.Counter(table[1] for table in self._tables.values())),
+        }
 
     def request(self) -> int | None:
         """The number of a `wait` that is not answered yet. It costs no request.

@@ -144,9 +144,10 @@ class _Sink:
             raise Paused(f"topic {self._topic} was deleted and created again. {_AGAIN}")
         owned = range(run.index, self._found.partition_count, options.tasks)
         if position.relation.kind == "table" and position.number and len(owned) > len(position.offsets):
-            run.report(
-                warning=f"partitions were added to {self._topic}, so keys have moved. If the sink was behind at that "
-                "time, an older change of a key may overwrite a newer one"
+            run.warn(
+                "partitions",
+                f"partitions were added to {self._topic}, so keys have moved. If the sink was behind at that "
+                "time, an older change of a key may overwrite a newer one",
             )
         position = dataclasses.replace(position, offsets={at: position.offsets.get(at, 0) for at in owned})
         self._destination = _destination(run.connector, run.index, run.endpoint, position)
@@ -171,7 +172,7 @@ class _Sink:
         is_compacted = position.relation.kind == "table" and "compact" in settings.get("cleanup.policy", "")
         self._tombstone_seconds = int(settings["delete.retention.ms"]) / 1000 if is_compacted else math.inf
         if position.relation.kind == "table" and not settings:
-            run.report(warning=f"it cannot notice missed deletes without DescribeConfigs on topic {self._topic}")
+            run.warn("deletes", f"it cannot notice missed deletes without DescribeConfigs on topic {self._topic}")
 
     # --- Recovery
 
@@ -196,7 +197,7 @@ class _Sink:
                 warning = "it continues from the offsets that an earlier sink has stored in its target"
             if stored and position.relation.kind == "table":
                 warning += ". If they are older than the topic's delete.retention.ms, deleted rows may stay there"
-            self._run.report(warning=warning)
+            self._run.warn("offsets", warning)
         return dataclasses.replace(position.at(offsets), stored=stored, read_at=time.time())
 
     def _check_bounds(self) -> None:
@@ -363,9 +364,10 @@ class _Sink:
                     found |= {path for path in _unknown(json.loads(text or "{}"), known) if "." in path}
         if found - self._left_out and len(self._left_out) < _LEFT_OUT_MAX:
             self._left_out = set(sorted(self._left_out | found)[:_LEFT_OUT_MAX])
-            self._run.report(
-                warning=f"it leaves out the fields {', '.join(sorted(self._left_out))}, which the first records "
-                f"lacked; to copy them from now on, declare all columns: CREATE {relation.kind.upper()} ..."
+            self._run.warn(
+                "fields",
+                f"it leaves out the fields {', '.join(sorted(self._left_out))}, which the first records "
+                f"lacked; to copy them from now on, declare all columns: CREATE {relation.kind.upper()} ...",
             )
 
     # --- Writing

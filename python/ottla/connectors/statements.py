@@ -7,6 +7,7 @@ import dataclasses
 import functools
 import logging
 import math
+import time
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
@@ -14,6 +15,7 @@ from ottla._common.clock import monotonic
 from ottla._common.error_codes import ErrorCode
 from ottla.connectors import options, postgres, sink
 from ottla.connectors.endpoint import Endpoint
+from ottla.connectors.run import table_text
 from ottla.connectors.task import ConnectorTask, explained
 from ottla.errors import Error, SqlError, TimedOutError
 from ottla.sql.context import Context
@@ -216,7 +218,7 @@ def _revise(context: Context, old: Connector, new: Connector, endpoint: Endpoint
     """Running a connector again also resumes it, if an error has paused it."""
     tasks = worker.task_statuses(context.catalog, old, context.local)
     paused = old.paused and not any(task.state == "paused" for task in tasks)
-    if new == old:
+    if new == old and not _has_paused_tables(context, old):
         if paused != old.paused:
             context.resume(old)
         return dataclasses.replace(old, paused=paused)
@@ -226,6 +228,21 @@ def _revise(context: Context, old: Connector, new: Connector, endpoint: Endpoint
     _change(context, old, new)
     worker.fence(context.link, old)
     return new
+
+
+def _has_paused_tables(context: Context, connector: Connector) -> bool:
+    tasks = worker.task_statuses(context.catalog, connector, context.local)
+    return any(task.table_counts.get("paused") for task in tasks)
+
+
+def resume(context: Context, old: Connector) -> None:
+    """A new revision restarts the tasks, which then try their paused tables again."""
+    if not _has_paused_tables(context, old):
+        return context.resume(old)
+    _change(context, old, dataclasses.replace(old, revision=old.revision + 1, paused=False))
+    worker.fence(context.link, old)
+    if context.local is not None:
+        context.local.wake()
 
 
 def recopy(context: Context, old: Connector, table: str | None, *, deletes_topic: bool) -> Connector:
@@ -317,11 +334,19 @@ def wait(
             raise Error(ErrorCode.INVALID_STATE, f"connector {connector.name} was dropped")
         tasks = worker.task_statuses(catalog, current, context.local)
         if all(task.answered >= request for task in tasks):
-            break
+            if not any(task.table_counts.get("recovering") for task in tasks):
+                break
+            time.sleep(_REFRESH_SECONDS)
+            request = catalog.request_wait(connector)
         worker.check_not_paused(current, tasks)
     else:
         now = context.status(connector)
-        cause = now.reason or now.progress or f"it is {now.state}, with a lag of {now.lag}"
+        cause = (
+            now.reason
+            or _tables_text(now.tables, "recovering")
+            or now.progress
+            or f"it is {now.state}, with a lag of {now.lag}"
+        )
         raise TimedOutError(
             ErrorCode.TIMED_OUT, f"connector {connector.name} has not caught up: {cause}", retriable=True
         )
@@ -329,3 +354,14 @@ def wait(
     for topic in set(topics) & set(link.topics()):
         worker.wait_until_stable(link, topic, deadline + _REFRESH_SECONDS)
     context.warn_of_dead_letters([current])
+    if paused := _tables_text([table for task in tasks for table in task.tables], "paused"):
+        raise Error(ErrorCode.INVALID_STATE, f"connector {connector.name}: {paused}")
+
+
+def _tables_text(tables: list[list[str]], state: str) -> str:
+    """Describes the first table in this state, and names the others."""
+    found = {table[0]: table for table in tables if table[1] == state}
+    if not found:
+        return ""
+    first, *others = found
+    return table_text(*found[first][:3]) + (f". Also {state}: {', '.join(others)}" if others else "")

@@ -62,9 +62,10 @@ class ConnectorTask(Task):
                 raise failure from None
 
     def _report(self, **fields: Any) -> None:
-        if fields["records_in"] != self.status.records_in or fields["steps"] > self.status.steps + 1:
-            self._note_progress()
+        before = self.status
         self._set(**fields)
+        if self.status.records_in != before.records_in or self.status.steps > before.steps + 1:
+            self._note_progress()
 
 
 def explained(error: BaseException, endpoint: Endpoint, driver: Any) -> Paused | Unavailable:

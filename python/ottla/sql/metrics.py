@@ -11,7 +11,7 @@ from typing import Any
 
 from ottla.errors import Error
 from ottla.sql.context import Context
-from ottla.sql.runtime.task import STATES
+from ottla.sql.runtime.task import STATES, TABLE_STATES
 
 _METRICS = {  # by the field of the status
     "lag": ("lag", "gauge", "What it has not processed: offsets, or a source's bytes of WAL or files."),
@@ -36,6 +36,15 @@ def page(context: Context) -> str:
         for field, (metric, type, meaning) in _METRICS.items():
             samples = [(name, getattr(status, field)) for name, status in statuses.items()]
             lines += _family(f"ottla_{noun}_{metric}", type, meaning, samples)
+        if noun == "connector":
+            samples = [(name, status.warning_count) for name, status in statuses.items()]
+            lines += _family("ottla_connector_warnings", "gauge", "The warnings in its status.", samples)
+            samples = [
+                (f'{name},state="{it}"', status.table_counts[it])
+                for name, status in statuses.items()
+                for it in TABLE_STATES
+            ]
+            lines += _family("ottla_connector_tables", "gauge", "Its tables that are not simply running.", samples)
     return "".join(lines)
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 import re
 from collections.abc import Mapping
-from typing import Literal, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 Kind = Literal["stream", "table"]
 Dialect = Literal["duckdb", "ksqldb"]
@@ -49,6 +49,11 @@ def is_number(type: str) -> bool:
     return bool(re.fullmatch(r"U?(TINYINT|SMALLINT|INTEGER|BIGINT|HUGEINT)|BIGNUM|FLOAT|DOUBLE|DECIMAL\(.*\)", type))
 
 
+def later(default: Any) -> Any:
+    """A field that an earlier release would refuse. So it is stored only if it differs from its default."""
+    return dataclasses.field(default=default, metadata={"later": True})
+
+
 @dataclasses.dataclass(frozen=True)
 class Relation:
     """A stream or a table: a topic, and how its records become rows."""
@@ -69,7 +74,7 @@ class Relation:
     inferred: tuple[str, ...] = ()
     """Whether nobody has declared the columns of its "key" or "value". A DOUBLE then rounds no number, and in ksqlDB's
     dialect the names stand for capitals."""
-    timestamp_unit: Unit | None = None  # of the times that are numbers; readers use `unit`
+    timestamp_unit: Unit | None = later(None)  # of the times that are numbers; readers use `unit`
     is_legacy: bool = False  # it was stored when times were milliseconds and keys were binary by default
     timestamp_format: str | None = None  # Java's pattern for a `timestamp` that is a text
     wraps: bool = True  # False: a value is its only column, without an object or a record around it

@@ -152,7 +152,7 @@ class _Source:
                 raise self._changed(names[key])
         self._done = {key: stamp for key, stamp in self._done.items() if key in names}
         if present and present not in names:
-            self._run.report(warning=f"a file was removed when only {self._row} of its rows were copied")
+            self._run.warn("removed", f"a file was removed when only {self._row} of its rows were copied")
             self._file, self._row = "", 0
         return [names[key] for key in sorted(names, key=lambda key: key != present) if key not in self._done]
 

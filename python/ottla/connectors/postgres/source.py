@@ -267,4 +267,5 @@ class _Source:
             if it.state.stale
         ]
         lag = max(0, slot["now"] - self._changes.lsn)
-        self._run.report(lag=lag, wal_size=slot["size"], warning=". ".join(stale) or None, **fields)
+        self._run.warn("stale", ". ".join(stale))
+        self._run.report(lag=lag, wal_size=slot["size"], **fields)

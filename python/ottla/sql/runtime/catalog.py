@@ -49,20 +49,22 @@ _STALE_SECONDS = 3600  # after this time all is read again, long before compacti
 _log = logging.getLogger("ottla")
 
 
-def as_json(value: Any) -> dict[str, Any]:
-    """The fields of a dataclass, in a form that an earlier release can read unless they have a timestamp_unit."""
-
-    def written(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
-        fields = dict(pairs)
-        if "is_legacy" in fields:
-            relation = Relation(**fields)
-            if not fields.pop("is_legacy") and relation.may_be_legacy:
-                fields["inferred"] = (*relation.inferred, _NOT_LEGACY)
-            if relation.timestamp_unit is None:
-                del fields["timestamp_unit"]
-        return fields
-
-    return dataclasses.asdict(value, dict_factory=written)
+def as_json(value: Any) -> Any:
+    """The JSON values of a dataclass, in a form that an earlier release can read unless it uses a later field."""
+    if isinstance(value, (tuple, list)):
+        return [as_json(element) for element in value]
+    if isinstance(value, Mapping):
+        return {key: as_json(member) for key, member in value.items()}
+    if not dataclasses.is_dataclass(value):
+        return value
+    fields = {
+        field.name: as_json(getattr(value, field.name))
+        for field in dataclasses.fields(value)
+        if "later" not in field.metadata or getattr(value, field.name) != field.default
+    }
+    if isinstance(value, Relation) and not fields.pop("is_legacy") and value.may_be_legacy:
+        fields["inferred"].append(_NOT_LEGACY)
+    return fields
 
 
 def _as_stored(relation: Relation) -> Relation:

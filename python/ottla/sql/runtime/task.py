@@ -60,6 +60,7 @@ _NOT_WIDENED = "it skips numbers that do not fit the inferred types"  # the next
 
 PAUSED = "%s is paused: %s"  # a log line
 STATES = ("paused", "stopped", "recovering", "starting", "running")  # the worst first
+TABLE_STATES = ("paused", "recovering", "left_out", "copying")  # of a connector's tables, likewise
 
 TOO_LARGE = ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE
 _REFUSED = (
@@ -107,6 +108,10 @@ class Status:
     progress: str | None = None  # of a source's copy
     warning: str | None = None  # what needs attention, besides the dead letters
     wal_size: int | None = None  # the bytes of WAL that a source's replication slot holds
+    tables: list[list[str]] = dataclasses.field(default_factory=list)
+    """Of a connector: the name, state, reason and topic of the first tables that are not simply running."""
+    table_counts: dict[str, int] = dataclasses.field(default_factory=dict)  # of all such tables, by state
+    warning_count: int = 0  # of a connector
 
     @staticmethod
     def from_json(fields: Mapping[str, Any]) -> Status:
@@ -114,7 +119,8 @@ class Status:
         with contextlib.suppress(*MALFORMED):
             status: Status = typed(Status, {name: fields[name] for name in fields.keys() & vars(Status())})
             has_positions = all(list(map(type, position)) == [str, int, int] for position in status.offsets)
-            if status.state in STATES and has_positions and all(status.written):
+            has_tables = all(len(table) == 4 and table[1] in TABLE_STATES for table in status.tables)
+            if status.state in STATES and has_positions and has_tables and all(status.written):
                 return status
         return Status()
 

@@ -31,7 +31,7 @@ from ottla.sql.model import SECOND, Relation
 from ottla.sql.runtime import evolution, snapshot
 from ottla.sql.runtime.catalog import TOPIC, Catalog, Connector, Definition, Job
 from ottla.sql.runtime.feed import POLL_SECONDS, Link, first_offsets, identity_of
-from ottla.sql.runtime.task import STATES, QueryTask, Status, Task, dead_letter_topic, is_denied
+from ottla.sql.runtime.task import STATES, TABLE_STATES, QueryTask, Status, Task, dead_letter_topic, is_denied
 from ottla.sql.runtime.watermarks import NEVER
 
 WORKERS = f"{TOPIC}_workers"
@@ -485,7 +485,7 @@ def status(connection: Connection, catalog: Catalog, definition: Job, local: Loc
             starts.update(definition.starts.get(source.name, {}))
             lag += sum(max(0, end - offsets.get((source.name, at), starts[at])) for at, end in ends.items())
     watermarks = [task.watermark for task in tasks if task.watermark is not None]
-    summed = ("records_in", "records_out", "late", "bad", "state_size", "steps", "failures")
+    summed = ("records_in", "records_out", "late", "bad", "state_size", "steps", "failures", "warning_count")
     totals: dict[str, Any] = {name: sum(getattr(task, name) for task in tasks) for name in summed}
     return Status(
         state=worst.state,
@@ -497,6 +497,8 @@ def status(connection: Connection, catalog: Catalog, definition: Job, local: Loc
         progress=tasks[0].progress,
         warning=next((task.warning for task in tasks if task.warning), None),
         wal_size=tasks[0].wal_size,
+        tables=list({table[0]: table for task in reversed(tasks) for table in task.tables}.values()),
+        table_counts={state: max(task.table_counts.get(state, 0) for task in tasks) for state in TABLE_STATES},
         settled=lag == 0 and all(task.settled for task in tasks),
         updated=min(task.updated for task in tasks),
         **totals,
