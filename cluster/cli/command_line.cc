@@ -16,7 +16,7 @@ namespace {
 constexpr std::string_view kBrokersSetting = "brokers=";  // rpk has no option for the addresses
 
 // The Python package runs these itself, and passes the others on to this program.
-constexpr std::string_view kPythonCommands[] = {"sql", "source", "sink", "sim"};
+constexpr std::string_view kPythonCommands[] = {"sql", "source", "sink", "verify", "sim"};
 
 // "-" and "-1h" are arguments.
 bool is_option_word(const std::string& word) {

@@ -93,8 +93,8 @@ int run(int argc, char** argv) {
   name_outer_options(program);
   // A command that is added later would inherit the footer.
   program.footer(
-      "The Python package adds `ottla sql` (SQL over topics), `ottla source` and `ottla sink` (connectors), and "
-      "`ottla sim` (a simulated cluster).");
+      "The Python package adds `ottla sql` (SQL over topics), `ottla source`, `ottla sink` and `ottla verify` "
+      "(connectors), and `ottla sim` (a simulated cluster).");
   const std::vector<std::string> words(argv + 1, argv + argc);
   try {
     parse(program, words);

@@ -10,7 +10,7 @@ COMMANDS = (
     "node, run, produce, consume, work, cluster, console, balance, scrub, mirror, backup, restore,"
     " quorum, upgrade, topic, schema, group,"
     " config, transaction, health, invite, ca, user, acl, audit, quota, report, fault, demo, log, wire,"
-    " profile, completion, sql, source, sink, sim"
+    " profile, completion, sql, source, sink, verify, sim"
 )
 
 
