@@ -40,6 +40,14 @@ def test_there_is_no_import_cycle():
     graphlib.TopologicalSorter(graph).prepare()  # its CycleError lists the cycle
 
 
+def test_connectors_depend_on_sql_and_sql_not_on_them():
+    def imported_by(package):
+        found = (names for module, names in import_graph(PACKAGE).items() if module.startswith(package))
+        return {".".join(name.split(".")[:2]) for names in found for name in names}
+
+    assert "ottla.sql" in imported_by("ottla.connectors") and "ottla.connectors" not in imported_by("ottla.sql")
+
+
 @pytest.mark.parametrize(
     "text",
     [

@@ -16,7 +16,7 @@ _DUCKDB_MAJOR = "2"
 
 
 def module(name: str) -> Any:
-    """Imports a module of `ottla.sql`. If a requirement is missing, the ImportError explains how to install it."""
+    """Imports a module of the package that needs DuckDB. The ImportError explains how to install that."""
     try:
         version = importlib.import_module("duckdb").__version__
     except ModuleNotFoundError as error:
@@ -25,7 +25,7 @@ def module(name: str) -> Any:
         raise ImportError(f"SQL needs DuckDB: {install_command('sql')}", name="duckdb") from None
     if version.split(".")[0] != _DUCKDB_MAJOR:
         raise ImportError(f"SQL needs DuckDB {_DUCKDB_MAJOR}, not {version}: {install_command('sql')}", name="duckdb")
-    return importlib.import_module(f"ottla.sql.{name}")
+    return importlib.import_module(f"ottla.{name}")
 
 
 def source_options(url: str, names: Sequence[str], options: Mapping[str, Any]) -> dict[str, Any]:
@@ -70,7 +70,7 @@ def register_magic() -> None:
         result = session.execute(cell, {} if session.is_read_only else variables, variables=variables)
         if target:
             variables[target] = result
-        elif isinstance(result, module("query").Changes):
+        elif isinstance(result, module("sql.query").Changes):
             with result:
                 return result.watch()
         return result

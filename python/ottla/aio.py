@@ -949,14 +949,14 @@ class Connection(_Closeable[LoopConnection], AttributeHints):
 
         async def execute() -> Any:
             session = await connection._call(lambda: connection._sql_session(flushes=False))
-            return await _sql.module("aio").execute(connection, session, text, parameters, run, variables)
+            return await _sql.module("connectors.aio").execute(connection, session, text, parameters, run, variables)
 
         return execute()
 
     async def source(
         self, url: str, *tables: str, name: str | None = None, replace: bool = False, **options: Any
     ) -> Any:
-        """Starts a source, like `ottla.Connection.source`. Returns a `Connector` from `ottla.sql.aio`."""
+        """Starts a source, like `ottla.Connection.source`. Returns an `ottla.connectors.aio.Connector`."""
         given = _sql.source_options(url, tables, options)
         return await self._connector(lambda session: session.connector("source", name, given, replace=replace))
 
@@ -974,7 +974,7 @@ class Connection(_Closeable[LoopConnection], AttributeHints):
     async def _connector(self, get: Callable[[Any], Any]) -> Any:
         connection = self._inner
         session = await connection._call(lambda: connection._sql_session(flushes=False))
-        return await _sql.module("aio").connector(connection, session, get)
+        return await _sql.module("connectors.aio").connector(connection, session, get)
 
     def subject(self, name: str) -> Subject:
         """Returns a schema registry subject, for registering, checking, reading and deleting its versions."""

@@ -393,7 +393,7 @@ class Connection(ClientApi, BaseConnection, Displayable):
         return self
 
     def _sql_session(self, *, flushes: bool = True) -> Any:
-        session = _sql.module("session").Session
+        session = _sql.module("connectors.session").Session
         with self._sql_lock:
             _ = self._client  # raises if it is closed
             if os.getpid() not in self._sql_sessions:

@@ -120,7 +120,7 @@ def _read_config(file: str | None) -> dict[str, str]:
 def _connect(options: argparse.Namespace, *, read_only: bool) -> Connection:
     """Connects by the same rules as the program's other commands."""
     settings = dict(setting.split("=", 1) for setting in options.set)
-    _sql.module("runtime.feed").refuse_overridden(settings)
+    _sql.module("sql.runtime.feed").refuse_overridden(settings)
     servers, config = settings.pop("bootstrap.servers", options.bootstrap_server), options.command_config
     if options.profile is not None or not (servers or config):
         config = _profile_file(options.profile)
@@ -180,7 +180,7 @@ def run(
     logging.basicConfig(format="%(asctime)s " * is_service + "%(message)s", level=logging.WARNING, handlers=[_Log()])
     logging.getLogger("ottla").setLevel(logging.INFO if is_service else logging.WARNING)
     try:
-        metrics = _sql.module("metrics")
+        metrics = _sql.module("sql.metrics")
         with _connect(options, read_only=read_only) as connection, contextlib.ExitStack() as stack:
             if options.metrics is not None:
                 stack.enter_context(metrics.serving(connection._sql_session().context, options.metrics))

@@ -1,4 +1,4 @@
-"""The options of `ottla sql`. `ottla.sql.shell` does the work."""
+"""The options of `ottla sql`. `sql_shell` does the work."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
 def _serve(connection: Connection, file: str | None) -> None:
     connections, task = (importlib.import_module(f"ottla.connectors.{name}") for name in ("connections", "task"))
     make_task = functools.partial(task.ConnectorTask, resolve=connections.Connections(file).endpoint)
-    _sql.module("runtime.worker").Worker(connection, make_task).run()
+    _sql.module("sql.runtime.worker").Worker(connection, make_task).run()
 
 
 def main(arguments: Sequence[str]) -> int:
@@ -80,7 +80,7 @@ def main(arguments: Sequence[str]) -> int:
             return 1
 
     def work(connection: Connection) -> int:
-        shell = _sql.module("shell").Shell(
+        shell = _sql.module("_commands.sql_shell").Shell(
             connection, as_json=options.json, dialect=options.dialect, parameters=dict(options.param)
         )
         if options.serve:

@@ -10,7 +10,6 @@ import threading
 from collections.abc import AsyncIterator, Callable, Mapping
 from typing import TYPE_CHECKING, Any
 
-from ottla import connectors
 from ottla._client.base_connection import BaseConnection
 from ottla._sql import Parameters
 from ottla.aio import _Iterator
@@ -23,10 +22,10 @@ from ottla.sql.session import Session
 if TYPE_CHECKING:
     from ottla.sql.flink import Job
 
-__all__ = ["Changes", "Connector", "Query"]
+__all__ = ["Changes", "Query"]
 
 
-async def _cancellable[T](connection: BaseConnection, context: Context, function: Callable[[], T]) -> T:
+async def cancellable[T](connection: BaseConnection, context: Context, function: Callable[[], T]) -> T:
     """Calls the function on a separate thread. If the wait is cancelled, its pull queries are interrupted."""
     event = threading.Event()
 
@@ -50,59 +49,12 @@ async def execute(
     run: bool,
     variables: Mapping[str, Any],
 ) -> Any:
-    result = await _cancellable(
+    result = await cancellable(
         connection, session.context, lambda: session.execute(text, parameters, run=run, variables=variables)
     )
-    if isinstance(result, connectors.Connector):
-        return Connector(connection, result)
     if isinstance(result, query.Query):
         return Query(connection, result)
     return Changes(connection, result) if isinstance(result, query.Changes) else result
-
-
-async def connector(
-    connection: BaseConnection, session: Session, get: Callable[[Session], connectors.Connector]
-) -> Connector:
-    return Connector(connection, await _cancellable(connection, session.context, lambda: get(session)))
-
-
-class Connector:
-    """A source or a sink, with the methods of the blocking `Connector`.
-
-    name   its name
-    """
-
-    def __init__(self, connection: BaseConnection, inner: connectors.Connector) -> None:
-        self._inner = inner
-        self._call = functools.partial(_cancellable, connection, inner._context)
-        self.name = inner.name
-
-    async def wait(self, timeout: float | None = 60) -> None:
-        """Waits until it has copied everything that exists now."""
-        await self._call(lambda: self._inner.wait(timeout))
-
-    async def status(self) -> connectors.Status:
-        """Returns its state, lag and counters, wherever it runs."""
-        return await self._call(self._inner.status)
-
-    async def pause(self) -> None:
-        """Pauses the connector, keeping its position."""
-        await self._call(self._inner.pause)
-
-    async def resume(self) -> None:
-        """Resumes the connector."""
-        await self._call(self._inner.resume)
-
-    async def recopy(self, table: str | None = None, *, delete_topic: bool = False) -> None:
-        """Makes a Postgres source copy this table or all tables again."""
-        await self._call(lambda: self._inner.recopy(table, delete_topic=delete_topic))
-
-    async def drop(self) -> str:
-        """Removes the connector, and returns the message of DROP CONNECTOR."""
-        return await self._call(self._inner.drop)
-
-    def __repr__(self) -> str:
-        return f"<aio.Connector {self.name}>"
 
 
 class Query:
@@ -125,7 +77,7 @@ class Query:
         self.topic = inner.topic
 
     async def _call[T](self, method: Callable[..., T], *arguments: Any) -> T:
-        return await _cancellable(self._connection, self._inner._context, functools.partial(method, *arguments))
+        return await cancellable(self._connection, self._inner._context, functools.partial(method, *arguments))
 
     async def wait(self, timeout: float | None = 60) -> None:
         """Waits until everything that was sent earlier is reflected in the result."""

@@ -16,7 +16,6 @@ import duckdb
 from ottla._client.base_connection import BaseConnection
 from ottla._common.sync import run_blocking
 from ottla._sql import Parameters
-from ottla.connectors import handle, statements
 from ottla.errors import SqlError
 from ottla.sql import database, insert, read_only, syntax, widening
 from ottla.sql.context import Context
@@ -48,7 +47,7 @@ from ottla.sql.runtime.task import dead_letter_topic
 from ottla.sql.serialization import formats, json_values
 from ottla.sql.serialization.discovery import discover, ksqldb_key, latest_schema, widened
 
-Result = Rows | Query | Changes | Message | handle.Connector
+Result = Rows | Query | Changes | Message
 
 _CACHE = "cache.max.bytes.buffering"  # without that cache, ksqlDB writes each change of a table
 _ATTEMPTS_MAX = 10  # of a CREATE while others change the same name, and of a pull query that finds wider types
@@ -56,6 +55,8 @@ _ATTEMPTS_MAX = 10  # of a CREATE while others change the same name, and of a pu
 
 class Session:
     """Executes the SQL statements of one connection, and remembers its SET options. It is thread-safe.
+
+    `ottla.connectors.session` adds the statements of connectors.
 
     flushes        if False, the caller flushes the connection, because it belongs to an event loop
     is_read_only   if True, statements may only read topics
@@ -66,11 +67,6 @@ class Session:
         self.context = context = Context(connection, flushes=flushes, is_locked=is_read_only)
         self.link, self.catalog, self.store = context.link, context.catalog, context.store
         self._settings: dict[str, Any] = {}  # the values given with SET
-
-    def close(self, *, is_deleted: bool) -> None:
-        self.context.close()
-        if is_deleted:
-            statements.drop_slots(self.context)
 
     @property
     def chosen_dialect(self) -> Dialect:
@@ -120,10 +116,10 @@ class Session:
                     f"this statement has ksqlDB's syntax, but runs with DuckDB's semantics: {meaning}. SET dialect = "
                     "'ksqldb' for ksqlDB's semantics, or SET dialect = 'duckdb' to silence this warning"
                 )
-            result = self._execute(statement, run, _Names(self, {} if self.is_read_only else variables or {}))
+            result = self._execute(statement, run, Names(self, {} if self.is_read_only else variables or {}))
         return result
 
-    def _execute(self, statement: parser.Statement, run: bool, names: _Names) -> Result:
+    def _execute(self, statement: parser.Statement, run: bool, names: Names) -> Result:
         query = statement.target if isinstance(statement, parser.Explain) else statement
         if self.is_read_only and isinstance(query, parser.Query):
             read_only.check_query(query, names)
@@ -137,8 +133,6 @@ class Session:
             return self._insert(statement, run, names)
         if isinstance(statement, parser.Drop):
             return self._drop(statement, names)
-        if isinstance(statement, (parser.CreateConnector, parser.OnConnector)):
-            return self._on_connector(statement, run, names)
         if isinstance(statement, parser.Show):
             return self._show(statement)
         if isinstance(statement, parser.Describe):
@@ -172,13 +166,13 @@ class Session:
 
     # --- Pull and push queries
 
-    def _pull(self, query: parser.Query, names: _Names) -> Rows:
+    def _pull(self, query: parser.Query, names: Names) -> Rows:
         for _ in range(_ATTEMPTS_MAX):
             with contextlib.suppress(_WidenedError):
                 return self._pull_once(query.select(names), names, names.widen)
         return self._pull_once(query.select(names), names, None)
 
-    def _pull_once(self, select: Select, names: _Names, on_misfits: OnMisfits | None) -> Rows:
+    def _pull_once(self, select: Select, names: Names, on_misfits: OnMisfits | None) -> Rows:
         try:
             with syntax.sql_errors(select), self.store.cursor() as db:
                 sql, reads = names.batch_query(db, select)
@@ -197,10 +191,10 @@ class Session:
             reason = f"there is no stream, table, topic or data frame {unknown[1]}"
             raise SqlError(reason + (f"; did you mean {close[0]}?" if close else ""), *error.args[1:]) from None
 
-    def _print(self, statement: parser.Print, names: _Names) -> Changes:
+    def _print(self, statement: parser.Print, names: Names) -> Changes:
         """A value that has a schema is shown as JSON, and any other as its text or its bytes."""
         if (topic := names.topic(statement.topic)) is None:
-            raise _error(
+            raise error_at(
                 f"there is no topic {statement.topic}; SHOW TOPICS lists the topics", statement, statement.topic
             )
         relation = Relation("t", "stream", topic, (Column("value", "BLOB"),), value_format="kafka")
@@ -220,7 +214,7 @@ class Session:
         start = Options("earliest" if statement.from_beginning else "latest")
         return self._changes(plan_query(select, lambda name: relation, start), statement.limit)
 
-    def _push(self, query: parser.Query, names: _Names) -> Changes:
+    def _push(self, query: parser.Query, names: Names) -> Changes:
         given = query.options(self._defaults)
         plan = plan_query(query.select(names), names, given, None)
         undeclared = {source.relation.name for source in plan.sources if names.is_sampled(source.relation)}
@@ -264,12 +258,12 @@ class Session:
     # --- CREATE
 
     def _create(self, statement: parser.Create, run: bool) -> Result:
-        def define(old: Definition | None, names: _Names) -> Definition:
+        def define(old: Definition | None, names: Names) -> Definition:
             if old is not None and not statement.replace:
                 if statement.if_not_exists:
                     return old
                 reason = f"{old.relation.kind} {old.name} already exists; use CREATE OR REPLACE, or DROP it first"
-                raise _error(reason, statement, statement.name)
+                raise error_at(reason, statement, statement.name)
             new = self._definition(statement, names)
             if old is not None and old.is_query and statement.query is not None:
                 return self._revision(old, new, has_start="start" in statement.query.given)
@@ -286,15 +280,15 @@ class Session:
         name, old = statement.name, self.catalog.get(statement.name)
         if old is None or old.is_query or old.relation.kind != statement.kind:
             reason = f"no {statement.kind} {name} is declared; to change a query, use CREATE OR REPLACE"
-            raise _error(reason, statement, name)
+            raise error_at(reason, statement, name)
         relation = old.relation
         for column in statement.columns:
             if column.name.lower() in (it.name.lower() for it in relation.columns):
-                raise _error(f"{name} already has a column {column.name}", statement, column.name)
+                raise error_at(f"{name} already has a column {column.name}", statement, column.name)
             relation = dataclasses.replace(relation, columns=(*relation.columns, column))
         formats.check(relation, writes=False)
         if unfit := replacing.unfit_for_readers(old.relation, relation):
-            raise _error(f"{name} cannot change, because {unfit}", statement, name)
+            raise error_at(f"{name} cannot change, because {unfit}", statement, name)
         new = Definition(old.name, statement.text, relation, read_only=old.read_only)
         self._change(name, old, lambda: new)
         return Message(f"Added {', '.join(column.name for column in statement.columns)} to {statement.kind} {name}")
@@ -337,7 +331,7 @@ class Session:
             options,
         )
 
-    def _definition(self, statement: parser.Create, names: _Names) -> Definition:
+    def _definition(self, statement: parser.Create, names: Names) -> Definition:
         if statement.query is None:
             if "kafka_topic" not in statement.text.lower():
                 statement = dataclasses.replace(statement, topic=names.topic(statement.name) or statement.topic)
@@ -368,14 +362,14 @@ class Session:
         formats.check(definition.relation, writes=not (statement.discovers or statement.infers_key))
         return definition
 
-    def _inferred(self, statement: parser.Create, names: _Names) -> Relation | None:
+    def _inferred(self, statement: parser.Create, names: Names) -> Relation | None:
         """What the topic and the registry say about the columns that a declaration leaves out."""
         topic, given = statement.topic, statement.given
         if not (statement.discovers or statement.infers_key):
             return None
         if topic not in names.topics:
             what = "columns" if statement.discovers else "key's columns"
-            raise _error(f"there is no topic {topic} to infer the {what} from; declare them", statement, statement.name)
+            raise error_at(f"there is no topic {topic} to infer the {what} from; declare them", statement, statement.name)
         found = Relation(statement.name, statement.kind, topic, ())
         is_ksqldb = given.get("dialect") == "ksqldb"
         if statement.discovers:  # ksqlDB takes the fields of a value as they are, as a stream does
@@ -404,8 +398,8 @@ class Session:
         self,
         name: str,
         text: str,
-        define: Callable[[Definition | None, _Names], Definition],
-        given: Callable[[_Names], Definition],
+        define: Callable[[Definition | None, Names], Definition],
+        given: Callable[[Names], Definition],
         run: bool,
         partitions: int | None = None,
         replicas: int | None = None,
@@ -418,7 +412,7 @@ class Session:
         for attempt in range(_ATTEMPTS_MAX):
             old = self.catalog.get(name)
             try:
-                new = define(old, _Names(self, {}, old))
+                new = define(old, Names(self, {}, old))
                 if new is not old:
                     self._store(new, old, partitions, replicas)
                 break
@@ -567,7 +561,7 @@ class Session:
 
     # --- INSERT
 
-    def _insert(self, statement: parser.InsertValues | parser.InsertSelect, run: bool, names: _Names) -> Result:
+    def _insert(self, statement: parser.InsertValues | parser.InsertSelect, run: bool, names: Names) -> Result:
         relation = self._target(statement, names)
         select = statement.values if isinstance(statement, parser.InsertValues) else statement.query.select(names)
         with syntax.sql_errors(select), self.store.cursor() as db:
@@ -586,25 +580,25 @@ class Session:
             sent = codec.send(None, insert.records(db, relation, columns, selects, statement.text))
         return Message(f"Inserted {sent} {'row' if sent == 1 else 'rows'} into {relation.name}")
 
-    def _target(self, statement: parser.InsertValues | parser.InsertSelect, names: _Names) -> Relation:
+    def _target(self, statement: parser.InsertValues | parser.InsertSelect, names: Names) -> Relation:
         relation = names.get(statement)
         for writer in self.catalog.writers_of_topic(relation.topic):
             if isinstance(writer, Connector) or writer.relation.kind == "table":
                 own = writer.relation if isinstance(writer, Definition) else relation
-                raise _error(
+                raise error_at(
                     f"{own.kind} {own.name} can be written only by its {writer.noun}", statement, statement.name
                 )
         for definition in self.catalog.definitions():
             if definition.relation == relation and definition.read_only:
-                raise _error(f"{definition.name} is a SOURCE, which is read-only", statement, statement.name)
+                raise error_at(f"{definition.name} is a SOURCE, which is read-only", statement, statement.name)
         if relation.topic.startswith((TOPIC, "__")):
-            raise _error(f"topic {relation.topic} is internal", statement, statement.name)
+            raise error_at(f"topic {relation.topic} is internal", statement, statement.name)
         return relation
 
-    def _inserting(self, name: str, statement: parser.InsertSelect, names: _Names) -> Definition:
+    def _inserting(self, name: str, statement: parser.InsertSelect, names: Names) -> Definition:
         relation, given = self._target(statement, names), statement.query.options(self._defaults)
         if relation.kind == "table":
-            raise _error(
+            raise error_at(
                 "a query can insert only into a stream; use CREATE TABLE ... AS SELECT", statement, statement.name
             )
         columns = insert.targets(relation, statement.columns, statement.text, continuous=True)
@@ -613,26 +607,26 @@ class Session:
         wanted = [column.name for column in columns]
         if select.dialect == "ksqldb" and [*map(str.upper, found)] != [*map(str.upper, wanted)]:
             reason = f"the SELECT has the columns {', '.join(found)}, but {relation.name} has {', '.join(wanted)}"
-            raise _error(f"{reason}; in ksqlDB they must be the same", statement, statement.name)
+            raise error_at(f"{reason}; in ksqlDB they must be the same", statement, statement.name)
         with self.store.cursor() as db:
             select = insert.continuous(db, relation, columns, select, types)
         return self._query(name, statement.text, relation, select, plan_query(select, names, given, "stream"))
 
     # --- DROP, PAUSE, RESUME and TERMINATE
 
-    def _drop(self, statement: parser.Drop, names: _Names) -> Message:
+    def _drop(self, statement: parser.Drop, names: Names) -> Message:
         name, old = statement.name, self.catalog.get(statement.name)
         if old is not None:
             relation = old.relation
             if old.is_insert or relation.kind != statement.kind:
-                raise _error(f"{name} is not a {statement.kind}; use {_drop_statements([old])}", statement, name)
+                raise error_at(f"{name} is not a {statement.kind}; use {_drop_statements([old])}", statement, name)
         elif statement.delete_topic and name in names.topics and not name.startswith((TOPIC, "__")):
             relation = Relation(name, statement.kind, name, ())  # only the exact name of a topic deletes it
         elif statement.if_exists:
             return Message(f"There is no {statement.kind} {name}")
         else:
             hint = "; DELETE TOPIC would delete its topic" if name in names.topics else ""
-            raise _error(f"no {statement.kind} {name} is defined{hint}", statement, name)
+            raise error_at(f"no {statement.kind} {name} is defined{hint}", statement, name)
 
         def decide() -> None:
             users = self._users(relation, of_topic=statement.delete_topic)
@@ -645,15 +639,15 @@ class Session:
                     and definition.name.lower() != name.lower()
                 ]
             if users:
-                raise _error(f"{name} is in use; first {_drop_statements(users)}", statement, name)
+                raise error_at(f"{name} is in use; first {_drop_statements(users)}", statement, name)
             for connector in self.catalog.connectors():
                 if name.lower() in connector.topics or (
                     statement.delete_topic and relation.topic in connector.topics.values()
                 ):
                     reason = f"{name} is in use; first DROP CONNECTOR {quote_if_needed(connector.name)}"
-                    raise _error(reason, statement, name)
+                    raise error_at(reason, statement, name)
             if statement.delete_topic and old is not None and old.read_only:
-                raise _error(f"{name} is a SOURCE, so its topic is not deleted", statement, name)
+                raise error_at(f"{name} is a SOURCE, so its topic is not deleted", statement, name)
 
         decide()
         self._remove(name, old, decide)
@@ -682,16 +676,10 @@ class Session:
         found = self.catalog.get(name)
         if found is None or not found.is_query:
             known = [definition.name for definition in self.catalog.definitions() if definition.is_query]
-            raise _error(f"there is no query {name}{options.suggest(name, known) if known else ''}", statement, name)
+            raise error_at(f"there is no query {name}{options.suggest(name, known) if known else ''}", statement, name)
         return found
 
     def _control(self, statement: parser.Control) -> Result:
-        if statement.name is not None and (found := self.catalog.connector(statement.name)) is not None:
-            if statement.action == "terminate":
-                raise _error(f"{found.name} is a connector; use DROP CONNECTOR", statement, statement.name)
-            connector = handle.Connector(self.context, found)
-            connector.pause() if statement.action == "pause" else connector.resume()
-            return connector
         queries = [definition for definition in self.catalog.definitions() if definition.is_query]
         if statement.name is not None:
             queries = [self._named_query(statement, statement.name)]
@@ -711,47 +699,9 @@ class Session:
         rest = None if query.is_insert else Definition(query.name, "", query.relation)
         self._remove(query.name, query, lambda: rest)
 
-    # --- Connectors
-
-    def connector(self, kind: str, name: str | None, given: Mapping[str, Any], *, replace: bool) -> handle.Connector:
-        """Creates a connector, or continues the one of this name. See `Connection.source` and `Connection.sink`."""
-        if self.is_read_only:
-            raise SqlError("this connection may only read topics, so it cannot create a connector")
-        self.context.flush()
-        self.catalog.refresh()
-        if_exists = "replace" if replace else "continue"
-        created = statements.create(self.context, kind, name, given, _Names(self, {}), if_exists=if_exists, run=True)
-        return handle.Connector(self.context, created)
-
-    def named_connector(self, name: str) -> handle.Connector:
-        if self.is_read_only:  # even its `wait` writes to the catalog
-            raise SqlError("this connection may only read topics; SHOW CONNECTORS has the statuses")
-        self.catalog.refresh()
-        return handle.Connector(self.context, statements.named(self.context, name))
-
-    def _on_connector(self, statement: parser.CreateConnector | parser.OnConnector, run: bool, names: _Names) -> Result:
-        context, name = self.context, statement.name
-        if isinstance(statement, parser.CreateConnector):
-            if_exists = "replace" if statement.replace else "keep" if statement.if_not_exists else "refuse"
-            found = statements.create(
-                context, statement.kind, name, statement.given, names, if_exists=if_exists, run=run
-            )
-        elif statement.if_exists and self.catalog.connector(name) is None:
-            return Message(f"There is no connector {name}")
-        elif statement.action == "drop":
-            return Message(statements.drop(context, statements.named(context, name)))
-        elif statement.action == "describe":
-            return handle.describe(context, statements.named(context, name))
-        else:
-            old = statements.named(context, name)
-            found = statements.recopy(context, old, statement.table, deletes_topic=statement.delete_topic)
-        return handle.Connector(context, found)
-
     # --- SHOW, DESCRIBE and EXPLAIN
 
     def _show(self, statement: parser.Show) -> Rows:
-        if statement.what == "connectors":
-            return handle.show(self.context)
         definitions = self.catalog.definitions()
         rows: Sequence[Sequence[Any]]
         if statement.what == "topics":
@@ -791,7 +741,7 @@ class Session:
             ]
         return self.store.report(f"{statement.what.capitalize()}: {len(rows)}", columns, rows)
 
-    def _describe(self, statement: parser.Describe, names: _Names) -> Rows:
+    def _describe(self, statement: parser.Describe, names: Names) -> Rows:
         relation, found = names.get(statement), self.catalog.get(statement.name)
         rows = []
         for column in (*relation.columns, *(relation.pseudocolumns if statement.extended else ())):
@@ -807,7 +757,7 @@ class Session:
         title += f", key_format {relation.key_format}, value_format {relation.value_format}"
         return self.store.report(title, "name, type, role", rows)
 
-    def _explain(self, statement: parser.Explain, names: _Names) -> Rows:
+    def _explain(self, statement: parser.Explain, names: Names) -> Rows:
         target = statement.target
         rows: list[Sequence[Any]]
         if isinstance(target, parser.Query) and not target.emit:
@@ -839,7 +789,7 @@ class Session:
         return self.store.report(title, "stage, rule, does, state", rows)
 
 
-class _Names:
+class Names:
     """Finds the streams and tables of one statement: the declared ones, and then topics."""
 
     def __init__(self, session: Session, variables: Mapping[str, Any], query: Definition | None = None) -> None:
@@ -893,7 +843,7 @@ class _Names:
     def get(self, statement: parser.Describe | parser.InsertValues | parser.InsertSelect) -> Relation:
         relation = self(statement.name)
         if relation is None:
-            raise _error(f"there is no stream, table or topic {statement.name}", statement, statement.name)
+            raise error_at(f"there is no stream, table or topic {statement.name}", statement, statement.name)
         return relation
 
     def batch_query(self, db: database.Connection, select: Select) -> tuple[str, list[tuple[Relation, list[str]]]]:
@@ -916,7 +866,7 @@ class _Names:
         return select.sql, [(relation, [name for name, _ in relation.columns]) for relation in relations]
 
 
-class _StoredNames(_Names):
+class _StoredNames(Names):
     """Finds streams and tables as a stored query has them, if they have only gained columns or wider types since.
 
     Anybody may have stored the query. So it must have each column that `text` names without a table, or else that name
@@ -972,7 +922,7 @@ def _is_same_kind(first: str, second: str) -> bool:
     return widening.follows(first, second) or widening.follows(second, first)
 
 
-def _error(reason: str, statement: parser.Statement, name: str) -> SqlError:
+def error_at(reason: str, statement: parser.Statement, name: str) -> SqlError:
     """An error that points to a name."""
     return SqlError(
         reason, statement.text, next((token.at for token in tokens.scan(statement.text) if token.name == name), None)

@@ -26,7 +26,7 @@ from ottla.sql.model import PSEUDOCOLUMNS
 from ottla.sql.query import Changes, Query, Rows
 from ottla.sql.runtime import worker
 from ottla.sql.serialization import json_values
-from ottla.sql.session import Session, _Names
+from ottla.sql.session import Session, Names
 from ottla.sql.syntax import sql_errors
 
 HISTORY_MAX = 1000  # statements
@@ -93,7 +93,7 @@ class Shell:
         self.execute("".join(pending), first)
 
     def flink(self, name: str, gateway: str | None) -> None:
-        flink = _sql.module("flink")
+        flink = _sql.module("sql.flink")
         self._session.catalog.refresh()
         definition = self._session._named_query(parser.Statement(""), name)
         if gateway is None:
@@ -230,7 +230,7 @@ class Shell:
         if not word and not before.rpartition("\n")[2].strip():
             return ["    "]  # a tab that indents
         self._session.catalog.refresh()
-        names, definitions = _Names(self._session, {}), self._session.catalog.definitions()
+        names, definitions = Names(self._session, {}), self._session.catalog.definitions()
         found = {definition.name for definition in definitions} | {
             topic for topic in names.topics if topic[0] != "_" or "_" in word[:2]
         }
