@@ -482,6 +482,7 @@ def test_markup_in_all_that_a_client_controls_stays_text(nodes, tab):
     connector = {**definition, "kind": "source", "location": MARKUP, "tables": [{"topic": MARKUP}, 7], "sources": 7}
     nodes.api.produce(topic="_ottla_sql", key="connector/x", value=json.dumps(connector | {"id": "2"}))
     status = {"state": "paused", "progress": MARKUP, "warning": MARKUP, "wal_size": 3 << 30}
+    status["tables"] = [[MARKUP, "paused", "its key has changed", MARKUP], ["log", MARKUP, MARKUP], [7], 7]
     nodes.api.produce(topic="_ottla_sql", key="status/2/0", value=json.dumps(status))
     nodes.api.produce(topic="_ottla_sql", key="definition/y", value="[")
     producer = confluent_kafka.Producer({**settings, "transactional.id": MARKUP})
@@ -503,6 +504,7 @@ def test_markup_in_all_that_a_client_controls_stays_text(nodes, tab):
         tab.go(path).sees(MARKUP, within="main")
         assert tab.page.locator("main img, main script, a:not([href^='#/'])").count() == 0
     tab.go("/queries").sees("its replication slot makes the database keep all new WAL")
+    tab.sees("its key has changed")
     tab.go("/topics/hostile/records").sees("safe\\u202egpj.exe\\u001b[2J")
     reader.close()
     # The policy would stop a script that got in all the same.

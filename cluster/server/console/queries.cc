@@ -80,7 +80,7 @@ Json list_queries(Call& call) {
       tasks.add(Fields{{"task", read_integer(at->first.substr(prefix.size())).value_or(-1)}} +
                 copy_members(*status, {"state", "worker", "reason", "lag", "watermark", "records_in", "records_out",
                                        "late", "bad", "state_size", "waits_for", "updated", "failures", "progress",
-                                       "warning", "wal_size"}));
+                                       "warning", "wal_size", "tables"}));
     }
     const JsonValue* options = stored.find("options");
     return Fields{{"taskCount", options == nullptr ? 1 : integer_member(*options, "tasks").value_or(1)},

@@ -26,7 +26,7 @@ from ottla.sql.model import PSEUDOCOLUMNS
 from ottla.sql.query import Changes, Query, Rows
 from ottla.sql.runtime import worker
 from ottla.sql.serialization import json_values
-from ottla.sql.session import Session, Names
+from ottla.sql.session import Names, Session
 from ottla.sql.syntax import sql_errors
 
 HISTORY_MAX = 1000  # statements

@@ -369,7 +369,9 @@ class Session:
             return None
         if topic not in names.topics:
             what = "columns" if statement.discovers else "key's columns"
-            raise error_at(f"there is no topic {topic} to infer the {what} from; declare them", statement, statement.name)
+            raise error_at(
+                f"there is no topic {topic} to infer the {what} from; declare them", statement, statement.name
+            )
         found = Relation(statement.name, statement.kind, topic, ())
         is_ksqldb = given.get("dialect") == "ksqldb"
         if statement.discovers:  # ksqlDB takes the fields of a value as they are, as a stream does

@@ -8,6 +8,9 @@ import { badge, card, commandLine, empty, figures, heading, loaded, notice, scro
 const STALE_MS = 7000; // a status of this age has no worker (python/ottla/sql/runtime/worker.py)
 /** @type {Record<string, "good" | "warn" | "bad" | "idle" | "info">} From the worst to the best. */
 const TONES = { paused: "warn", stopped: "bad", recovering: "warn", starting: "info", running: "good" };
+/** @type {Map<string, "warn" | "info">} */
+const TABLE_TONES = new Map([["paused", "warn"], ["recovering", "warn"], ["copying", "info"]]);
+const TOPICS_MAX = 8; // A connector's summary names no more topics.
 
 // Any client may have written the topic, so no member has a type for certain.
 /** @param {any} value */
@@ -46,15 +49,26 @@ function statusOf(query, now) {
 /** @param {string} topic */
 const topicLink = (topic) => h("a", { href: link(["topics", topic, "records"]) }, topic);
 
+/** The tables of a connector that are not simply running. @param {any[]} tasks */
+function tablesOf(tasks) {
+  const reported = tasks.flatMap((task) => (Array.isArray(task.tables) ? task.tables.filter(Array.isArray) : []));
+  const tables = reported.map(([name, state, reason]) => ({ name: text(name), state: text(state), reason: text(reason) }));
+  return [...new Map(tables.map((it) => [it.name, it])).values()];
+}
+
 /** @param {any} connector @param {number} now */
 function connectorCard(connector, now) {
   const { tasks, state, sum, reasons, workers } = statusOf(connector, now);
   const name = text(connector.name);
   const place = text(connector.location) || `connection ${text(connector.connection)}`;
-  const topics = connector.topics.map((/** @type {string} */ topic, /** @type {number} */ at) => [
-    at > 0 && ", ",
-    topic && topicLink(topic),
-  ]);
+  const topics = connector.topics
+    .slice(0, TOPICS_MAX)
+    .map((/** @type {string} */ topic, /** @type {number} */ at) => [at > 0 && ", ", topic && topicLink(topic)]);
+  if (connector.topics.length > TOPICS_MAX) {
+    topics.push(` and ${format.count(connector.topics.length - TOPICS_MAX, "more topic")}`);
+  }
+  const tables = tablesOf(tasks);
+  const hasPausedTables = tables.some((it) => it.state === "paused");
   const hasSlot = tasks.some((/** @type {any} */ task) => typeof task.wal_size !== "object" && "wal_size" in task);
   const progress = text(tasks[0]?.progress);
   return h(
@@ -62,7 +76,7 @@ function connectorCard(connector, now) {
     { key: `connector ${name}` },
     h(
       "header",
-      h("div.title", h("h2", name), badge(TONES[state], state)),
+      h("div.title", h("h2", name), badge(TONES[state], state), hasPausedTables && badge("warn", "paused tables")),
       h(
         "span.summary",
         connector.kind === "source" ? [`source from ${place} into `, topics] : ["sink from ", topics, ` into ${place}`],
@@ -86,6 +100,17 @@ function connectorCard(connector, now) {
       ["Failures", format.number(sum("failures"))],
       ["WAL held", hasSlot ? format.bytes(Number(sum("wal_size"))) : "–"],
     ]),
+    tables.length > 0 &&
+      table(
+        `Tables of ${name}`,
+        [
+          ["Table", (it) => h("b.name", it.name)],
+          ["State", (it) => badge(TABLE_TONES.get(it.state) ?? "idle", it.state.replace("_", " "))],
+          ["Reason", (it) => it.reason, "wide"],
+        ],
+        tables,
+        (it) => it.name,
+      ),
     commandLine(format.command("sql", `${state === "paused" ? "RESUME" : "DESCRIBE CONNECTOR"} ${name}`)),
   );
 }
