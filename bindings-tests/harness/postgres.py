@@ -1,4 +1,4 @@
-"""A real PostgreSQL for one test or file, from Debian's package. `.ci/setup connectors` installs it."""
+"""A real PostgreSQL and a PgBouncer for one test or file, from Debian. `.ci/setup connectors` installs them."""
 
 import contextlib
 import os
@@ -6,6 +6,7 @@ import pathlib
 import pwd
 import shutil
 import signal
+import socket
 import subprocess
 import tempfile
 
@@ -27,6 +28,16 @@ def programs():
     return pathlib.Path(initdb).resolve().parent
 
 
+def _folder_and_user():
+    """A new folder for a server, and the arguments with which Popen runs it. The servers refuse to run as root."""
+    folder = pathlib.Path(tempfile.mkdtemp(prefix="ottla-postgres-"))
+    if os.getuid() != 0:
+        return folder, {}
+    nobody = pwd.getpwnam("nobody")
+    os.chown(folder, nobody.pw_uid, nobody.pw_gid)
+    return folder, {"user": nobody.pw_uid, "group": nobody.pw_gid, "extra_groups": []}
+
+
 class Postgres:
     """A server on loopback, as a context manager. Its superuser is `postgres`, with `PASSWORD`.
 
@@ -39,13 +50,8 @@ class Postgres:
         self.port = reserved_port()
         self.settings = SETTINGS | {"port": self.port} | settings
         self.programs = programs()
-        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="ottla-postgres-"))
+        self.folder, self._user = _folder_and_user()
         self.process = None
-        self._user = {}
-        if os.getuid() == 0:  # the server refuses to run as root
-            nobody = pwd.getpwnam("nobody")
-            self._user = {"user": nobody.pw_uid, "group": nobody.pw_gid, "extra_groups": []}
-            os.chown(self.folder, nobody.pw_uid, nobody.pw_gid)
 
     def __enter__(self):
         (self.folder / "password").write_text(PASSWORD)
@@ -101,3 +107,47 @@ class Postgres:
         self.psql(f'CREATE DATABASE "{name}"')
         yield self.url(name)
         self.psql(f'DROP DATABASE "{name}" WITH (FORCE)')
+
+
+class PgBouncer:
+    """A pooler for all databases and users of a server, as a context manager. `settings` are those of its file.
+
+    mode   "transaction" or "session"
+    """
+
+    def __init__(self, server, mode="transaction", **settings):
+        self._program = shutil.which("pgbouncer") or shutil.which("pgbouncer", path="/usr/sbin")
+        if not self._program:
+            pytest.skip("PgBouncer is not installed; run `.ci/setup connectors`")
+        self.server, self.port = server, reserved_port()
+        self.folder, self._user = _folder_and_user()
+        listening = {"listen_addr": "127.0.0.1", "listen_port": self.port, "unix_socket_dir": ""}
+        login = {"auth_type": "scram-sha-256", "auth_file": "users", "auth_user": "postgres"}
+        self.settings = listening | login | {"pool_mode": mode} | settings
+
+    def __enter__(self):
+        lines = ["[databases]", f"* = host=127.0.0.1 port={self.server.port}", "[pgbouncer]"]
+        lines += [f"{name} = {value}" for name, value in self.settings.items()]
+        (self.folder / "pgbouncer.ini").write_text("\n".join(lines) + "\n")
+        (self.folder / "users").write_text(f'"postgres" "{PASSWORD}"\n')
+        with (self.folder / "log").open("a") as log:
+            self.process = subprocess.Popen([self._program, "pgbouncer.ini"], cwd=self.folder, stderr=log, **self._user)
+        eventually(lambda: self.process.poll() is not None or self._listens(), self.log)
+        assert self.process.poll() is None, self.log()
+        return self
+
+    def __exit__(self, *_):
+        self.process.kill()
+        self.process.wait()
+        shutil.rmtree(self.folder)
+
+    def _listens(self):
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", self.port)) == 0
+
+    def log(self):
+        return (self.folder / "log").read_text(errors="replace")[-4000:]
+
+    def url(self, database="postgres", user="postgres"):
+        """A URL without the password, like that of the server."""
+        return f"postgresql://{user}@127.0.0.1:{self.port}/{database}"

@@ -47,6 +47,9 @@ def check(link: Link, catalog: Catalog, connector: Connector, endpoint: Endpoint
         new = [table for topic, table in found.items() if output.is_new(catalog, connector, topic)]
         problems = [*_missing(connector, found), *_problems(server, found)]
         _refuse([*problems, *_first_problems(link, catalog, connector, session, new)])
+        if session.is_pooled:
+            with Session(endpoint, "ottla", link.check, replicates=True):
+                pass  # it raises if the pooler cannot pass it
         for table in new:
             output.check_unused(link, table.given.topic, "table")
     return list(_warnings(server, new))
@@ -118,7 +121,7 @@ def _warnings(server: Server, new: list[Table]) -> Iterator[str]:
 class _Source:
     def __init__(self, stack: contextlib.ExitStack, run: Run) -> None:
         self._run, name = run, slot_of(run.connector)
-        self._connect = functools.partial(Session, run.endpoint, name, run.link.check)
+        self._connect = functools.partial(Session, run.endpoint, name, run.link.check, is_dedicated=True)
         self._session = stack.enter_context(self._connect())
         self._slot, self._inspector = Slot(self._session, name), Inspector(self._session, name)
         self._server, self._reported = Server(self._session, name), -math.inf

@@ -27,7 +27,6 @@ MERGES = True
 _OFFSETS = "_ottla_offsets"  # a table in the schema of each target
 _OWN = "Written by an Ottla sink."  # the comment of a table that we have created, and so may widen
 _SETTINGS = {
-    "default_transaction_isolation": "read committed",  # a step must see what was committed while it waited for a lock
     "idle_in_transaction_session_timeout": "30s",
     "lock_timeout": "30s",
     "row_security": "off",
@@ -117,7 +116,7 @@ def _text(name: str, type: str) -> str:
 
 @contextlib.contextmanager
 def open_target(destination: Destination) -> Iterator[_Table]:
-    with connection.connect(destination.endpoint, _SETTINGS) as db:
+    with connection.connect(destination.endpoint) as db:
         table = _Table(db, destination)
         table.changes(destination.columns)
         yield table
@@ -215,7 +214,7 @@ class _Table:
         columns = [*map(Column, rows.columns, rows.types)][: -2 if self._key else None]
         file = self._export(rows, columns, 0, len(rows))  # before the transaction, which must never be idle for long
         try:
-            with self._db.transaction():
+            with connection.transaction(self._db, _SETTINGS, 'ISOLATION LEVEL READ COMMITTED'):
                 self._lock(columns, step)
                 self._write(file, columns)
                 step.check(self.offsets())  # only now does it have a lock that keeps others from changing the table
@@ -287,6 +286,7 @@ class _Table:
         reasons: dict[int, str] = {}
         ranges = [(0, len(rows))]
         with self._db.transaction(force_rollback=True):
+            self._db.execute(connection.set_statements(_SETTINGS) + 'SET TRANSACTION ISOLATION LEVEL READ COMMITTED')
             self._lock(columns, step)
             while ranges:
                 start, end = ranges.pop()
