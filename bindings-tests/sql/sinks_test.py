@@ -491,7 +491,7 @@ def test_a_wrong_statement_says_what_would_be_right(kafka):
 
 
 def test_a_syntax_error_shows_no_password(kafka):
-    with pytest.raises(ottla.SqlError, match=r"root:\*{6}@") as caught:
+    with pytest.raises(ottla.SqlError, match=r"root:\*{3}@") as caught:
         kafka.sql("CREATE SINK CONNECTOR x WITH (url = 'postgresql://root:s3cret@db/dwh' source = 'orders')")
     assert "s3cret" not in str(caught.value)
 

@@ -7,6 +7,7 @@ from typing import Any
 
 from ottla import _native
 from ottla._common.error_codes import ErrorCode
+from ottla._common.redaction import redacted, secret_spans
 
 __all__ = [
     "ClosedError",
@@ -50,6 +51,7 @@ class Error(Exception):
     def __init__(
         self, code: ErrorCode, message: str, retriable: bool = False, fatal: bool = False, abortable: bool = False
     ) -> None:
+        message = redacted(message)
         super().__init__(code, message, retriable, fatal, abortable)  # all arguments, so that it can be pickled
         self.code = code
         self.message = message
@@ -227,10 +229,15 @@ class SqlError(Error, ValueError):
     """
 
     def __init__(self, reason: str, text: str = "", position: int | None = None) -> None:
-        message = reason
+        spans, at = secret_spans(text), position or 0
+        # A parser that has stopped inside a password quotes a part of it.
+        parts = [part for start, end in spans if start <= at < end for part in re.findall(r"\w+", text[start:end])]
+        message = reason = redacted(reason, parts)
         if position is not None:
-            shown = re.sub(r"(://[^:/\s']*:)([^\s']*)(?=@)", lambda it: it[1] + "*" * len(it[2]), text)  # a password
-            before, after = shown[:position].split("\n"), shown[position:].split("\n")[0]
+            at = next((start for start, end in spans if start < at < end), at)
+            at += sum(len("***") - (end - start) for start, end in spans if end <= at)
+            shown = redacted(text)
+            before, after = shown[:at].split("\n"), shown[at:].split("\n")[0]
             start = f"line {len(before)}: {'...' if len(before[-1]) > 60 else ''}{before[-1][-60:]}".expandtabs()
             message += f"\n{start}{after[:40]}{'...' if len(after) > 40 else ''}\n{' ' * len(start)}^"
         super().__init__(ErrorCode.INVALID_ARGUMENT, message)

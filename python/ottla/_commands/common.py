@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import itertools
 import logging
 import os
 import pathlib
@@ -13,10 +14,11 @@ import sys
 import threading
 import warnings
 from collections.abc import Callable, Sequence
-from typing import Any
+from typing import Any, NoReturn
 
 from ottla import _sql
 from ottla._client.settings import read_properties
+from ottla._common.redaction import redacted, secrets_of
 from ottla._display.render import printable
 from ottla.connection import Connection, connect
 from ottla.errors import Error, NotConnectedError
@@ -30,7 +32,19 @@ _BUILT_IN_PROVIDERS = re.compile(
 )
 
 
-def parse(parser: argparse.ArgumentParser, arguments: Sequence[str]) -> argparse.Namespace:
+class Parser(argparse.ArgumentParser):
+    def error(self, message: str) -> NoReturn:
+        super().error(_without_secrets(message))
+
+
+def _without_secrets(text: str) -> str:
+    """A message may quote any argument, or a part of one, also if it was given in the wrong place."""
+    secrets = [secret for argument in sys.argv[1:] for secret in secrets_of(argument)]
+    secrets += [value for name, value in itertools.pairwise(sys.argv) if re.fullmatch("-W|--?pass(word)?", name)]
+    return redacted(text, secrets)
+
+
+def parse(parser: Parser, arguments: Sequence[str]) -> argparse.Namespace:
     """Adds the options of the connection, and parses the arguments."""
     add = parser.add_argument
     add("--metrics", metavar="HOST:PORT", type=_address, help="serve metrics of all queries and connectors there")
@@ -145,7 +159,7 @@ def _connect(options: argparse.Namespace, *, read_only: bool) -> Connection:
 
 def complain(problem: object) -> None:
     """Writes to standard error. Control characters are escaped, because the text may quote a record."""
-    text = problem.message if isinstance(problem, Error) else str(problem)
+    text = _without_secrets(problem.message if isinstance(problem, Error) else str(problem))
     print("ottla:", "\n".join(map(printable, text.split("\n"))), file=sys.stderr, flush=True)
 
 

@@ -40,7 +40,7 @@ _OPTIONS = {  # those of CREATE CONNECTOR
 
 
 def _parse(kind: str, arguments: Sequence[str]) -> argparse.Namespace:
-    parser = argparse.ArgumentParser(
+    parser = common.Parser(
         prog=f"ottla {kind}",
         allow_abbrev=False,
         description=f"{_DESCRIPTIONS[kind]} It runs until Ctrl-C, and the same command continues from there, exactly "

@@ -27,7 +27,7 @@ def _parameter(argument: str) -> tuple[str, object]:
 
 
 def _parse(arguments: Sequence[str]) -> argparse.Namespace:
-    parser = argparse.ArgumentParser(
+    parser = common.Parser(
         prog="ottla sql",
         allow_abbrev=False,
         description="Runs SQL over topics. If no statements are given, it reads them from standard input or shows a "

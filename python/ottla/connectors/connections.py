@@ -11,6 +11,7 @@ import urllib.parse
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
+from ottla._common.redaction import redacted
 from ottla.connectors.endpoint import DRIVERS, Endpoint, Unavailable
 from ottla.sql.runtime.catalog import Connector
 from ottla.sql.runtime.pipeline import Paused
@@ -30,12 +31,12 @@ class Connections:
         try:
             sections = tomllib.loads(pathlib.Path(file).read_text(encoding="utf-8")) if file else {}
         except tomllib.TOMLDecodeError as error:
-            raise ValueError(f"{file} is not valid TOML: {error}") from None
+            raise ValueError(redacted(f"{file} is not valid TOML: {error}")) from None
         for name, fields in sections.items():
             try:
                 self._connections[name] = _connection(fields)
             except ValueError as error:
-                raise ValueError(f"{file}, connection {name}: {error}") from None
+                raise ValueError(redacted(f"{file}, connection {name}: {error}")) from None
 
     def endpoint(self, connector: Connector) -> Endpoint:
         """Raises Unavailable if this worker lacks the connection, and Paused if that forbids the connector."""

@@ -10,6 +10,7 @@ import urllib.parse
 from typing import Any, NamedTuple
 
 from ottla._common.extras import install_command
+from ottla._common.redaction import SECRET_NAME, redacted, secret_spans
 from ottla.sql.runtime.pipeline import Paused
 
 
@@ -34,10 +35,8 @@ DRIVERS = {
     },
 }
 _FUNCTION = "function"
-_SECRET_NAME = re.compile("pass|secret|token|credential|key|sig|sas", re.IGNORECASE)  # of a parameter in a URL
 _USER = re.compile(r"^[\w+.-]+://([^:/]*)(?::(.*))?@(?=[^@]*$)", re.DOTALL)
 _HOST_AND_PATH = re.compile(r"([^@/]*,)?([^@/:]*|[^@/]*(:\d+|\]))/[^@]*")
-_IN_ANY_URL = re.compile(rf"(?i)(://[^\s/:]*:)[^\s/]+(?=@)|([?&][\w.-]*(?:{_SECRET_NAME.pattern})[\w.-]*=)[^\s&'\"]+")
 
 
 class Unavailable(Exception):
@@ -77,7 +76,10 @@ class Endpoint:
         elif "://" not in (url := url.removeprefix("file://")):
             path, mark, query = url.partition("?")
             url = os.path.abspath(os.path.expanduser(path)) + mark + query
-        return Endpoint(system, url, secrets=_secrets(url))
+        endpoint = Endpoint(system, url, secrets=_secrets(url))
+        if secret_spans(urllib.parse.unquote(endpoint.location)):  # the catalog and the statuses would have it
+            raise ValueError("the URL has a password in its path; write it as postgresql://user:password@host/database")
+        return endpoint
 
     def below(self, path: str) -> Endpoint:
         """The endpoint of a folder inside this one."""
@@ -116,10 +118,8 @@ class Endpoint:
 
     def scrub(self, text: str) -> str:
         """The text without any secret of this endpoint, of the environment, or of a URL that a library has quoted."""
-        ambient = [value for name, value in os.environ.items() if _SECRET_NAME.search(name) and len(value) >= 8]
-        for secret in sorted({*self.secrets, *ambient} - {""}, key=len, reverse=True):
-            text = text.replace(secret, "***")
-        return _IN_ANY_URL.sub(r"\1\2***", text)
+        ambient = [value for name, value in os.environ.items() if SECRET_NAME.search(name) and len(value) >= 8]
+        return redacted(text, [*self.secrets, *ambient])
 
 
 def _secrets(url: str) -> tuple[str, ...]:
@@ -130,5 +130,5 @@ def _secrets(url: str) -> tuple[str, ...]:
     if user and re.search("[/@]", user[2] or ""):  # libraries would take a part of it for the host, and quote that
         raise ValueError("the password in the URL has a / or an @; write them as %2F and %40, or use PGPASSWORD")
     found = [user[2] or ""] if user else []
-    found += [value for name, _, value in (it.partition("=") for it in query.split("&")) if _SECRET_NAME.search(name)]
+    found += [value for name, _, value in (it.partition("=") for it in query.split("&")) if SECRET_NAME.search(name)]
     return (*found, *map(urllib.parse.unquote, found))

@@ -9,7 +9,8 @@ import urllib.parse
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
-from ottla.connectors.endpoint import Endpoint
+from ottla._common.redaction import secrets_of
+from ottla.connectors.endpoint import DRIVERS, Endpoint
 from ottla.errors import SqlError
 from ottla.sql.dialects import options, parser
 from ottla.sql.dialects.tokens import Reader
@@ -84,8 +85,22 @@ _OPTIONS: dict[str, dict[str, Callable[[str], Any]]] = {
         **{name: options.OPTIONS[name].convert for name in ("start", "tasks")},
     },
 }
+_URL = re.compile(rf"://|^({'|'.join(DRIVERS['source'] | DRIVERS['sink'])})\+")
 _ONLY_FOR_DATABASES = ("tables", "table", "prefix", "recopy")
 _ONLY_FOR_FOLDERS = ("kafka_topic", "path")
+
+
+def check_no_urls(kind: str, name: str | None, given: Mapping[str, Any]) -> None:
+    """Only the option url may have a URL. The others are stored in the catalog, and messages quote parts of them."""
+    for option, value in {"name": name, **given}.items():
+        texts = [str(it) for it in (value if isinstance(value, (list, tuple)) else [value])]
+        if option == "url" or not any(_URL.search(it) or secrets_of(it) for it in texts):
+            continue
+        if option == "source" and kind == "sink":
+            raise SqlError("the URL of a sink comes second, after what it copies, as in: ottla sink orders URL")
+        if option in ("tables", "kafka_topic") and kind == "source":
+            raise SqlError("the URL of a source comes first, before its tables, as in: ottla source URL orders")
+        raise SqlError(f"{option} cannot be a URL or contain a password; only url can")
 
 
 def convert(kind: str, given: Mapping[str, Any]) -> dict[str, Any]:

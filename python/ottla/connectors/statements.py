@@ -45,6 +45,7 @@ def named(context: Context, name: str) -> Connector:
 
 def parse(kind: str, name: str | None, given: Mapping[str, Any]) -> tuple[Connector, Endpoint | None, str | None]:
     """Returns the definition, the endpoint of its URL, and the name of what a sink reads. It sends no request."""
+    options.check_no_urls(kind, name, given)
     given = options.convert(kind, given)
     try:
         endpoint = Endpoint.of(kind, given["url"]) if "url" in given else None

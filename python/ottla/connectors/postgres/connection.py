@@ -58,7 +58,9 @@ def set_statements(settings: Mapping[str, str], scope: str = "LOCAL") -> str:
 def transaction(db: Connection, settings: Mapping[str, str], mode: str = "") -> Iterator[None]:
     """A transaction with our text formats and these settings. `mode` is what SET TRANSACTION takes."""
     with db.transaction():
-        db.execute(set_statements({"application_name": "ottla", **settings}) + (f"SET TRANSACTION {mode}" if mode else ""))
+        db.execute(
+            set_statements({"application_name": "ottla", **settings}) + (f"SET TRANSACTION {mode}" if mode else "")
+        )
         yield
 
 

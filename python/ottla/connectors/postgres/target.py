@@ -214,7 +214,7 @@ class _Table:
         columns = [*map(Column, rows.columns, rows.types)][: -2 if self._key else None]
         file = self._export(rows, columns, 0, len(rows))  # before the transaction, which must never be idle for long
         try:
-            with connection.transaction(self._db, _SETTINGS, 'ISOLATION LEVEL READ COMMITTED'):
+            with connection.transaction(self._db, _SETTINGS, "ISOLATION LEVEL READ COMMITTED"):
                 self._lock(columns, step)
                 self._write(file, columns)
                 step.check(self.offsets())  # only now does it have a lock that keeps others from changing the table
@@ -286,7 +286,7 @@ class _Table:
         reasons: dict[int, str] = {}
         ranges = [(0, len(rows))]
         with self._db.transaction(force_rollback=True):
-            self._db.execute(connection.set_statements(_SETTINGS) + 'SET TRANSACTION ISOLATION LEVEL READ COMMITTED')
+            self._db.execute(connection.set_statements(_SETTINGS) + "SET TRANSACTION ISOLATION LEVEL READ COMMITTED")
             self._lock(columns, step)
             while ranges:
                 start, end = ranges.pop()
