@@ -48,13 +48,19 @@ Fields copy_members(const JsonValue& from, std::initializer_list<const char*> na
   return copies;
 }
 
-// The topics that a source writes, or the one that a sink reads.
+// The topics that a source writes, or the topics and patterns that a sink reads.
 JsonArray topics_of(const JsonValue& connector) {
   JsonArray topics;
   for (const char* name : {"tables", "sources"}) {
     const JsonValue* list = connector.find(name);
     if (list == nullptr || !list->is_array()) continue;
     for (const JsonValue& item : list->elements()) topics.add(std::string(text_member(item, "topic").value_or("")));
+  }
+  const JsonValue* options = connector.find("options");
+  const JsonValue* given = options == nullptr ? nullptr : options->find("topics");
+  if (given == nullptr || !given->is_array()) return topics;
+  for (const JsonValue& item : given->elements()) {
+    if (item.is_string() && item.text().contains('*')) topics.add(std::string(item.text()));
   }
   return topics;
 }

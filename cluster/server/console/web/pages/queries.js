@@ -47,7 +47,7 @@ function statusOf(query, now) {
 }
 
 /** @param {string} topic */
-const topicLink = (topic) => h("a", { href: link(["topics", topic, "records"]) }, topic);
+const topicLink = (topic) => (topic.includes("*") ? topic : h("a", { href: link(["topics", topic, "records"]) }, topic));
 
 /** The tables of a connector that are not simply running. @param {any[]} tasks */
 function tablesOf(tasks) {
