@@ -6,6 +6,7 @@ import os
 
 import ottla
 import pytest
+from harness import s3
 from harness.postgres import PASSWORD, Postgres
 
 collect_ignore_glob = ["*"] * (importlib.util.find_spec("psycopg") is None)  # they run in build/connectors-env
@@ -36,6 +37,28 @@ def other(cluster):
 def postgres():
     with Postgres() as server:
         yield server
+
+
+@pytest.fixture(scope="module")
+def store(tmp_path_factory):
+    with pytest.MonkeyPatch.context() as patch, s3.bucket("lake", tmp_path_factory.mktemp("s3"), patch):
+        yield
+
+
+@pytest.fixture
+def url(request, tmp_path, monkeypatch):
+    """Of a target in a folder, such as "delta" or "delta+s3"."""
+    system, _, place = request.param.partition("+")
+    if not place:
+        return f"{system}+{tmp_path}/the lake/orders"
+    if place == "s3":
+        request.getfixturevalue("store")
+    folder = f"s3://lake/{tmp_path.name}" if place == "s3" else str(tmp_path)
+    if system != "iceberg":
+        return f"{system}+{folder}/orders"
+    monkeypatch.setenv("PYICEBERG_CATALOG__PROD__URI", f"sqlite:///{tmp_path}/catalog.db")
+    monkeypatch.setenv("PYICEBERG_CATALOG__PROD__WAREHOUSE", folder)
+    return "iceberg+catalog://prod/sales/orders"
 
 
 class Database:

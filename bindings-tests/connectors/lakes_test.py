@@ -11,11 +11,10 @@ import ottla
 import pyarrow
 import pytest
 import readers
-from harness import s3
 from ottla.connectors.endpoint import Endpoint, Unavailable
 from ottla.connectors.target import Destination, Refused, Step
 from ottla.connectors.task import explained
-from ottla.sql.model import Column
+from ottla.sql.model import Column, ConnectorOptions
 from ottla.sql.rows import Store
 from ottla.sql.runtime.catalog import Connector
 from ottla.sql.runtime.pipeline import Paused
@@ -35,27 +34,6 @@ def on_disk(*systems):
     return pytest.mark.parametrize("url", systems, indirect=True)
 
 
-@pytest.fixture(scope="module")
-def store(tmp_path_factory):
-    with pytest.MonkeyPatch.context() as patch, s3.bucket("lake", tmp_path_factory.mktemp("s3"), patch):
-        yield
-
-
-@pytest.fixture
-def url(request, tmp_path, monkeypatch):
-    system, _, place = request.param.partition("+")
-    if not place:
-        return f"{system}+{tmp_path}/the lake/orders"
-    if place == "s3":
-        request.getfixturevalue("store")
-    folder = f"s3://lake/{tmp_path.name}" if place == "s3" else str(tmp_path)
-    if system != "iceberg":
-        return f"{system}+{folder}/orders"
-    monkeypatch.setenv("PYICEBERG_CATALOG__PROD__URI", f"sqlite:///{tmp_path}/catalog.db")
-    monkeypatch.setenv("PYICEBERG_CATALOG__PROD__WAREHOUSE", folder)
-    return "iceberg+catalog://prod/sales/orders"
-
-
 def folder_of(url):
     return pathlib.Path(url.partition("+")[2])
 
@@ -65,11 +43,16 @@ class Task:
 
     rows_store = Store(is_locked=True)
 
-    def __init__(self, url, select="SELECT 1 AS id", *, key=(), id="a1", topic_id="T", number=0, task=0):
+    def __init__(
+        self, url, select="SELECT 1 AS id", *, key=(), id="a1", topic_id="T", number=0, task=0, resets=False, **options
+    ):
         self.key, self.id, self.number, self.name = key, id, number, f"orders/{topic_id}/0"
         rows, endpoint = self.rows(select), Endpoint.of("sink", url)
-        columns, sink = tuple(map(Column, rows.columns, rows.types)), Connector("lake", "sink", None, id=id)
+        columns = tuple(map(Column, rows.columns, rows.types))
+        sink = Connector("lake", "sink", None, id=id, options=ConnectorOptions(**options))
         destination = Destination(endpoint, sink, "orders", columns, key, (self.name,), task, number)
+        if resets:
+            endpoint.driver("sink").reset_target(destination)
         self.stack = contextlib.ExitStack()
         self.target = self.stack.enter_context(endpoint.driver("sink").open_target(destination))
         self.stored = dict(self.target.offsets() or {})
@@ -420,33 +403,6 @@ def test_a_delta_table_that_would_forget_the_offsets_is_refused(url):
     deltalake.write_deltalake(folder_of(url), pyarrow.table({"id": [1]}), configuration=setting)
     with pytest.raises(Paused, match="would delete the sink's offsets"):
         Task(url)
-
-
-@on_disk("delta")
-def test_delta_is_compacted_every_100_steps(url):
-    task = Task(url, number=95)
-    for id in range(6):
-        task.write(f"SELECT {id} AS id")
-    assert len(deltalake.DeltaTable(folder_of(url)).file_uris()) == 2
-    assert (ids(url), Task(url).stored) == (list(range(6)), {"orders/T/0": 60})
-
-
-@on_disk("iceberg")
-def test_iceberg_merges_manifests_and_expires_snapshots(url):
-    (task := Task(url)).write("SELECT 0 AS id")
-    small = {"history.expire.min-snapshots-to-keep": "3", "history.expire.max-snapshot-age-ms": "0"}
-    small |= {"commit.manifest.min-count-to-merge": "4"}
-    task.target._load().transaction().set_properties(small).commit_transaction()
-    for id in range(1, 14):
-        task.write(f"SELECT {id} AS id")
-    table = task.target._load()
-    assert len(table.snapshots()) <= 5 and len(table.current_snapshot().manifests(table.io)) < 4
-    assert len(list(folder_of(url).glob("metadata/v*.json"))) == 11
-    assert ids(url) == list(range(14))
-
-    table.delete("id = 0")  # another program's snapshot is then the only one
-    table.maintenance.expire_snapshots().older_than(datetime.datetime.now(datetime.UTC)).commit()
-    assert len(table.snapshots()) == 1 and Task(url).stored == {"orders/T/0": 140}
 
 
 # --- URLs and failures

@@ -72,9 +72,18 @@ def _jsonl(db, place, local):
 
 
 def delta_actions(folder):
-    paths = sorted(folder.glob("_delta_log/" + "[0-9]" * 20 + ".json"))
-    assert [int(path.stem) for path in paths] == list(range(len(paths)))
-    return [action for path in paths for line in path.read_text().splitlines() for action in json.loads(line).items()]
+    """From the first commit, or from the oldest checkpoint if the log was cleaned."""
+    import pyarrow.parquet
+
+    paths, rows, first = sorted(folder.glob("_delta_log/" + "[0-9]" * 20 + ".json")), [], 0
+    if paths and int(paths[0].stem) > 0:
+        checkpoint = min(folder.glob("_delta_log/*.checkpoint.parquet"))
+        rows = pyarrow.parquet.read_table(checkpoint, columns=["add", "metaData"]).to_pylist()
+        first = int(checkpoint.name[:20]) + 1
+        paths = [path for path in paths if int(path.stem) >= first]
+    assert [int(path.stem) for path in paths] == list(range(first, first + len(paths)))
+    rows += [json.loads(line) for path in paths for line in path.read_text().splitlines()]
+    return [(kind, action) for row in rows for kind, action in row.items() if action is not None]
 
 
 def _delta(db, place, local):

@@ -68,6 +68,9 @@ def _parse(kind: str, arguments: Sequence[str]) -> argparse.Namespace:
     )
     for name, metavar, text in _OPTIONS[kind]:
         add(f"--{name.replace('_', '-')}", metavar=metavar, help=text)
+    if kind == "sink":
+        text = "compact and vacuum a Delta or an Iceberg table (default: only if a sink has created and marked it)"
+        add("--maintain", action=argparse.BooleanOptionalAction, help=text)
     return common.parse(parser, arguments)
 
 
@@ -81,7 +84,7 @@ def main(kind: str, arguments: Sequence[str]) -> int:
     if kind == "source":
         given = _sql.source_options(options.url, options.tables, given)
     else:
-        given |= {"source": options.source, "url": options.url}
+        given |= {"source": options.source, "url": options.url, "maintain": options.maintain}
 
     def work(connection: Connection) -> int:
         command, session = importlib.import_module("ottla.connectors.command"), connection._sql_session()

@@ -11,13 +11,15 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 import pyarrow
-from deltalake import CommitProperties, DeltaTable, Transaction, write_deltalake
-from deltalake.exceptions import CommitFailedError, TableNotFoundError
+from deltalake import CommitProperties, DeltaTable, PostCommitHookProperties, Transaction, write_deltalake
+from deltalake.exceptions import CommitFailedError, DeltaError, TableNotFoundError
 
 from ottla.connectors.endpoint import Unavailable
 from ottla.connectors.files import columns
 from ottla.connectors.files.folder import Folder, require_one_task, s3_settings
 from ottla.connectors.files.folder import is_transient as is_transient
+from ottla.connectors.lake import delta_files, delta_vacuum, upkeep
+from ottla.connectors.lake.upkeep import Outcome
 from ottla.connectors.target import Destination, Step, Target
 from ottla.sql.model import SECOND
 from ottla.sql.rows import Rows
@@ -26,21 +28,34 @@ from ottla.sql.runtime.pipeline import Paused
 COMMIT = 60 * SECOND
 MERGES = True
 
-_COMPACT_STEPS = 100
+_CHECKPOINT_STEPS = 20
 _HISTORY_MAX = 1000  # commits of others since the last step, among which a RESTORE is found
 _STEP = "ottla.step"  # in the information of a commit
 _EXPIRY = "delta.setTransactionRetentionDuration"
-_STATISTICS, _STATISTICS_MAX = "delta.dataSkippingStatsColumns", 32
+_STATISTICS = "delta.dataSkippingStatsColumns"
+_ANY_TOPIC = "ottla"  # an application transaction of each sink, which outlasts the commits that name its topic
+_NO_OFFSETS = -1  # in place of an offset or a fingerprint, because an application transaction cannot be removed
 
 
 def open_target(destination: Destination) -> contextlib.AbstractContextManager[Target]:
     require_one_task(destination)
-    return contextlib.nullcontext(_Delta(destination))
+    target = _Delta(destination)
+    target.check()
+    return contextlib.nullcontext(target)
 
 
-def _on_this_version(**properties: Any) -> CommitProperties:
-    """A commit fails if any other has come since the table was loaded. So the offsets that were checked still hold."""
-    return CommitProperties(max_commit_retries=0, **properties)
+def reset_target(destination: Destination) -> None:
+    """Empties a table that the sink maintains, gives it the destination's columns, and forgets its offsets."""
+    _Delta(destination).reset()
+
+
+def _on_this_version(**properties: Any) -> dict[str, Any]:
+    """The arguments of a commit that fails if any other has come since the table was loaded. So the offsets that were
+    checked still hold. By default, deltalake would also clean the log of anybody's table."""
+    return {
+        "commit_properties": CommitProperties(max_commit_retries=0, **properties),
+        "post_commithook_properties": PostCommitHookProperties(cleanup_expired_logs=False),
+    }
 
 
 @contextlib.contextmanager
@@ -68,7 +83,8 @@ def _schema(table: DeltaTable) -> Any:
 class _Delta:
     def __init__(self, destination: Destination) -> None:
         self._folder = Folder(destination.endpoint)
-        self._topic, self._names = destination.topic, destination.offset_names
+        self._files, self._upkeep = upkeep.Files(self._folder.system, self._folder.path), upkeep.Upkeep(destination)
+        self._destination, self._topic, self._names = destination, destination.topic, destination.offset_names
         self._options: dict[str, str] = {}
         if self._folder.url.startswith("s3://"):
             s3 = s3_settings()
@@ -76,13 +92,15 @@ class _Delta:
             if "endpoint" in s3:
                 self._options |= {"AWS_ENDPOINT_URL": s3["endpoint"], "AWS_ALLOW_HTTP": "true"}
         self._known: tuple[Any, dict[str, int]] = (None, {})  # the offsets in one version of one table
+
+    def check(self) -> None:
         if (table := self._load()) is None:
             self._folder.require_empty("They are not a Delta table, so choose an empty folder")
         elif _EXPIRY in table.metadata().configuration:
             raise Paused(f"{self._folder.name} has {_EXPIRY}, which would delete the sink's offsets; unset it")
         else:
-            fit = columns.Fit(columns.DELTA, destination.columns, _schema(table))
-            if destination.is_new and not self._offsets(table):
+            fit = columns.Fit(columns.DELTA, self._destination.columns, _schema(table))
+            if self._destination.is_new and not self._offsets(table):
                 fit.refuse_narrower()
 
     def _load(self) -> DeltaTable | None:
@@ -101,64 +119,193 @@ class _Delta:
             self._known = version, self._read_offsets(table)
         return self._known[1]
 
-    def _read_offsets(self, table: DeltaTable) -> dict[str, int]:
-        commits = (it for limit in (2, _HISTORY_MAX) for it in table.history(limit))  # it reads them all at once
-        for commit in (it for it in commits if it["version"] <= table.version()):
+    def _last_restore(self, table: DeltaTable) -> dict[str, Any] | None:
+        """The parameters of a RESTORE since the last step. It takes back rows, but not application transactions."""
+        for commit in table.history(_HISTORY_MAX):
+            if commit["version"] > table.version():
+                continue
             if commit.get(_STEP) == self._topic:
                 break
             if commit.get("operation") == "RESTORE":
-                # It takes back the rows, but not the application transactions.
-                to = {name: it for name, it in commit["operationParameters"].items() if it not in (None, "null")}
-                old = DeltaTable(self._folder.url, storage_options=self._options)
+                return {name: it for name, it in commit["operationParameters"].items() if it not in (None, "null")}
+        return None
+
+    def _read_offsets(self, table: DeltaTable) -> dict[str, int]:
+        if (to := self._last_restore(table)) is not None:
+            old = DeltaTable(self._folder.url, storage_options=self._options)
+            try:
                 old.load_as_version(int(to["version"]) if "version" in to else _time(to))
-                return self._read_offsets(old)
+            except DeltaError as error:
+                if is_transient(error):
+                    raise
+                raise Paused(
+                    f"{self._folder.name} was restored to a version that its log no longer has, so the sink cannot "
+                    f"tell which rows it has ({error}). Restore it to another version, or copy it again with RECOPY"
+                ) from None
+            return self._read_offsets(old)
         # Application transactions cannot be listed. So one more, named after the topic, tells which id it had.
-        if table.transaction_version(f"ottla/{self._topic}") not in (None, *map(_fingerprint, self._names)):
+        if (fingerprint := table.transaction_version(f"ottla/{self._topic}")) == _NO_OFFSETS:
+            return {}
+        if fingerprint not in (None, *map(_fingerprint, self._names)):
             return {f"{self._topic}/another/0": 0}
         found = {name: table.transaction_version(f"ottla/{name}") for name in self._names}
         if all(offset is None for offset in found.values()):
             others = {commit.get(_STEP) for commit in table.history(_HISTORY_MAX)} - {None, self._topic}
+            if not others and fingerprint is None and table.transaction_version(_ANY_TOPIC) is not None:
+                others = {"(unknown)"}
             return {f"{topic}/another/0": 0 for topic in others}
-        return {name: offset for name, offset in found.items() if offset is not None}
+        return {name: offset for name, offset in found.items() if offset not in (None, _NO_OFFSETS)}
+
+    def _with_offsets(self, offsets: Mapping[str, int]) -> dict[str, Any]:
+        """The arguments of a commit that stores these."""
+        stored = {**dict.fromkeys(self._names, _NO_OFFSETS), **offsets}
+        stored[self._topic] = _fingerprint(self._names[0]) if offsets else _NO_OFFSETS
+        transactions = [Transaction(f"ottla/{name}", offset) for name, offset in stored.items()]
+        return _on_this_version(
+            app_transactions=[*transactions, Transaction(_ANY_TOPIC, 0)], custom_metadata={_STEP: self._topic}
+        )
+
+    def _commit_files(self, table: DeltaTable, actions: list[Any], offsets: Mapping[str, int]) -> None:
+        """`table` stays at the version before."""
+        version, partitions = table.version(), table.metadata().partition_columns
+        table.create_write_transaction(actions, "append", table.schema(), partitions, **self._with_offsets(offsets))
+        self._known = (table.metadata().id, version + 1), dict(offsets)
 
     def commit(self, rows: Rows, step: Step) -> None:
         table = self._load()
         step.check({} if table is None else self._offsets(table))
         wanted = list(zip(rows.columns, rows.types))[: -2 if step.key else None]
         fit = columns.Fit(columns.DELTA, wanted, None if table is None else _schema(table))
-        data = fit.arrow(rows, *["_deleted"] * bool(step.key))
-        empty = data.select(range(len(fit.columns))).slice(0, 0)
-        offsets = {**step.ends, self._topic: _fingerprint(self._names[0])}
-        properties = _on_this_version(
-            app_transactions=[Transaction(f"ottla/{name}", offset) for name, offset in offsets.items()],
-            custom_metadata={_STEP: self._topic},
-        )
+        data = fit.arrow(rows, "_deleted") if step.key else fit.arrow(rows)
+        names, offsets = [name for name, _ in wanted], {**step.starts, **step.ends}
         with _conflicts():
             if table is None:
-                table = self._create(empty)
+                table = self._create(fit.empty())
             elif fit.changed:
-                _change_columns(table, fit, empty)
-            _drop_statistics(table, columns.with_extreme_times(data))
+                self._change_columns(table, fit)
+            self._drop_statistics(table, columns.with_extreme_times(data))
             step.check(self._offsets(table))  # those changes may have loaded a newer version
             version = table.version()
-            if step.key:
-                _merge(table, data, step.key, [name for name, _ in wanted], properties)
-            if table.version() == version:  # a merge that changes no row commits nothing
-                write_deltalake(table, empty if step.key else data, mode="append", commit_properties=properties)
-            self._known = (table.metadata().id, table.version()), {**step.starts, **step.ends}
-            if step.number % _COMPACT_STEPS == 0:
-                table.optimize.compact(max_concurrent_tasks=1)
+            if (files := self._sorted_files(table)) is not None:
+                self._commit_files(table, files.merge(data, names), offsets)
+            elif step.key:
+                _merge(table, data, step.key, names, self._with_offsets(offsets))
+                if table.version() == version:  # a merge that changes no row commits nothing
+                    self._commit_files(table, [], offsets)
+            else:
+                write_deltalake(table, data, mode="append", **self._with_offsets(offsets))
+        self._known = (table.metadata().id, version + 1), offsets
+        self._upkeep.note_step(is_urgent=data.nbytes > upkeep.REWRITE_SIZE_MAX)
+
+    def _sorted_files(self, table: DeltaTable) -> delta_files.SortedFiles | None:
+        """None if deltalake writes the table's files."""
+        key = self._destination.key
+        if not key or not self._upkeep.may_change(table.metadata().configuration) or delta_files.obstacle(table):
+            return None
+        files = delta_files.SortedFiles(table, self._files, key)
+        return files if files.are_in_its_folder else None
 
     def _create(self, empty: Any) -> DeltaTable:
-        write_deltalake(
+        settings = {"delta.checkpointInterval": str(_CHECKPOINT_STEPS)}
+        if self._upkeep.marks_new_table:
+            settings |= self._marks({}, empty.schema)
+        DeltaTable.create(
             self._folder.url,
-            empty,
+            empty.schema,
             mode="ignore",
-            configuration={"delta.checkpointInterval": "10"},
+            configuration=settings,
             storage_options=self._options,
-            commit_properties=_on_this_version(),
+            raise_if_key_not_exists=False,
+            **_on_this_version(),
         )
         return DeltaTable(self._folder.url, storage_options=self._options)
+
+    def _marks(self, has: Mapping[str, str], schema: Any) -> dict[str, str]:
+        """The properties to set on a table that has these. It keeps its own retention."""
+        retention = has.get(delta_vacuum.RETENTION, delta_vacuum.DEFAULT)
+        settings = dict.fromkeys((delta_vacuum.RETENTION, delta_vacuum.LOG_RETENTION), retention)
+        key = {name.lower() for name in self._destination.key}
+        if (count := max((at for at, name in enumerate(schema.names, 1) if name.lower() in key), default=0)) > 32:
+            settings[delta_files.STATISTICS_COUNT] = str(count)
+        return {name: value for name, value in settings.items() if name not in has} | {upkeep.MARK: "true"}
+
+    def reset(self) -> None:
+        if (table := self._load()) is None:
+            return
+        self._upkeep.require_own(table.metadata().configuration, "all rows of the table must be replaced")
+        empty = columns.Fit(columns.DELTA, self._destination.columns).empty()
+        with _conflicts():
+            _overwrite(table, empty, self._with_offsets({}))
+
+    def _change_columns(self, table: DeltaTable, fit: columns.Fit) -> None:
+        empty = fit.empty()
+        if not fit.narrower:
+            write_deltalake(table, empty, mode="append", schema_mode="merge", **_on_this_version())
+            return
+        # deltalake lacks Delta's type widening, so all rows are written again.
+        need = "column {} must change from {} to {}, which rewrites the table".format(*fit.narrower[0])
+        self._upkeep.require_own(table.metadata().configuration, need)
+        old = _schema(table)
+        fields = [field.with_type(empty[field.name].type) if field.name in fit.changed else field for field in old]
+        schema = pyarrow.schema([*fields, *list(empty.schema)[len(old) :]])
+
+        def widened(batch: Any) -> Any:
+            new = [pyarrow.nulls(len(batch), field.type) for field in list(schema)[len(old) :]]
+            return pyarrow.record_batch([*batch.columns, *new], names=schema.names).cast(schema)
+
+        batches = map(widened, pyarrow.RecordBatchReader.from_stream(table.scan()))
+        _overwrite(table, pyarrow.RecordBatchReader.from_batches(schema, batches), _on_this_version())
+        self._upkeep.note_step(is_urgent=True)
+
+    def _drop_statistics(self, table: DeltaTable, names: list[str]) -> None:
+        """The table keeps this setting, because a later merge or compaction meets the same values."""
+        if not names:
+            return
+        setting = table.metadata().configuration.get(_STATISTICS)
+        plain = [_quote(field.name) for field in _schema(table) if not pyarrow.types.is_nested(field.type)]
+        had = plain[: delta_files.statistics_count(table)] if setting is None else setting.split(",")
+        kept = ",".join(it for it in had if it.strip() not in (*names, *map(_quote, names)))
+        if kept != setting:
+            need = f"column {names[0]} has a time such as infinity, so the property {_STATISTICS} must be '{kept}'"
+            self._upkeep.require_own(table.metadata().configuration, need)
+            table.alter.set_table_properties({_STATISTICS: kept}, **_on_this_version())
+
+    # --- Maintenance
+
+    def maintain(self) -> str | None:
+        return self._upkeep.run(self._maintain)
+
+    @_conflicts()
+    def _maintain(self) -> Outcome:
+        if (table := self._load()) is None:
+            return Outcome()
+        settings = table.metadata().configuration
+        if not self._upkeep.may_change(settings):
+            return self._upkeep.not_maintained()
+        offsets = self._offsets(table)
+        if not offsets.keys() <= set(self._names):  # a successor writes another topic
+            return Outcome()
+        if self._upkeep.must_mark(settings):
+            table.alter.set_table_properties(self._marks(settings, _schema(table)), False, **_on_this_version())
+            return Outcome(has_more=True)
+        if self._last_restore(table) is not None:  # the restored offsets are only in the log, which is to be cleaned
+            self._commit_files(table, [], offsets)
+            return Outcome(has_more=True)
+        return upkeep.both(lambda: delta_vacuum.vacuum(table, self._files), lambda: self._compact(table, offsets))
+
+    def _compact(self, table: DeltaTable, offsets: Mapping[str, int]) -> Outcome:
+        if (files := self._sorted_files(table)) is not None:
+            if actions := files.compact():
+                self._commit_files(table, actions, offsets)
+            return Outcome(has_more=bool(actions))
+        sizes = pyarrow.table(table.get_add_actions())["size_bytes"].to_pylist()
+        small, size = upkeep.small_files(sizes, int)
+        if small:
+            table.optimize.compact(target_size=4 * size, max_concurrent_tasks=1, **_on_this_version())
+        if not self._destination.key:
+            return Outcome()
+        obstacle = delta_files.obstacle(table) or "files outside its folder"
+        return Outcome(warning=f"{self._folder.name} has {obstacle}, so a change may read and rewrite large files")
 
 
 def _time(parameters: Mapping[str, Any]) -> Any:
@@ -168,43 +315,12 @@ def _time(parameters: Mapping[str, Any]) -> Any:
     return datetime.datetime.fromisoformat(parameters["timestamp"])
 
 
-def _change_columns(table: DeltaTable, fit: columns.Fit, empty: Any) -> None:
-    if not fit.narrower:
-        write_deltalake(table, empty, mode="append", schema_mode="merge", commit_properties=_on_this_version())
-        return
-    # deltalake lacks Delta's type widening, so all rows are written again.
-    old = _schema(table)
-    fields = [field.with_type(empty[field.name].type) if field.name in fit.changed else field for field in old]
-    schema = pyarrow.schema([*fields, *list(empty.schema)[len(old) :]])
-
-    def widened(batch: Any) -> Any:
-        new = [pyarrow.nulls(len(batch), field.type) for field in list(schema)[len(old) :]]
-        return pyarrow.record_batch([*batch.columns, *new], names=schema.names).cast(schema)
-
-    batches = map(widened, pyarrow.RecordBatchReader.from_stream(table.scan()))
-    write_deltalake(
-        table,
-        pyarrow.RecordBatchReader.from_batches(schema, batches),
-        mode="overwrite",
-        schema_mode="overwrite",
-        partition_by=table.metadata().partition_columns,
-        commit_properties=_on_this_version(),
-    )
+def _overwrite(table: DeltaTable, data: Any, arguments: Mapping[str, Any]) -> None:
+    partitions = table.metadata().partition_columns
+    write_deltalake(table, data, mode="overwrite", schema_mode="overwrite", partition_by=partitions, **arguments)
 
 
-def _drop_statistics(table: DeltaTable, names: list[str]) -> None:
-    """The table keeps this setting, because a later merge or compaction meets the same values."""
-    if not names:
-        return
-    setting = table.metadata().configuration.get(_STATISTICS)
-    plain = [_quote(field.name) for field in _schema(table) if not pyarrow.types.is_nested(field.type)]
-    had = plain[:_STATISTICS_MAX] if setting is None else setting.split(",")
-    kept = ",".join(it for it in had if it.strip() not in (*names, *map(_quote, names)))
-    if kept != setting:
-        table.alter.set_table_properties({_STATISTICS: kept}, commit_properties=_on_this_version())
-
-
-def _merge(table: DeltaTable, data: Any, key: tuple[str, ...], names: list[str], properties: CommitProperties) -> None:
+def _merge(table: DeltaTable, data: Any, key: tuple[str, ...], names: list[str], arguments: Mapping[str, Any]) -> None:
     spelled = {name.lower(): name for name in data.column_names}
     keys = [spelled[name.lower()] for name in key]
     # With =, the bounds of the keys decide which files are read. Only those of integers are exact.
@@ -212,6 +328,6 @@ def _merge(table: DeltaTable, data: Any, key: tuple[str, ...], names: list[str],
     equals = "=" if has_bounds else "IS NOT DISTINCT FROM"
     predicate = " AND ".join(f"(t.{name} {equals} s.{name})" for name in map(_quote, keys))
     values = {name: f"s.{name}" for name in (_quote(spelled[name.lower()]) for name in names)}
-    merge = table.merge(data, predicate, "s", "t", streamed_exec=not has_bounds, commit_properties=properties)
+    merge = table.merge(data, predicate, "s", "t", streamed_exec=not has_bounds, **arguments)
     merge.when_matched_delete("s._deleted").when_matched_update(values)
     merge.when_not_matched_insert(values, "NOT s._deleted").execute()

@@ -5,34 +5,32 @@
 from __future__ import annotations
 
 import contextlib
-import datetime
 import json
 import os
 import pathlib
 import re
-import time
-import uuid
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-import pyarrow.parquet
 from pyiceberg import exceptions
 from pyiceberg.catalog import Catalog, load_catalog
 from pyiceberg.catalog.noop import NoopCatalog
+from pyiceberg.expressions import AlwaysTrue
 from pyiceberg.io import FileIO
-from pyiceberg.io.pyarrow import PyArrowFileIO, parquet_file_to_data_file
+from pyiceberg.io.pyarrow import PyArrowFileIO
 from pyiceberg.partitioning import UNPARTITIONED_PARTITION_SPEC
 from pyiceberg.table import CommitTableResponse, Table, Transaction
-from pyiceberg.table.locations import load_location_provider
 from pyiceberg.table.metadata import TableMetadata, TableMetadataUtil, new_table_metadata
 from pyiceberg.table.snapshots import ancestors_of
 from pyiceberg.table.sorting import UNSORTED_SORT_ORDER
 from pyiceberg.table.update import update_table_metadata
-from pyiceberg.table.update.snapshot import ExpireSnapshots
 from pyiceberg.utils.config import Config
 
 from ottla.connectors.endpoint import Endpoint, Unavailable
 from ottla.connectors.files import columns, folder
+from ottla.connectors.lake import iceberg_upkeep, upkeep
+from ottla.connectors.lake.iceberg_upkeep import KEEP_COUNT, KEEP_MS, OFFSETS, offsets_in
+from ottla.connectors.lake.upkeep import Outcome
 from ottla.connectors.target import Destination, Step, Target
 from ottla.sql.model import SECOND, Column
 from ottla.sql.rows import Rows
@@ -41,14 +39,13 @@ from ottla.sql.runtime.pipeline import Paused
 COMMIT = 60 * SECOND
 MERGES = False
 
-_OFFSETS = "ottla.offsets"  # a property of the table and of each snapshot
-_KEEP_COUNT, _KEEP_MS = "history.expire.min-snapshots-to-keep", "history.expire.max-snapshot-age-ms"
-_NEW_TABLE = {
-    _KEEP_COUNT: "100",
-    _KEEP_MS: "60000",
+_OWN_TABLE = {
+    upkeep.MARK: "true",
+    KEEP_MS: str(upkeep.RETENTION_SECONDS * 1000),
     "write.metadata.delete-after-commit.enabled": "true",
     "write.metadata.previous-versions-max": "10",
 }
+_BEFORE_MARKS = {KEEP_COUNT: "100", KEEP_MS: "60000"}  # what a sink gave its tables before it marked them
 _CONFLICTS = (exceptions.CommitFailedException, exceptions.TableAlreadyExistsError)
 _UNAVAILABLE = (
     exceptions.CommitStateUnknownException,
@@ -70,7 +67,24 @@ def open_target(destination: Destination) -> Iterator[Target]:
     folder.require_one_task(destination)
     catalog, name = _catalog(destination.endpoint)
     with catalog:
-        yield _Iceberg(catalog, name, destination)
+        target = _Iceberg(catalog, name, destination)
+        target.check()
+        yield target
+
+
+def reset_target(destination: Destination) -> None:
+    """Empties a table that the sink maintains, gives it the destination's columns, and forgets its offsets."""
+    catalog, name = _catalog(destination.endpoint)
+    with catalog:
+        _Iceberg(catalog, name, destination).reset()
+
+
+@contextlib.contextmanager
+def _conflicts() -> Iterator[None]:
+    try:
+        yield
+    except _CONFLICTS as error:
+        raise Unavailable("another writer has changed the table during this step") from error
 
 
 def _catalog(endpoint: Endpoint) -> tuple[Catalog, tuple[str, ...]]:
@@ -94,25 +108,28 @@ def _offsets(table: Table | None) -> dict[str, int]:
     if table is None:
         return {}
     ancestors = ancestors_of(table.current_snapshot(), table.metadata)
-    summaries = (it.summary.additional_properties for it in ancestors if it.summary)
-    found = next((it[_OFFSETS] for it in summaries if _OFFSETS in it), None)
+    found = next(filter(None, map(offsets_in, ancestors)), None)
     if found is None:
-        found = table.properties.get(_OFFSETS, "{}")
-        if any(it.summary and it.summary.additional_properties.get(_OFFSETS) == found for it in table.snapshots()):
+        found = table.properties.get(OFFSETS, "{}")
+        if found in map(offsets_in, table.snapshots()):
             raise Paused(
                 "the table was replaced, or rolled back to a snapshot without offsets, so the sink cannot tell which "
-                f"rows it has. If it has none from this topic, remove its property {_OFFSETS}, then RESUME"
+                f"rows it has. If it has none from this topic, remove its property {OFFSETS}, then RESUME"
             )
     return dict(json.loads(found))
 
 
 class _Iceberg:
     def __init__(self, catalog: Catalog, name: tuple[str, ...], destination: Destination) -> None:
-        self._catalog, self._name = catalog, name
+        self._catalog, self._name, self._destination = catalog, name, destination
+        self._upkeep = upkeep.Upkeep(destination)
+        changes = (Column("_deleted", "BOOLEAN"), Column("_offset", "BIGINT")) if destination.key else ()
+        self._columns = (*destination.columns, *changes)
+
+    def check(self) -> None:
         if (table := self._load()) is not None:
-            changes = (Column("_deleted", "BOOLEAN"), Column("_offset", "BIGINT")) * bool(destination.key)
-            fit = columns.Fit(columns.ICEBERG, (*destination.columns, *changes), table.schema().as_arrow())
-            if destination.is_new and not _offsets(table):
+            fit = columns.Fit(columns.ICEBERG, self._columns, table.schema().as_arrow())
+            if self._destination.is_new and not _offsets(table):
                 fit.refuse_narrower()
 
     def _load(self) -> Table | None:
@@ -128,25 +145,89 @@ class _Iceberg:
         table = self._load()
         step.check(before := _offsets(table))
         fit = columns.Fit(columns.ICEBERG, zip(rows.columns, rows.types), table and table.schema().as_arrow())
-        data, offsets = fit.arrow(rows), {_OFFSETS: json.dumps({**before, **step.ends})}
-        try:
+        data, offsets = fit.arrow(rows), {OFFSETS: json.dumps({**before, **step.ends})}
+        with _conflicts():
             if table is None:
                 if not self._catalog.namespace_exists(self._name[:-1]):
                     self._catalog.create_namespace_if_not_exists(self._name[:-1])
-                table, fit.changed = self._catalog.create_table(self._name, data.schema, properties=_NEW_TABLE), []
+                settings = _OWN_TABLE if self._upkeep.marks_new_table else {}
+                table, fit.changed = self._catalog.create_table(self._name, data.schema, properties=settings), []
                 step.check(_offsets(table))  # a catalog may have loaded it after another writer's first step
-            # A retry would append a zombie's rows after its successor's. These settings are for this commit only.
-            settings = {"commit.manifest-merge.enabled": "true", **table.properties, "commit.retry.num-retries": "0"}
-            table.metadata = table.metadata.model_copy(update={"properties": settings})
-            with table.transaction() as transaction:
-                _expire(transaction, table.metadata)
+            with _transaction(table, iceberg_upkeep.without_bounds(data)) as transaction:
                 if fit.changed:
                     _change_columns(transaction, fit, data)
-                counted = {f"write.metadata.metrics.column.{it}": "counts" for it in columns.with_extreme_times(data)}
-                transaction.set_properties(offsets | counted)
+                transaction.set_properties(offsets)
                 _append(transaction, table.io, data, offsets)
-        except _CONFLICTS as error:
-            raise Unavailable("another writer has changed the table during this step") from error
+        self._upkeep.note_step()
+
+    def reset(self) -> None:
+        if (table := self._load()) is None:
+            return
+        self._upkeep.require_own(table.properties, "all rows of the table must be replaced")
+        empty, offsets = columns.Fit(columns.ICEBERG, self._columns).empty(), {OFFSETS: "{}"}
+        had = columns.Fit(columns.ICEBERG, (), table.schema().as_arrow()).columns
+        wanted = columns.Fit(columns.ICEBERG, (), empty.schema).columns
+        with _conflicts(), _transaction(table, {}) as transaction:
+            with transaction.update_snapshot(offsets).delete() as snapshot:
+                snapshot.delete_by_predicate(AlwaysTrue())
+            with transaction.update_schema() as update:  # the other columns keep their ids, for the older snapshots
+                for name, _ in set(had) - set(wanted):
+                    update.delete_column((name,))
+            with transaction.update_schema() as update:
+                update.union_by_name(empty.select([it.name for it in wanted if it not in had]).schema)
+            transaction.set_properties(offsets)
+            transaction.update_snapshot(offsets).fast_append().commit()  # an empty table has had no deletion
+
+    # --- Maintenance
+
+    def maintain(self) -> str | None:
+        return self._upkeep.run(self._maintain)
+
+    @_conflicts()
+    def _maintain(self) -> Outcome:
+        if (table := self._load()) is None:
+            return Outcome()
+        if not self._upkeep.may_change(table.properties):
+            return self._upkeep.not_maintained()
+        if self._upkeep.must_mark(table.properties):
+            _mark(table)
+        _offsets(table)  # it raises after a rollback whose evidence must not expire
+        if isinstance(self._catalog, _FolderCatalog) and not self._catalog.is_home_of(table):
+            raise Paused(f"it is a copy, whose files are still in {table.location()}")
+        return upkeep.both(lambda: iceberg_upkeep.vacuum(table), lambda: self._compact(table))
+
+    def _compact(self, table: Table) -> Outcome:
+        if obstacle := iceberg_upkeep.obstacle(table):
+            return Outcome(warning=f"{self._destination.endpoint.location} has {obstacle}, so it is not compacted")
+        return Outcome(iceberg_upkeep.compact(table, {OFFSETS: json.dumps(_offsets(table))}))
+
+
+def _mark(table: Table) -> None:
+    """The table keeps its own retention."""
+    has, transaction = dict(table.properties), table.transaction()
+    if OFFSETS in has and _BEFORE_MARKS.items() <= has.items():
+        transaction.remove_properties(KEEP_COUNT)
+        del has[KEEP_MS]
+    transaction.set_properties({name: it for name, it in _OWN_TABLE.items() if name not in has or name == upkeep.MARK})
+    transaction.commit_transaction()
+
+
+def _transaction(table: Table, settings: Mapping[str, str]) -> Transaction:
+    """Its settings are for this commit only. A retry would append a zombie's rows after its successor's.
+
+    pyiceberg copies the metadata about twenty times in a commit. So it gets only the snapshot that the commit follows.
+    """
+    settings = {
+        "commit.manifest-merge.enabled": "true",
+        **table.properties,
+        **settings,
+        "commit.retry.num-retries": "0",
+    }
+    snapshots = [it for it in table.snapshots() if it.snapshot_id == table.metadata.current_snapshot_id]
+    table.metadata = table.metadata.model_copy(
+        update={"properties": settings, "snapshots": snapshots, "snapshot_log": []}
+    )
+    return table.transaction()
 
 
 def _append(transaction: Transaction, io: FileIO, data: Any, summary: dict[str, str]) -> None:
@@ -159,11 +240,8 @@ def _append(transaction: Transaction, io: FileIO, data: Any, summary: dict[str, 
     # pyiceberg would write a NULL list or map of structs as an empty one.
     if not metadata.spec().is_unpartitioned():
         raise Paused(f"column {nested[0]} has structs in a list or a map, so its Iceberg table cannot be partitioned")
-    path = load_location_provider(metadata.location, metadata.properties).new_data_location(f"{uuid.uuid4()}.parquet")
-    with io.new_output(path).create() as file:
-        pyarrow.parquet.write_table(data, file, compression="zstd", store_decimal_as_integer=True)
     with transaction.update_snapshot(summary).merge_append() as snapshot:
-        snapshot.append_data_file(parquet_file_to_data_file(io, metadata, path))
+        snapshot.append_data_file(iceberg_upkeep.write_file(io, metadata, data))
 
 
 def _change_columns(transaction: Transaction, fit: columns.Fit, data: Any) -> None:
@@ -178,18 +256,6 @@ def _change_columns(transaction: Transaction, fit: columns.Fit, data: Any) -> No
         ) from None
 
 
-def _expire(transaction: Transaction, metadata: TableMetadata) -> None:
-    """Each commit writes the list of all snapshots again. The table's settings say how many to keep."""
-    settings, times = metadata.properties, sorted((it.timestamp_ms for it in metadata.snapshots), reverse=True)
-    count = max(1, int(settings.get(_KEEP_COUNT, 1)))
-    if len(times) > count and settings.get("gc.enabled", "true").lower() == "true":
-        before = min(times[count - 1], time.time() * 1000 - int(settings.get(_KEEP_MS, 5 * 86_400_000)))
-        if times[-1] < before:
-            ExpireSnapshots(transaction).older_than(
-                datetime.datetime.fromtimestamp(before / 1000, datetime.UTC)
-            ).commit()
-
-
 class _FolderCatalog(NoopCatalog):
     """One table in the layout of Iceberg's HadoopTables, which Spark, DuckDB and pyiceberg read by its path.
 
@@ -199,14 +265,25 @@ class _FolderCatalog(NoopCatalog):
     def __init__(self, place: folder.Folder) -> None:
         super().__init__("folder")
         self._root, self._metadata = place.path, pathlib.Path(place.path, "metadata")
+        self._version = 0  # the newest one that it has seen
         if not self._newest():
             place.require_empty(
                 "They are not an Iceberg table of this kind, so choose an empty folder", but="metadata/v"
             )
 
-    def _newest(self) -> int:
-        found = (re.fullmatch(r"v(\d+)\.metadata\.json", path.name) for path in self._metadata.glob("v*"))
-        return max((int(it[1]) for it in found if it), default=0)
+    def _newest(self, hinted: int = 0) -> int:
+        """It lists the folder only at first, or if it has lost track. That has two files for each retained commit."""
+        version = max(self._version, hinted)
+        if not (self._version and self._path(version).exists()):
+            found = (re.fullmatch(r"v(\d+)\.metadata\.json", path.name) for path in self._metadata.glob("v*"))
+            version = max((int(it[1]) for it in found if it), default=0)
+        while self._path(version + 1).exists():
+            version += 1
+        self._version = version
+        return version
+
+    def is_home_of(self, table: Table) -> bool:
+        return os.path.realpath(table.location().removeprefix("file://")) == os.path.realpath(self._root)
 
     def _path(self, version: int) -> pathlib.Path:
         return self._metadata / f"v{version}.metadata.json"
@@ -214,10 +291,12 @@ class _FolderCatalog(NoopCatalog):
     def _hinted(self) -> int:
         """The newest version. Readers find it by the hint, which a crash or a zombie may have left at an older one."""
         hint = self._metadata / "version-hint.text"
-        while (version := self._newest()) and not (hint.exists() and hint.read_text() == str(version)):
+        while True:
+            text = hint.read_text() if hint.exists() else ""
+            if not (version := self._newest(int(text) if text.isdecimal() else 0)) or text == str(version):
+                return version
             with folder.whole_file(str(hint)) as file:
                 file.write(str(version).encode())
-        return version
 
     def _write(self, version: int, metadata: TableMetadata) -> None:
         try:

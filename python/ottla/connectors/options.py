@@ -82,6 +82,7 @@ _OPTIONS: dict[str, dict[str, Callable[[str], Any]]] = {
         "source": str,
         "table": _table,
         "commit": options.duration,
+        "maintain": lambda text: options.one_of("true", "false")(text) == "true",
         **{name: options.OPTIONS[name].convert for name in ("start", "tasks")},
     },
 }
@@ -129,7 +130,9 @@ def define(kind: Any, name: str | None, given: Mapping[str, Any], endpoint: Endp
     if ("connection" in given) == (endpoint is not None):
         raise SqlError(f"a {kind} needs either a url, to run in this program, or a connection of the workers")
     if endpoint is not None:
-        wrong = _ONLY_FOR_FOLDERS if endpoint.system == "postgresql" else _ONLY_FOR_DATABASES
+        wrong: tuple[str, ...] = _ONLY_FOR_FOLDERS if endpoint.system == "postgresql" else _ONLY_FOR_DATABASES
+        if endpoint.system not in ("delta", "iceberg"):
+            wrong = (*wrong, "maintain")
         if unused := [option for option in (*wrong, "path") if option in given]:
             raise SqlError(f"the option {unused[0]} has no meaning for {endpoint.location}")
     if given.get("tasks", 1) > TASKS_MAX:

@@ -159,6 +159,7 @@ class ConnectorOptions:
     partitions: int | None = None  # of the topics that a source creates
     replicas: int | None = None
     value_format: Literal["avro", "json"] | None = None
+    maintain: bool | None = later(None)  # of a sink into a lake. By default it maintains the tables that are marked
 
 
 @dataclasses.dataclass(frozen=True)

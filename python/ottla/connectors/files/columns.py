@@ -125,6 +125,13 @@ class Fit:
         for path, has, wants in self.narrower:
             raise Paused(f"column {path} of the table is {has}, which cannot hold {wants}. Widen it first")
 
+    def empty(self) -> Any:
+        """An Arrow table with these columns."""
+        items = ", ".join(f"NULL::{type} AS {quote(name)}" for name, type in self.columns)
+        with database.for_types().cursor() as db:
+            db.execute("SET TimeZone = 'UTC'")
+            return db.sql(f"SELECT {items} LIMIT 0").to_arrow_table()
+
     def arrow(self, rows: Rows, *more: str) -> Any:
         """The rows in these columns, and then in the `more` columns as they are."""
         given = {name.lower() for name, _ in self._wanted}

@@ -1,0 +1,276 @@
+"""Merges changes into a Delta table by rewriting only the small, sorted files that have their keys.
+
+deltalake writes no deletion vectors. Its merge reads all files between the least and the greatest changed key, and
+mixes the rows of those that it rewrites. So this module writes the files, and deltalake commits them.
+"""
+
+# mypy: disable-error-code="import-not-found,import-untyped"
+
+from __future__ import annotations
+
+import bisect
+import datetime
+import decimal
+import itertools
+import json
+import re
+import time
+import uuid
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any
+
+import pyarrow
+import pyarrow.compute
+import pyarrow.parquet
+from deltalake import DeltaTable
+from deltalake.transaction import AddAction, RemoveAction
+from pyarrow import types
+
+from ottla.connectors.files import columns
+from ottla.connectors.lake import layout, parquet
+from ottla.connectors.lake.layout import File
+from ottla.connectors.lake.upkeep import REWRITE_SIZE_MAX, Files
+from ottla.sql import database
+
+STATISTICS_COUNT = "delta.dataSkippingNumIndexedCols"
+
+_NAME = re.compile(r"part-v(\d+)-p(\d+)-[0-9a-f]{32}\.parquet")  # the version that is to add it, and File.passes
+_FEATURES = {"timestampNtz", "appendOnly", "invariants"}  # the last two matter only if the table uses them
+_KEY_TEXT_MAX, _TEXT_MAX = 1000, 64  # characters of a bound
+_COLUMN_SIZE = 2 << 10  # the least bytes of a file per column, because each column has metadata
+_GROUP_FILES_MAX = 1000
+
+
+def version_of(path: str) -> int | None:
+    """The only version that can add this file, if a sink has written it."""
+    return int(found[1]) if (found := _NAME.fullmatch(path)) else None
+
+
+def statistics_count(table: DeltaTable) -> int | None:
+    """How many of the first columns have statistics, or None for all."""
+    return count if (count := int(table.metadata().configuration.get(STATISTICS_COUNT, 32))) >= 0 else None
+
+
+def obstacle(table: DeltaTable) -> str | None:
+    """What the table has that only deltalake's own writer respects."""
+    protocol, metadata = table.protocol(), table.metadata()
+    if metadata.partition_columns:
+        return "partitions"
+    if features := set(protocol.writer_features or ()) - _FEATURES:
+        return f"the feature {min(features)}"
+    if protocol.min_writer_version not in (1, 2, 7):
+        return f"writer version {protocol.min_writer_version}"
+    if re.search(r'"(nullable|containsNull|valueContainsNull)":false|"delta\.invariants"', table.schema().to_json()):
+        return "constraints"
+    return None
+
+
+def _name_of(field: Any) -> str:
+    return str(field.name).lower()
+
+
+def _has_bounds(type: Any) -> bool:
+    return any(it(type) for it in (types.is_integer, types.is_string, types.is_decimal, types.is_temporal))
+
+
+def _comparable(array: Any) -> list[Any]:
+    """Python values that sort as Arrow sorts these. A time may be outside the years of a datetime."""
+    if types.is_temporal(array.type):
+        array = array.cast("int32" if types.is_date(array.type) else "int64")
+    return list(array.to_pylist())
+
+
+class SortedFiles:
+    """The data files of one version of a table. The methods write new files, and return the actions to commit."""
+
+    def __init__(self, table: DeltaTable, folder: Files, key: Sequence[str]) -> None:
+        self._folder, self._version = folder, table.version() + 1
+        self._schema = pyarrow.schema(table.schema().to_arrow())
+        fields = {_name_of(field): field for field in self._schema}
+        self._key = pyarrow.schema([fields[name.lower()] for name in key])
+        self._order = [field.name for field in self._key if _has_bounds(field.type)]
+        self._described = {*self._order, *self._schema.names[: statistics_count(table)]}
+        self._files = list(self._list(pyarrow.table(table.get_add_actions(flatten=True))))
+        least = max(layout.FILE_SIZE, sum(it.size for it in self._files) // layout.FILES_MAX)
+        wanted = int(table.metadata().configuration.get("delta.targetFileSize", least))
+        self._file_size = max(wanted, _COLUMN_SIZE * len(self._schema))
+
+    def _list(self, actions: Any) -> Iterator[File]:
+        if not len(actions):
+            return
+        known = set(actions.column_names)
+        names = list(itertools.takewhile(lambda name: f"min.{name}" in known, self._order))
+        parts = [[_comparable(actions[f"{it}.{name}"]) for it in ("min", "max", "null_count")] for name in names]
+        # Other writers round and cut their bounds in many ways, so only those of integers are exact.
+        integers = len(list(itertools.takewhile(lambda name: types.is_integer(self._key.field(name).type), names)))
+        facts = (actions[it].to_pylist() for it in ("path", "size_bytes", "num_records"))
+        for at, (path, size, row_count) in enumerate(zip(*facts)):
+            own, low, high = _NAME.fullmatch(path), [], []
+            for lows, highs, null_counts in parts if own else parts[:integers]:
+                if lows[at] is None or highs[at] is None or null_counts[at] != 0:
+                    break
+                low.append(lows[at])
+                high.append(highs[at])
+            yield File(path, size, row_count or 0, tuple(low), tuple(high), int(own[2]) if own else None)
+
+    @property
+    def are_in_its_folder(self) -> bool:
+        """False for a shallow clone, for example, whose paths are URLs."""
+        return all(re.fullmatch(r"[\w.-]+", it.path) for it in self._files)
+
+    # --- A step
+
+    def merge(self, data: Any, written: Sequence[str]) -> list[Any]:
+        """`data` has each key once, in the table's columns and `_deleted`. An update sets only the `written` ones."""
+        data = self._sorted(data)
+        is_deleted, rows = data["_deleted"], data.select(self._schema.names).cast(self._schema)
+        others = [name for name in self._schema.names if name.lower() not in map(str.lower, written)]
+
+        def changed(old: Any, start: int, end: int) -> Any:
+            places, changes = self._matches(old, rows, start, end)
+            is_kept = pyarrow.compute.invert(is_deleted.take(changes))
+            new = rows.take(changes.filter(is_kept))
+            for name in others:
+                at = self._schema.get_field_index(name)
+                new = new.set_column(at, self._schema.field(at), old[name].take(places.filter(is_kept)))
+            return pyarrow.concat_tables([old.filter(_all_but(len(old), places)), new])
+
+        def rewrite(candidate: tuple[File, int, int]) -> tuple[list[Any], list[Any]]:
+            file, start, end = candidate
+            found = [self._matches(it, rows, start, end)[1] for it in parquet.chunks(self._read(file, self._key))]
+            if not any(map(len, found)):
+                return [], []
+            tables = (changed(it, start, end) for it in parquet.chunks(self._read(file, self._schema)))
+            return found, self._replace([file], tables, file.passes or 0, changes_data=True)
+
+        results = self._folder.each(rewrite, self._candidates(rows))
+        found = pyarrow.chunked_array([it for arrays, _ in results for it in arrays], "int64").combine_chunks()
+        # New keys get files of their own. So inserts rewrite nothing, and the range of a file never grows.
+        new = rows.filter(pyarrow.compute.and_not(_all_but(len(rows), found), is_deleted))
+        return [*(it for _, actions in results for it in actions), *self._replace([], [new], 0, changes_data=True)]
+
+    def _candidates(self, rows: Any) -> Iterator[tuple[File, int, int]]:
+        """The files that may have a key of these sorted rows, each with the slice of the rows that its bounds allow."""
+        if not self._files:
+            return
+        values = [_comparable(rows[name]) for name in self._order]
+
+        def place(search: Any, bound: tuple[Any, ...]) -> int:
+            def key(at: int) -> list[tuple[bool, Any]]:
+                return [(column[at] is None, column[at]) for column in values[: len(bound)]]  # NULL sorts last
+
+            return int(search(range(len(rows)), [(False, it) for it in bound], key=key))
+
+        for file in self._files:
+            if (start := place(bisect.bisect_left, file.low)) < (end := place(bisect.bisect_right, file.high)):
+                yield file, start, end
+
+    def _matches(self, old: Any, rows: Any, start: int, end: int) -> tuple[Any, Any]:
+        """The indexes of the pairs with equal keys, in `old` and in this slice of `rows`."""
+        names = [f"k{at}" for at in range(len(self._key))]
+
+        def numbered(table: Any, first: int) -> Any:
+            keys = table.select(self._key.names).rename_columns(names)
+            return keys.append_column("n", pyarrow.arange(first, first + len(table))).__arrow_c_stream__()
+
+        with database.for_types().cursor() as db:
+            left = db.from_arrow(numbered(old, 0)).set_alias("o")
+            right = db.from_arrow(numbered(rows.slice(start, end - start), start)).set_alias("c")
+            joined = left.join(right, " AND ".join(f"o.{it} IS NOT DISTINCT FROM c.{it}" for it in names))
+            pairs = joined.select("o.n AS place, c.n AS change").to_arrow_table()
+        return pairs["place"].combine_chunks(), pairs["change"].combine_chunks()
+
+    # --- Compaction
+
+    def compact(self) -> list[Any]:
+        """A bounded piece of work. It returns no actions if the files are in order."""
+        chosen, size = [], 0
+        for group in layout.groups(self._files, self._file_size, len(self._order)):
+            sizes = itertools.accumulate(it.size for it in group[:_GROUP_FILES_MAX])
+            chosen.append(group := group[: max(4, sum(it <= REWRITE_SIZE_MAX for it in sizes))])
+            if (size := size + sum(it.size for it in group)) >= REWRITE_SIZE_MAX:
+                break
+
+        def rewrite(group: list[File]) -> list[Any]:
+            tables = (table for file in group for table in self._read(file, self._schema))
+            return self._replace(group, tables, min(it.passes or 0 for it in group) + 1, changes_data=False)
+
+        return [action for actions in self._folder.each(rewrite, chosen) for action in actions]
+
+    # --- Files
+
+    def _read(self, file: File, schema: Any) -> Iterator[Any]:
+        with self._folder.system.open_input_file(f"{self._folder.root}/{file.path}") as source:
+            yield from parquet.read(source, schema, _name_of)
+
+    def _sorted(self, rows: Any) -> Any:
+        if not self._order:
+            return rows
+        keys = rows.select(self._order).rename_columns([f"k{at}" for at in range(len(self._order))])  # without dots
+        return rows.take(pyarrow.compute.sort_indices(keys, [(name, "ascending") for name in keys.column_names]))
+
+    def _replace(self, old: list[File], tables: Iterable[Any], passes: int, *, changes_data: bool) -> list[Any]:
+        def write(piece: tuple[Any, Any]) -> AddAction:
+            rows, content = piece
+            path = f"part-v{self._version}-p{passes}-{uuid.uuid4().hex}.parquet"
+            with self._folder.system.open_output_stream(f"{self._folder.root}/{path}") as file:
+                file.write(content)
+            return AddAction(path, content.size, {}, int(time.time() * 1000), changes_data, self._statistics(rows))
+
+        added = [it for rows in parquet.chunks(tables) for it in self._folder.each(write, self._cut(rows))]
+        return [*added, *(RemoveAction(it.path, changes_data, int(time.time() * 1000), it.size, {}) for it in old)]
+
+    def _cut(self, rows: Any) -> list[tuple[Any, Any]]:
+        """The rows of each new file, and its bytes."""
+        rows = self._sorted(rows)
+        whole = _encode(rows)
+        if (count := min(len(rows), round(whole.size / self._file_size))) <= 1:
+            return [(rows, whole)]
+        ends = [len(rows) * at // count for at in range(count + 1)]
+        return [(part := rows.slice(start, end - start), _encode(part)) for start, end in itertools.pairwise(ends)]
+
+    def _statistics(self, rows: Any) -> str:
+        lows, highs, null_counts = [], [], {}
+        plain = [it for it in self._schema if it.name in self._described and not types.is_nested(it.type)]
+        extreme = columns.with_extreme_times(rows.select([it.name for it in plain if types.is_temporal(it.type)]))
+        for field in plain:
+            null_counts[field.name] = rows[field.name].null_count
+            if field.name not in extreme and (bounds := _bounds(rows[field.name], field.name in self._order)):
+                lows.append(f"{json.dumps(field.name)}:{bounds[0]}")
+                highs.append(f"{json.dumps(field.name)}:{bounds[1]}")
+        return (
+            f'{{"numRecords":{len(rows)},"minValues":{{{",".join(lows)}}},"maxValues":{{{",".join(highs)}}},'
+            f'"nullCount":{json.dumps(null_counts, separators=(",", ":"))}}}'
+        )
+
+
+def _all_but(count: int, indexes: Any) -> Any:
+    return pyarrow.compute.invert(pyarrow.compute.is_in(pyarrow.arange(0, count), indexes))
+
+
+def _encode(rows: Any) -> Any:
+    out = pyarrow.BufferOutputStream()
+    pyarrow.parquet.write_table(rows, out, compression="zstd", store_schema=False, store_decimal_as_integer=True)
+    return out.getvalue()
+
+
+def _bounds(array: Any, is_key: bool) -> tuple[str, str] | None:
+    """In JSON. Python's encoder would round a decimal."""
+    if not _has_bounds(array.type) or array.null_count == len(array):
+        return None
+    low, high = (it.as_py() for it in pyarrow.compute.min_max(array).values())
+    if isinstance(low, (int, decimal.Decimal)):
+        return f"{decimal.Decimal(low):f}", f"{decimal.Decimal(high):f}"
+    if isinstance(low, datetime.datetime):  # Delta has milliseconds here, so the upper bound is rounded up
+        if high.date() == datetime.date.max:
+            return None
+        times = (low, high + datetime.timedelta(microseconds=999))
+        low, high = (it.isoformat(timespec="milliseconds").replace("+00:00", "Z") for it in times)
+    elif isinstance(low, datetime.date):
+        low, high = low.isoformat(), high.isoformat()
+    else:
+        length = _KEY_TEXT_MAX if is_key else _TEXT_MAX
+        if len(high) > length and high[length] == "\U0010ffff":
+            return None
+        low, high = low[:length], high if len(high) <= length else high[:length] + "\U0010ffff"
+    return json.dumps(low), json.dumps(high)
