@@ -4,8 +4,7 @@ import contextlib
 
 import ottla
 import pytest
-from ottla.connectors.postgres import changes as changes_module
-from ottla.connectors.postgres import copying, topics
+from ottla.connectors.postgres import topics
 from ottla.connectors.run import Run
 
 QUIET = pytest.mark.filterwarnings("ignore:connector .*(WAL|generated|2 kB):RuntimeWarning")
@@ -50,8 +49,7 @@ def assert_equal(source, kafka, db, columns="*", table="orders"):
 
 
 def limit_steps(monkeypatch, count):
-    for module in (changes_module, copying, topics):
-        monkeypatch.setattr(module, "STEP_ROWS_MAX", count)
+    monkeypatch.setattr(topics, "STEP_ROWS_MAX", count)
 
 
 def after_commits(monkeypatch, hook):

@@ -112,6 +112,18 @@ class Transaction:
             self._connection._producer._native.send_group_offset_to_transaction(group, topic, partition, offset)
 
 
+RawRecord = tuple[bytes | None, bytes | None, list[tuple[str, bytes]], int | None, int]
+"""The value, the key, the headers, the partition, and the timestamp in milliseconds."""
+
+
+def send_raw(out: Transaction, topic: str, records: Iterable[RawRecord]) -> None:
+    """For Ottla's own connectors. Validating the options, as `send` does, would cost more than sending the record."""
+    producer, encoding = out._connection._producer, (topic, bytes, bytes, True)
+    send = producer.send
+    for value, key, headers, partition, timestamp in records:
+        send(producer, encoding, value, key, headers, partition, timestamp)
+
+
 class TransactionalProducer:
     """A transactional producer, created by `Connection.transactional`. Use it from one thread at a time.
 

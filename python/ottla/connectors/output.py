@@ -6,21 +6,21 @@ import dataclasses
 import functools
 import logging
 import math
-from collections.abc import Sequence
-from typing import Any, Literal
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any, Literal, NamedTuple
 
-from ottla._client.transactions import Transaction
+from ottla._client.transactions import RawRecord, Transaction, send_raw
 from ottla._common.clock import monotonic
 from ottla._common.error_codes import ErrorCode
 from ottla._common.sync import run_blocking
 from ottla.connectors.run import Run
 from ottla.errors import Error, SqlError
 from ottla.sql import database
-from ottla.sql.database import literal, quote_if_needed
+from ottla.sql.database import quote_if_needed
 from ottla.sql.model import Column, Kind, Relation
 from ottla.sql.runtime import evolution
 from ottla.sql.runtime.catalog import Catalog, Connector
-from ottla.sql.runtime.feed import ANY_TIMESTAMP, RECORD_SIZE_MAX, Link, identity_of, topic_settings
+from ottla.sql.runtime.feed import ANY_TIMESTAMP, RECORD_SIZE_MAX, Link, TopicInfo, identity_of, topic_settings
 from ottla.sql.runtime.pipeline import Paused
 from ottla.sql.serialization import formats
 from ottla.sql.widening import widens
@@ -49,6 +49,20 @@ class Owned:
 
     topic_id: str
     value_format: ValueFormat
+
+
+class Rejected(NamedTuple):
+    """A row that cannot become a record."""
+
+    key: bytes | None
+    original: bytes | None  # the value of its dead letter
+    headers: list[tuple[str, bytes]]
+    timestamp: int  # in milliseconds
+    problem: str
+
+
+def too_large(size: int | str, size_max: int) -> str:
+    return f"it has {size} bytes, but a record can have at most {size_max}"
 
 
 def headers(prefix: str, **values: str) -> str:
@@ -97,7 +111,9 @@ class Output:
 
     remedy     the statement that starts the topic anew, for messages
     id         the topic's id in this cluster
+    partition_count   as of the last check
     relation   the topic's declaration, or None before the first `declare`
+    size_max   the most bytes that a key and the JSON of its value may have
     """
 
     def __init__(self, run: Run, topic: str, kind: Kind, owned: Owned | None, remedy: str) -> None:
@@ -109,28 +125,47 @@ class Output:
             run.link.create_topic(
                 topic, options.partitions, replication_factor=options.replicas, settings=settings, exist_ok=True
             )
-        if (found := current_id(run.link, topic, owned)) is None:
+        if (found := current(run.link, topic, owned)) is None:
             raise self._deleted()
-        self.id, self._checked = found, -math.inf
+        (self.id, self.partition_count), self._checked = found, monotonic()
         self.owned = owned or Owned(
-            identity_of(run.link, topic, found), value_format(run.link, run.catalog, run.connector, topic)
+            identity_of(run.link, topic, self.id), value_format(run.link, run.catalog, run.connector, topic)
         )
         if options.value_format not in (None, self.owned.value_format):
             raise Paused(f"topic {topic} has the format {self.owned.value_format}; to change that, run {remedy}")
         limit = int(topic_settings(run.link, topic).get("max.message.bytes", RECORD_SIZE_MAX))
-        self._size_max = min(limit, RECORD_SIZE_MAX) - _OVERHEAD_SIZE
+        self.size_max = min(limit, RECORD_SIZE_MAX) - _OVERHEAD_SIZE
         declared = run.catalog.get(topic)
         self.relation = declared.relation if declared else None
         self._codec: formats.Codec | None = None
+        self._encode: Callable[[bytes], bytes] | None = None
 
     def _deleted(self) -> Paused:
         return Paused(f"topic {self.topic} was deleted, and with it the rows that were copied; run {self._remedy}")
 
     def check(self) -> None:
-        """Raises Paused if the topic was deleted, even if it exists again."""
-        if current_id(self._link, self.topic) != self.id:
-            raise self._deleted()
-        self._checked = monotonic()
+        """Raises Paused if the topic was deleted, even if it exists again. A recent proof saves the request."""
+        if self._is_check_due():
+            found = current(self._link, self.topic)
+            if found is None or found.id != self.id:
+                raise self._deleted()
+            self.partition_count, self._checked = found.partition_count, monotonic()
+
+    def _is_check_due(self) -> bool:
+        return monotonic() - self._checked > _CHECK_SECONDS
+
+    @staticmethod
+    def look_up(outputs: Iterable[Output], *, is_forced: bool = False) -> None:
+        """Lets one request serve the next `check` of all these. With `is_forced`, no earlier proof counts."""
+        due = {it.topic: it for it in outputs if is_forced or it._is_check_due()}
+        if not due:
+            return
+        link, now = next(iter(due.values()))._link, monotonic()
+        found = link.describe_all(list(due))
+        for topic, output in due.items():
+            output._checked = -math.inf
+            if topic in found and found[topic].id == output.id:
+                output.partition_count, output._checked = found[topic].partition_count, now
 
     def ends(self) -> dict[int, int]:
         """The high watermarks. They are beyond all committed rows, whereas the last stable offsets may lag."""
@@ -171,40 +206,61 @@ class Output:
                 evolution.declare(self._link, self._run.catalog, relation)
             except SqlError as error:
                 raise Paused(f"{error.reason}. To start {self.topic} anew, run {self._remedy}") from None
-            self.relation, self._codec = relation, formats.Codec(self._link, relation)
+            self.relation, self._codec, self._encode = relation, formats.Codec(self._link, relation), None
         return relation
 
-    def send(self, out: Transaction, db: database.Connection, rows: str, *, skips: bool = False) -> None:
-        """Sends the rows of a SELECT, and counts them in `run.totals`.
+    def value_encoder(self) -> Callable[[bytes], bytes]:
+        """The function that turns the JSON of a value into its bytes. It is valid until the declaration changes."""
+        assert self._codec is not None
+        if self._encode is None:
+            self._encode = self._codec.value_encoder()
+        return self._encode
+
+    def send(self, out: Transaction, db: database.Connection, rows: str) -> None:
+        """Sends the rows of a SELECT, and counts them in `run.totals`. Raises BadRow.
 
         A row has the declared columns, and `_deleted`, `_timestamp`, `_problem` (why it is bad, or NULL), HEADERS, and
-        ORIGINAL: the text for its dead letter. With `skips`, a bad row that would pause the source is left out.
+        ORIGINAL: the text for its dead letter.
         """
         assert self.relation is not None and self._codec is not None
-        if monotonic() - self._checked > _CHECK_SECONDS:
-            self.check()
-        db.execute(_encoding(self.relation, rows, self._size_max))
-        [(count, bad)] = db.execute("SELECT count(*), count(_problem) FROM _records").fetchall()
-        self._run.totals.update(records_in=count, records_out=count - bad)
-        if bad:
-            self._set_aside(out, db, bad, skips)
+        self.check()
+        db.execute(_encoding(self.relation, rows, self.size_max))
+        pairs = f"list_transform({HEADERS}, lambda one: (one.name, one.value))"
+        bad = f'SELECT "key", encode({ORIGINAL}), {pairs}, epoch_ms("timestamp"), _problem FROM _records'
+        rejected = [Rejected(*row) for row in db.execute(f"{bad} WHERE _problem NOTNULL").fetchall()]
+        self.send_records(out, [], self.dead_letters(rejected))
         good = f'SELECT "key", "value", "timestamp", {HEADERS} AS headers FROM _records WHERE _problem ISNULL'
-        self._codec.send(out, db.sql(good))
+        count = self._codec.send(out, db.sql(good))
+        self._run.totals.update(records_in=count, records_out=count)
 
-    def _set_aside(self, out: Transaction, db: database.Connection, count: int, skips: bool) -> None:
-        """A skipped change leaves a stale row in a table, so that is not the default."""
-        bad, reason = "FROM _records WHERE _problem NOTNULL", f"left(_problem, {_REASON_SIZE_MAX})"
+    def send_records(self, out: Transaction, records: Sequence[RawRecord], letters: Sequence[RawRecord]) -> None:
+        """Sends records and dead letters, and counts them in `run.totals`. The caller has just called `check`."""
+        send_raw(out, self.topic, records)
+        if letters:
+            send_raw(out, self._run.dead_letter_topic(), letters)
+        self._run.totals.update(records_in=len(records) + len(letters), records_out=len(records), bad=len(letters))
+
+    def dead_letters(self, rejected: Sequence[Rejected], *, skips: bool = False) -> list[RawRecord]:
+        """Raises BadRow if the connector stops for bad rows. With `skips` it leaves them out instead.
+
+        A skipped change leaves a stale row in a table, so a table stops by default.
+        """
         if (self._run.connector.options.on_error or ("stop" if self._kind == "table" else "dead_letter")) != "stop":
-            added = headers("ottla.sql", source=literal(self.topic), kind="'bad'", reason=reason)
-            value = f"CASE WHEN strlen({ORIGINAL}) <= {RECORD_SIZE_MAX - 4 * _OVERHEAD_SIZE} THEN {ORIGINAL} END"
-            items = f'"key", encode({value}) AS "value", "timestamp", list_concat({HEADERS}, {added}) AS headers'
-            self._run.send_dead_letters(out, db.sql(f"SELECT {items} {bad}"))
-            return self._run.totals.update(bad=count)
-        [(key, problem)] = db.execute(f'SELECT decode("key"), {reason} {bad} LIMIT 1').fetchall()
-        text = f"{'a row' if key is None else f'the row with key {key:.200}'} of {self.topic} is bad: {problem}"
-        if not skips:
-            raise BadRow(text)
-        _log.warning("%s. It is skipped, because a copy will replace it (changes skipped: %d)", text, count)
+            return [self._dead_letter(row) for row in rejected]
+        if rejected:
+            key, problem = rejected[0].key, rejected[0].problem[:_REASON_SIZE_MAX]
+            row = "a row" if key is None else f"the row with key {key.decode():.200}"
+            text = f"{row} of {self.topic} is bad: {problem}"
+            if not skips:
+                raise BadRow(text)
+            _log.warning("%s. It is skipped, because a copy will replace it (changes skipped: %d)", text, len(rejected))
+        return []
+
+    def _dead_letter(self, row: Rejected) -> RawRecord:
+        added = {"source": self.topic, "kind": "bad", "reason": row.problem[:_REASON_SIZE_MAX]}
+        headers = [*row.headers, *((f"ottla.sql.{name}", text.encode()) for name, text in added.items())]
+        fits = len(row.original or b"") <= RECORD_SIZE_MAX - 4 * _OVERHEAD_SIZE
+        return row.original if fits else None, row.key, headers, None, row.timestamp
 
 
 @functools.lru_cache(_PARSED_MAX)
@@ -215,11 +271,11 @@ def _encoding(relation: Relation, rows: str, size_max: int) -> Any:
     records = formats.encode(relation, keyed, keyed=bool(parts)).removeprefix("SELECT ")
     length = "strlen" if formats.is_typed(relation, "value") else "octet_length"
     size = f'coalesce(octet_length("key"), 0) + coalesce({length}("value"), 0)'
-    too_large = f"'it has ' || {size} || ' bytes, but a record can have at most {size_max}'"
+    problem = "'" + too_large(f"' || {size} || '", size_max) + "'"
     with database.for_types().cursor() as db:
         return db.extract_statements(
             f"""CREATE OR REPLACE TABLE _records AS
-            SELECT * REPLACE (coalesce(_problem, CASE WHEN {size} > {size_max} THEN {too_large} END) AS _problem)
+            SELECT * REPLACE (coalesce(_problem, CASE WHEN {size} > {size_max} THEN {problem} END) AS _problem)
             FROM (SELECT _problem, {HEADERS}, if(_problem ISNULL, NULL, {ORIGINAL}) AS {ORIGINAL}, {records})"""
         )[0]
 
@@ -228,10 +284,11 @@ class BadRow(Paused):
     """A row cannot become a record, and the connector has on_error = 'stop'. The source adds what would help."""
 
 
-def current_id(link: Link, topic: str, owned: Owned | None = None) -> str | None:
-    """The topic's id in this cluster. None if it is missing, or is neither the owned topic nor a copy of that."""
+def current(link: Link, topic: str, owned: Owned | None = None) -> TopicInfo | None:
+    """The topic in this cluster. None if it is missing, or is neither the owned topic nor a copy of that."""
     try:
-        found = link.describe(topic).id
+        found = link.describe(topic)
     except Paused:
         return None
-    return found if owned is None or owned.topic_id in (found, identity_of(link, topic, found)) else None
+    is_owned = owned is None or owned.topic_id == found.id or owned.topic_id == identity_of(link, topic, found.id)
+    return found if is_owned else None

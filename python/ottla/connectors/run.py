@@ -14,12 +14,13 @@ from ottla._client.transactions import Transaction
 from ottla._common.sync import run_blocking
 from ottla._display.render import count
 from ottla.connectors.endpoint import Endpoint
+from ottla.connectors.positions import PositionLog
+from ottla.connectors.steps import StepLimit
 from ottla.sql.runtime.catalog import Catalog, Connector
 from ottla.sql.runtime.feed import Link
-from ottla.sql.runtime.snapshot import Entry, StateLog
+from ottla.sql.runtime.snapshot import StateLog
 from ottla.sql.runtime.task import TABLE_STATES, create_dead_letter_topic, dead_letter_topic
 
-_CUT_SIZE = 1 << 20  # older positions are deleted when they have this many bytes
 _COUNTERS = ("records_in", "records_out", "bad")
 _WARNINGS_MAX, _TABLES_MAX = 10, 200  # in a status, which is one record. The log has all
 _TEXT_SIZE_MAX = 1000  # characters of a warning, or of a table's reason
@@ -40,6 +41,7 @@ class Run:
     directory   for temporary files
     position    the last committed one, as JSON values. A new source has None
     totals      the counters records_in, records_out and bad. `commit` stores them
+    steps       for a source. While it has a failure, the task is recovering
     """
 
     def __init__(
@@ -52,15 +54,14 @@ class Run:
         endpoint: Endpoint,
         directory: pathlib.Path,
         on_report: Callable[..., None],
+        steps: StepLimit,
     ) -> None:
         self.link, self.catalog, self.connector, self.index = link, catalog, connector, index
-        self.endpoint, self.directory = endpoint, directory
+        self.endpoint, self.directory, self.steps = endpoint, directory, steps
         self._log, self._on_report = log, on_report
-        last = log.read(directory)[0].entry
-        self.position: Any = last.state
-        self.totals = collections.Counter(last.totals)
-        self._last = last
-        self._uncut_size = _CUT_SIZE
+        self._positions = PositionLog(log, directory)
+        self.position: Any = self._positions.last.state
+        self.totals = collections.Counter(self._positions.last.totals)
         self._answered = 0
         self._warnings: dict[str, str] = {}
         self._tables: dict[str, list[str]] = {}
@@ -72,28 +73,30 @@ class Run:
         """A transaction that also stores this position. If it raises, its outcome is unknown, and the run must end."""
         with self._log.producer.transaction() as out:
             yield out
-            entry = Entry(self._last.number + 1, {}, totals=dict(self.totals), state=position)
-            sent = self._log.write_position(out, entry)
-        self.position, self._last = position, entry
-        self._uncut_size += len(entry.to_json())
-        if self._uncut_size >= _CUT_SIZE:
-            self._log.cut(sent.result().offset)
-            self._uncut_size = 0
+            entry, cut = self._positions.write(out, position, dict(self.totals))
+        self.position = position
+        self._positions.note_commit(entry, cut)
 
     def claim(self) -> None:
         """Raises if this run was fenced."""
         self._log.claim()
 
     def send_dead_letters(self, out: Transaction, records: Any) -> None:
+        out.send_arrow(self.dead_letter_topic(), records)
+
+    def dead_letter_topic(self) -> str:
+        """Creates it if it is missing."""
         if not self._has_dead_letter_topic:
             create_dead_letter_topic(self.link, self.connector)
             self._has_dead_letter_topic = True
-        out.send_arrow(dead_letter_topic(self.connector), records)
+        return dead_letter_topic(self.connector)
 
     def report(self, **fields: Any) -> None:
         """Says that the task is running, and sets these fields of its `Status`. The others keep their values."""
-        counters = {name: self._last.totals.get(name, 0) for name in _COUNTERS}
-        own = {"state": "running", "reason": None, "steps": self._last.number, "revision": self.connector.revision}
+        last, failure = self._positions.last, self.steps.failure
+        counters = {name: last.totals.get(name, 0) for name in _COUNTERS}
+        state = "running" if failure is None else "recovering"
+        own = {"state": state, "reason": failure, "steps": last.number, "revision": self.connector.revision}
         self._on_report(**{**own, **counters, **self._notices, "reported": time.time(), **fields})
 
     def warn(self, key: str, text: str | None) -> None:
@@ -141,7 +144,7 @@ class Run:
         return newest if newest > self._answered else None
 
     def answer(self, request: int) -> None:
-        self._answered = request
+        self._answered, self.steps.failure = request, None
         self.report(answered=request)
 
     def sleep(self, seconds: float) -> None:

@@ -12,6 +12,7 @@ from typing import Any
 from ottla.connectors import sink
 from ottla.connectors.endpoint import Endpoint, Unavailable
 from ottla.connectors.run import Run
+from ottla.connectors.steps import StepLimit
 from ottla.errors import Error
 from ottla.sql.runtime.catalog import Connector
 from ottla.sql.runtime.feed import Link
@@ -26,7 +27,7 @@ class ConnectorTask(Task):
 
     def __init__(self, *arguments: Any, resolve: Callable[[Connector], Endpoint]) -> None:
         super().__init__(*arguments)
-        self._resolve = resolve
+        self._resolve, self._steps = resolve, StepLimit()
 
     def _is_permanent(self, error: Exception) -> bool:
         return not isinstance(error, Unavailable) and super()._is_permanent(error)
@@ -45,9 +46,8 @@ class ConnectorTask(Task):
             if (log := self._take_over(link)) is None:
                 return
             try:
-                run = Run(
-                    link, self._catalog, log, connector, self.index, endpoint, pathlib.Path(directory), self._report
-                )
+                folder = pathlib.Path(directory)
+                run = Run(link, self._catalog, log, connector, self.index, endpoint, folder, self._report, self._steps)
                 sink.follow(run, driver) if connector.kind == "sink" else driver.follow(run)
             except Error as error:
                 if super()._is_permanent(error):

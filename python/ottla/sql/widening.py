@@ -9,7 +9,7 @@ from ottla.errors import SqlError
 from ottla.sql.serialization.json_values import Shape, digits, shape
 
 _BITS = {"TINYINT": 8, "SMALLINT": 16, "INTEGER": 32, "BIGINT": 64}
-_RANGES = {
+RANGES = {
     **{type: (-(2 ** (bits - 1)), 2 ** (bits - 1) - 1) for type, bits in {**_BITS, "HUGEINT": 128}.items()},
     **{f"U{type}": (0, 2**bits - 1) for type, bits in _BITS.items()},
     "FLOAT": (-(2**24), 2**24),
@@ -42,7 +42,7 @@ def scale(type: str) -> int | None:
     """The decimal places of an integer or a DECIMAL. None for any other type."""
     if type.startswith("DECIMAL") and type.endswith(")"):
         return digits(type)[1]
-    return 0 if type in _RANGES and type not in ("FLOAT", "DOUBLE") else None
+    return 0 if type in RANGES and type not in ("FLOAT", "DOUBLE") else None
 
 
 def differences(old: str, new: str) -> Iterator[tuple[str, str]]:
@@ -71,9 +71,9 @@ def _holds(old: str, new: str) -> bool:
     before, after = scale(old), scale(new)
     if before is None:
         return False
-    if new in _RANGES:
-        return old in _RANGES and _RANGES[new][0] <= _RANGES[old][0] and _RANGES[old][1] <= _RANGES[new][1]
-    whole = len(str(_RANGES[old][1])) if old in _RANGES else digits(old)[0] - before
+    if new in RANGES:
+        return old in RANGES and RANGES[new][0] <= RANGES[old][0] and RANGES[old][1] <= RANGES[new][1]
+    whole = len(str(RANGES[old][1])) if old in RANGES else digits(old)[0] - before
     return after is not None and before <= after and whole <= digits(new)[0] - after
 
 

@@ -12,8 +12,9 @@ from ottla._common.clock import monotonic
 from ottla.connectors.postgres import pgoutput, tables
 from ottla.connectors.postgres.pgoutput import DELETE, INSERT, KIND, NULL, UNCHANGED, UPDATE
 from ottla.connectors.postgres.position import Sweep
+from ottla.connectors.postgres.records import NEXT_VALUE, row_end
 from ottla.connectors.postgres.session import TICK_SECONDS
-from ottla.connectors.postgres.topics import NEXT_VALUE, STEP_ROWS_MAX, STEP_SIZE_MAX, Batch, Topic, Writer, row_end
+from ottla.connectors.postgres.topics import STEP_SIZE_MAX, STEP_TABLES_MAX, Batch, Topic, Writer
 from ottla.connectors.run import Run
 from ottla.sql.runtime.pipeline import Paused
 
@@ -52,7 +53,8 @@ class Changes:
         self._routes: dict[int, _Route | None] = {}
         self._batches: list[Batch] = []  # in the order in which their first rows came
         self._row_count = self._size = 0
-        self._earlier = 0, 0  # those two at the start of the transaction
+        self._rows_max = writer.rows_max
+        self._earlier = 0, 0, 0  # the step's rows, bytes and batches at the start of the transaction
         self._stored, self._stepped = (position.lsn, position.count), -math.inf
         self._transaction: tuple[int, int, int] | None = None
         self._ends: dict[int, bytes] = {}  # of its rows, by operation
@@ -84,7 +86,7 @@ class Changes:
                 self._begin(message)
             elif kind == pgoutput.COMMIT:
                 position.lsn, position.count, self._transaction = pgoutput.commit(message), 0, None
-                if self._row_count >= STEP_ROWS_MAX or self._size >= STEP_SIZE_MAX or self._is_due():
+                if self._is_full(0, 0, 0) or self._is_due():
                     self.commit()
             elif kind == pgoutput.RELATION:
                 self._note(pgoutput.relation(message))
@@ -100,6 +102,14 @@ class Changes:
         elif not self._messages:
             self._stream.wait(TICK_SECONDS)
 
+    def _is_full(self, row_count: int, size: int, batch_count: int) -> bool:
+        """Whether the step is full even without so many of its rows, bytes and batches."""
+        return (
+            self._row_count - row_count >= self._rows_max
+            or self._size - size >= STEP_SIZE_MAX
+            or len(self._batches) - batch_count >= STEP_TABLES_MAX
+        )
+
     def _is_due(self) -> bool:
         return monotonic() - self._stepped >= (_STEP_SECONDS if self._row_count else _IDLE_SECONDS)
 
@@ -113,7 +123,8 @@ class Changes:
         for batch in self._batches:
             batch.rows.clear()
         self._batches.clear()
-        self._stored, self._row_count, self._size, self._earlier = reached, 0, 0, (0, 0)
+        self._stored, self._row_count, self._size, self._earlier = reached, 0, 0, (0, 0, 0)
+        self._rows_max = self._writer.rows_max
 
     def forget_routes(self) -> None:
         """For after a new description of the tables."""
@@ -121,7 +132,7 @@ class Changes:
 
     def _begin(self, message: bytes) -> None:
         self._transaction = lsn, time, _ = pgoutput.begin(message)
-        self._ends, self._earlier = {}, (self._row_count, self._size)
+        self._ends, self._earlier = {}, (self._row_count, self._size, len(self._batches))
         if lsn > self._position.lsn:
             self._position.lsn, self._position.count = lsn, 0
         self._repeats = self._position.count
@@ -145,7 +156,7 @@ class Changes:
                     kind = INSERT
             self._add(route, kind, new or old)
         self._position.count += 1
-        if self._row_count - self._earlier[0] >= STEP_ROWS_MAX or self._size - self._earlier[1] >= STEP_SIZE_MAX:
+        if self._is_full(*self._earlier):
             self.commit()  # only a transaction that fills a step by itself is split
 
     def _add(self, route: _Route, kind: int, values: list[bytes]) -> None:

@@ -9,9 +9,10 @@ from collections.abc import Callable, Iterator
 from ottla._common.clock import monotonic
 from ottla.connectors.postgres.pgoutput import NULL
 from ottla.connectors.postgres.position import WHOLE, Copy, Sweep
+from ottla.connectors.postgres.records import NEXT_VALUE, row_end
 from ottla.connectors.postgres.session import TICK_SECONDS, Session, lsn_number
 from ottla.connectors.postgres.tables import Inspector, Table
-from ottla.connectors.postgres.topics import NEXT_VALUE, STEP_ROWS_MAX, STEP_SIZE_MAX, Batch, Topic, Writer, row_end
+from ottla.connectors.postgres.topics import STEP_SIZE_MAX, Batch, Topic, Writer
 from ottla.sql.database import literal, quote
 from ottla.sql.model import SECOND
 
@@ -46,7 +47,7 @@ class Snapshot:
 
     def copy(self, topic: Topic, inspector: Inspector, writer: Writer, report: Callable[[str], None]) -> bool:
         """Continues the topic's copy. The stream must be at `lsn`. Returns False if the rest needs a new snapshot."""
-        self._limit = min(_FIRST_STEP_ROWS, STEP_ROWS_MAX)
+        self._limit = _FIRST_STEP_ROWS
         while (copy := topic.state.copy) is not None:
             table = topic.table
             waiting = f"waiting for a lock on {table.name}"
@@ -58,6 +59,7 @@ class Snapshot:
             if copy.parts[0] == WHOLE and copy.after is None:
                 ends = topic.output.ends()
                 topic.state.sweep = Sweep(ends, self.lsn, self._time) if any(ends.values()) else None
+            self._limit = min(self._limit, writer.rows_max)
             for lines, is_last in self._steps(self._select(now, copy)):
                 writer.commit([self._advance(topic, copy, lines, is_last)])
                 of = f" of about {now.estimate:,}" * (now.estimate > copy.count and copy.parts[:1] == [WHOLE])
@@ -94,7 +96,7 @@ class Snapshot:
             if has_ended:
                 self._session.execute("ROLLBACK TO unlocked")
                 is_last = count < self._limit
-                self._limit = min(STEP_ROWS_MAX, count * STEP_SIZE_MAX // (2 * size + 1) + 1)
+                self._limit = count * STEP_SIZE_MAX // (2 * size + 1) + 1
                 yield lines, is_last
                 return
             if size - sent >= STEP_SIZE_MAX:

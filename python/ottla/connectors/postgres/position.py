@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import dataclasses
 import json
 from typing import Any
@@ -37,6 +38,8 @@ class TableState:
     copy: Copy | None = None
     sweep: Sweep | None = None
     stale: str | None = None  # why it needs a RECOPY, with recopy = 'manual'
+    partition_count: int = 0  # of the partitions that its keys are spread over. An earlier release has not noted it
+    has_moved_keys: bool = False  # that release has continued with partitions that were added
 
 
 @dataclasses.dataclass
@@ -53,5 +56,21 @@ class Position:
     last: tuple[int, ...] = (0, 0)  # the LSN and the time of the last commit with changes. They identify the history
     tables: dict[str, TableState] = dataclasses.field(default_factory=dict)  # by topic
 
-    def to_json(self) -> Any:
-        return json.loads(json.dumps(self, default=vars))
+
+class Serializer:
+    """Gives the JSON values of positions. Comparing the state of a table costs far less than converting it again."""
+
+    def __init__(self) -> None:
+        self._tables: dict[str, tuple[TableState, Any]] = {}
+
+    def to_json(self, position: Position) -> Any:
+        known, self._tables = self._tables, {}
+        for topic, state in position.tables.items():
+            is_known = topic in known and known[topic][0] == state
+            self._tables[topic] = known[topic] if is_known else (copy.deepcopy(state), _to_json(state))
+        tables = {topic: values for topic, (_, values) in self._tables.items()}
+        return _to_json(dataclasses.replace(position, tables={})) | {"tables": tables}
+
+
+def _to_json(value: Any) -> Any:
+    return json.loads(json.dumps(value, default=vars))

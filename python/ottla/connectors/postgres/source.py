@@ -26,7 +26,6 @@ from ottla.connectors.postgres.slot import Server, Slot
 from ottla.connectors.postgres.tables import Inspector, Table
 from ottla.connectors.postgres.topics import Topic, Writer
 from ottla.connectors.run import Run
-from ottla.sql import database
 from ottla.sql.database import quote_if_needed
 from ottla.sql.runtime.catalog import Catalog, Connector, typed
 from ottla.sql.runtime.feed import Link
@@ -141,8 +140,7 @@ class _Source:
         replication = stack.enter_context(self._connect(replicates=True))
         position = self._start(replication, position)
         position.tables = {topic.output.topic: topic.state for topic in self._topics}
-        db = stack.enter_context(contextlib.closing(database.connect(directory=str(run.directory), sql="")))
-        self._writer = Writer(run, db, position)
+        self._writer = Writer(run, position)
         self._writer.commit()
         stream = stack.enter_context(pgoutput.Stream(replication, name, position.lsn).answering())
         self._changes = Changes(run, stream, self._writer, self._inspector, self._topics, self._report)
@@ -210,9 +208,11 @@ class _Source:
             raise Unavailable(f"the publication {self._slot.name} was dropped")
         found, has_news = self._published(found), False
         self._changes.commit()
+        output.Output.look_up((topic.output for topic in self._topics), is_forced=True)
         for topic in self._topics:
             topic.table = table = found[topic.output.topic]
             topic.output.check()
+            self._run.warn(f"partitions of {topic.output.topic}", topic.partition_warning())
             topic.declare(topic.fields())
             if table.facts != topic.state.facts:
                 self._plan_copy(topic)
@@ -270,5 +270,7 @@ class _Source:
             if it.state.stale
         ]
         lag = max(0, slot["now"] - self._changes.lsn)
+        if not lag and not any(it.state.copy or it.state.sweep for it in self._topics):
+            self._run.steps.failure = None  # the step was committed after all, or its rows are no longer wanted
         self._run.warn("stale", ". ".join(stale))
         self._run.report(lag=lag, wal_size=slot["size"], **fields)

@@ -139,6 +139,14 @@ class Link(Connection):
                     raise Paused(f"topic {topic} was deleted; drop what uses it, and create that again") from None
             run_blocking(self._sleep(0.1))
 
+    def describe_all(self, topics: list[str]) -> dict[str, TopicInfo]:
+        """Takes one request for all these topics, and omits those that the broker does not know."""
+        try:
+            found = run_blocking(self._admin("metadata", topics=topics))["topics"]
+        except UnknownTopicError:
+            found = run_blocking(self._admin("metadata"))["topics"]
+        return {it["topic"]: TopicInfo(it["topicId"], len(it["partitions"])) for it in found}
+
     def ends(self, topic: str) -> dict[int, int]:
         """The last stable offsets."""
         return run_blocking(self._offsets_at(topic, "latest", requestTimeoutMs=1000 * _CHECK_SECONDS))

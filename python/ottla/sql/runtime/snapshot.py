@@ -6,6 +6,8 @@ The key of a record says what it is:
     file/NAME   the next piece of a file. The following step or snapshot names its files and their sizes
     step        what one transaction has read, so that it can be replayed
     snapshot    all that a task needs to start from here. The first one is written at CREATE, and has no state
+
+The snapshot of a connector is its position, and a step has the changes to that.
 """
 
 from __future__ import annotations
@@ -28,6 +30,8 @@ from ottla.sql.runtime.feed import Link, Offsets
 from ottla.sql.runtime.pipeline import Paused
 
 _VERSION = 2
+_LATER_VERSION = 3  # of a connector's entry that has only changes, or whose position is in a file
+_POSITION = "position.json"  # that file
 _PIECE_SIZE = 900_000
 _TRANSACTION_PIECES_MAX = 32  # so that a snapshot of any size stays within transaction.timeout.ms
 _SETTINGS: dict[str, str | int] = {
@@ -77,17 +81,19 @@ class Entry:
     definition: str = ""  # of a snapshot: the JSON of the revision that the following steps have run
     state: Any = None  # of a snapshot: what the pipeline has saved besides its files
     files: dict[str, int] = dataclasses.field(default_factory=dict)
+    changes: list[Any] = dataclasses.field(default_factory=list)  # of a connector's step
 
     def to_json(self) -> bytes:
         fields = {name: value for name, value in vars(self).items() if value or name == "state"}
         fields["offsets"] = [[*partition, offset] for partition, offset in self.offsets.items()]
-        return json.dumps({**fields, "number": self.number, "version": _VERSION}, separators=(",", ":")).encode()
+        version = _LATER_VERSION if self.changes or _POSITION in self.files else _VERSION
+        return json.dumps({**fields, "number": self.number, "version": version}, separators=(",", ":")).encode()
 
     @staticmethod
     def from_json(data: bytes) -> Entry:
         fields = json.loads(data)
-        if (version := fields.pop("version")) != _VERSION:
-            raise Paused(f"the state has version {version}, but this release of Ottla reads version {_VERSION}")
+        if (version := fields.pop("version")) not in (_VERSION, _LATER_VERSION):
+            raise Paused(f"the state has version {version}, but this release of Ottla reads version {_LATER_VERSION}")
         fields["offsets"] = {(source, partition): offset for source, partition, offset in fields["offsets"]}
         return Entry(**fields)
 
@@ -95,6 +101,10 @@ class Entry:
 class Stored(NamedTuple):
     entry: Entry
     directory: pathlib.Path  # with its files
+
+    def position(self) -> Any:
+        """What `StateLog.write_position` has stored."""
+        return json.loads((self.directory / _POSITION).read_bytes()) if self.entry.files else self.entry.state
 
 
 def create(link: Link, definition: Job, origins: list[Entry]) -> None:
@@ -175,9 +185,20 @@ class StateLog:
                 out.send(self._topic, piece, key=key, partition=self._index)
         out.send(self._topic, entry.to_json(), key="step", partition=self._index)
 
-    def write_position(self, out: Transaction, entry: Entry) -> Delivery:
-        """Writes a snapshot without files. That is all the state of a connector."""
-        return out.send(self._topic, entry.to_json(), key="snapshot", partition=self._index)
+    def write_position(self, out: Transaction, entry: Entry) -> tuple[Delivery, int]:
+        """Writes the snapshot of a connector. Returns the delivery of its first record, and its size."""
+        data, pieces = entry.to_json(), []
+        if (size := len(data)) > _PIECE_SIZE:
+            file = json.dumps(entry.state, separators=(",", ":")).encode()
+            pieces = [(f"file/{_POSITION}", file[at : at + _PIECE_SIZE]) for at in range(0, len(file), _PIECE_SIZE)]
+            data = dataclasses.replace(entry, state=None, files={_POSITION: len(file)}).to_json()
+        records = *pieces, ("snapshot", data)
+        sent = [out.send(self._topic, value, key=key, partition=self._index) for key, value in records]
+        return sent[0], size
+
+    def write_changes(self, out: Transaction, entry: Entry) -> None:
+        """Writes the step of a connector. It must fit one record."""
+        out.send(self._topic, entry.to_json(), key="step", partition=self._index)
 
     def write_snapshot(self, entry: Entry, directory: pathlib.Path) -> None:
         """Writes a snapshot, and then deletes all that is older."""

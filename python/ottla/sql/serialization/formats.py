@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import json
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from ottla._common.error_codes import ErrorCode
 from ottla._serialization.schema import Schema
+from ottla._serialization.typed import TypedSerde
 from ottla.errors import Error, SqlError
 from ottla.sql.database import Connection, for_types, literal, quote
 from ottla.sql.model import INTERNAL_COLUMNS, REGISTRY_FORMATS, Column, Format, Relation
@@ -32,7 +35,7 @@ def parts_of(relation: Relation, what: str) -> list[Column]:
     return [column for column in relation.columns if column.name not in others]
 
 
-def _written(relation: Relation, what: str) -> list[Column]:
+def written(relation: Relation, what: str) -> list[Column]:
     """An object also gets the columns of the key, so that its reader needs no declaration. In ksqlDB it does not."""
     own = parts_of(relation, what)
     repeats_key = what == "value" and relation.dialect != "ksqldb" and layout_of(relation, what) == "object"
@@ -175,7 +178,7 @@ def encode(relation: Relation, rows: str, *, keyed: bool, unnamed: Column | None
     `_key` is the key's bytes. The SELECT raises for a row that it cannot write.
     """
     check(relation)
-    value = _write(relation, "value", {column: quote(column.name) for column in _written(relation, "value")})
+    value = _write(relation, "value", {column: quote(column.name) for column in written(relation, "value")})
     time, first = "_timestamp::TIMESTAMP", "TIMESTAMP '1970-01-01'"
     # A record's timestamp cannot be negative. That loses nothing if a column has the event time.
     beyond = first if relation.timestamp else f"error('a record cannot have the timestamp ' || {time})"
@@ -190,7 +193,7 @@ def encode(relation: Relation, rows: str, *, keyed: bool, unnamed: Column | None
 def _own_schema(relation: Relation, what: str, latest: Schema | None) -> Schema:
     """The schema that the columns give to the "key" or the "value", as the version that follows `latest`."""
     name, format, dialect = "Key" if what == "key" else "Row", _format(relation, what), relation.dialect
-    columns = [Column(field_name(relation, name), type) for name, type in _written(relation, what)]
+    columns = [Column(field_name(relation, name), type) for name, type in written(relation, what)]
     old = latest.text if latest and FORMATS[latest.type] == format else None
     if format == "protobuf":
         return Schema(protobuf.schema(name, columns, dialect, old), "PROTOBUF")
@@ -321,7 +324,7 @@ class Codec:
             elif format != "json_sr" and not is_bare(relation, what):  # which may allow any field
                 described = json.loads(self._connection._registry.codec(subject.name, found).describe(None))[0]
                 fields = {child.get("name") for child in described.get("children", ())}
-                names = [field_name(relation, name) for name, _ in _written(relation, what)]
+                names = [field_name(relation, name) for name, _ in written(relation, what)]
                 if format == "protobuf":  # it also takes the JSON name myId for my_id
                     plain = {str(field).replace("_", "").lower() for field in fields}
                     fields.update(name for name in names if name.lower() in plain)
@@ -337,15 +340,24 @@ class Codec:
                 )
 
     def send(self, out: Any, table: Any) -> int:
-        """Sends what `encode` selected, in the transaction `out` if there is one, and returns the count.
-
-        A subject that someone else created keeps its schema. Any other gets the schema of the columns.
-        """
+        """Sends what `encode` selected, in the transaction `out` if there is one, and returns the count."""
         if self._written is None:
-            serdes: dict[str, Any] = dict(self._serdes)
-            for what in (what for what in serdes if is_typed(self._relation, what)):
-                found = latest_schema(self._connection, f"{self._relation.topic}-{what}")
-                if found is None or _is_own(found):
-                    serdes[what] = _own_schema(self._relation, what, found)
+            serdes = {what: self._writer_serde(what) for what in self._serdes}
             self._written = self._connection.topic(self._relation.topic, **serdes)
         return int(self._written.send_arrow(table) if out is None else out.send_arrow(self._written, table))
+
+    def value_encoder(self) -> Callable[[bytes], bytes]:
+        """Registers the schema, and returns the function that turns the JSON of a value into its bytes."""
+        if not is_typed(self._relation, "value"):
+            return bytes
+        serde = TypedSerde(self._relation.topic, "value", self._writer_serde("value"), self._connection)
+        codec, message = serde.table_encoder()
+        return functools.partial(codec.encode, message)
+
+    def _writer_serde(self, what: str) -> Schema | str:
+        """A subject that someone else created keeps its schema. Any other gets the schema of the columns."""
+        if is_typed(self._relation, what):
+            found = latest_schema(self._connection, f"{self._relation.topic}-{what}")
+            if found is None or _is_own(found):
+                return _own_schema(self._relation, what, found)
+        return self._serdes[what]

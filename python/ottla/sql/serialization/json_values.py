@@ -62,12 +62,16 @@ def digits(type: str) -> tuple[int, int]:
     return precision, scale
 
 
+def escaped_name(name: str) -> str:
+    """The name of a member, as it stands between its quotes."""
+    return re.sub(r'["\\\x00-\x1f]', lambda found: f"\\u{ord(found[0]):04x}", name)
+
+
 def write_object(fields: Sequence[tuple[str, str]]) -> str:
     """A JSON object with these names and JSON texts."""
     pieces = []
     for index, (name, text) in enumerate(fields):
-        escaped = re.sub(r'["\\\x00-\x1f]', lambda found: f"\\u{ord(found[0]):04x}", name)
-        pieces += [literal(("," if index else "") + f'"{escaped}":'), f"coalesce({text}, 'null')"]
+        pieces += [literal(("," if index else "") + f'"{escaped_name(name)}":'), f"coalesce({text}, 'null')"]
     return "concat('{', " + "".join(piece + ", " for piece in pieces) + "'}')"
 
 
