@@ -20,7 +20,7 @@ import contextlib
 import functools
 import logging
 import os
-from collections.abc import AsyncIterator, Callable, Coroutine, Generator, Iterable, Iterator, Mapping
+from collections.abc import AsyncIterator, Callable, Coroutine, Generator, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Literal, Self, overload
 
 from ottla import _sql
@@ -961,7 +961,13 @@ class Connection(_Closeable[LoopConnection], AttributeHints):
         return await self._connector(lambda session: session.connector("source", name, given, replace=replace))
 
     async def sink(
-        self, source: str, target: Any, *, name: str | None = None, replace: bool = False, **options: Any
+        self,
+        source: str | Sequence[str],
+        target: Any,
+        *,
+        name: str | None = None,
+        replace: bool = False,
+        **options: Any,
     ) -> Any:
         """Starts a sink, like `ottla.Connection.sink`. A function runs on the sink's thread, so it cannot be async."""
         given = {**options, "source": source, "url": target}

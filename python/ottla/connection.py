@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import threading
 import warnings
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any, Literal, overload
 
 from ottla import _sql
@@ -321,14 +321,14 @@ class ClientApi(AttributeHints):
 
     def sink(
         self,
-        source: str,
+        source: str | Sequence[str],
         target: Any,
         *,
         name: str | None = None,
         replace: bool = False,
         **options: Any,
     ) -> Any:
-        """Copies a stream, a table or a topic into PostgreSQL, Delta, Iceberg or files, or passes it to a function.
+        """Copies streams, tables or topics into PostgreSQL, Delta, Iceberg or files, or passes them to a function.
 
         Provisional: this API may change in a minor release.
 
@@ -336,10 +336,12 @@ class ClientApi(AttributeHints):
         later continues from there, exactly once. A function gets each batch at least once. A missing library raises an
         ImportError that names its extra.
 
+        source    a name, a pattern such as "shop_*", or a list of those. Unless it is one name, each topic gets a
+                  subfolder or a table of its own name, and a function finds the topic in `Step.topic`
         target    postgresql://host/database, or delta+, iceberg+, parquet+ or jsonl+ before a folder or a bucket. Or a
                   function that takes `Rows`, and a `Step` if it has a second parameter. Or a `Target`
         name      by default the names of the source and of the kind of target, as in orders_delta
-        replace   if True, a connector of this name may get another target. It keeps its position
+        replace   if True, a connector of this name may get another target or lose topics. It keeps its position
         options   those of CREATE SINK CONNECTOR, such as commit="10s" or table="sales.orders"
 
         >>> kafka.topic("orders", value="json").send_many([{"amount": 3}, {"amount": 4}])

@@ -13,7 +13,7 @@ from ottla.connection import Connection
 
 _DESCRIPTIONS = {
     "source": "Copies tables of PostgreSQL into topics and then follows their changes, or copies files into a topic.",
-    "sink": "Copies a stream, a table or a topic into PostgreSQL, Delta Lake, Iceberg or files.",
+    "sink": "Copies streams, tables or topics into PostgreSQL, Delta Lake, Iceberg or files.",
 }
 _DEFAULT_NAMES = {"source": "the database, or the topic and the format", "sink": "the source and the kind of target"}
 _ON_ERROR = "on_error", "POLICY", "for a bad row: dead_letter or stop (default: stop for a table, else dead_letter)"
@@ -31,9 +31,10 @@ _OPTIONS = {  # those of CREATE CONNECTOR
     ],
     "sink": [
         ("table", "NAME", "the table in PostgreSQL (default: the name of the source)"),
+        ("schema", "NAME", "the schema in PostgreSQL, which gets a table for each source (default: public)"),
         ("commit", "DURATION", "the time between two commits (default: 1s for PostgreSQL, else 1m)"),
         ("start", "WHERE", "earliest, latest, -1h or a time (default: earliest)"),
-        ("tasks", "N", "split the partitions among this many threads"),
+        ("tasks", "N", "split the topics, or the partitions of one, among this many threads"),
         _ON_ERROR,
     ],
 }
@@ -51,7 +52,7 @@ def _parse(kind: str, arguments: Sequence[str]) -> argparse.Namespace:
         add("url", metavar="URL", help="either postgresql://HOST/DATABASE, or parquet+, csv+ or jsonl+ before a folder")
         add("tables", metavar="TABLE", nargs="+", help="the tables to copy; for files, the topic to write")
     else:
-        add("source", metavar="SOURCE", help="the stream, table or topic to copy")
+        add("source", metavar="SOURCE", nargs="+", help="the streams, tables or topics to copy, or a pattern: 'shop_*'")
         add(
             "url",
             metavar="URL",
@@ -61,17 +62,24 @@ def _parse(kind: str, arguments: Sequence[str]) -> argparse.Namespace:
     what = parser.add_mutually_exclusive_group().add_argument
     what("--once", action="store_true", help="copy what exists now, and exit")
     what("--drop", action="store_true", help="remove the connector" + " and its replication slot" * (kind == "source"))
-    add(
-        "--replace",
-        action="store_true",
-        help=f"allow another URL{' or fewer tables and options' * (kind == 'source')}, and keep the position",
-    )
+    fewer = "tables and options" if kind == "source" else "topics"
+    add("--replace", action="store_true", help=f"allow another URL or fewer {fewer}, and keep the position")
+    emptied = "" if kind == "source" else ", into an emptied target"
+    add("--copy-again", metavar="TABLE", help=f"first copy this table or '*' again{emptied}, as RECOPY does")
+    if kind == "source":
+        add("--delete-topic", action="store_true", help="with --copy-again: replace the topic, for a new type or key")
     for name, metavar, text in _OPTIONS[kind]:
         add(f"--{name.replace('_', '-')}", metavar=metavar, help=text)
     if kind == "sink":
         text = "compact and vacuum a Delta or an Iceberg table (default: only if a sink has created and marked it)"
         add("--maintain", action=argparse.BooleanOptionalAction, help=text)
-    return common.parse(parser, arguments)
+    options = common.parse(parser, arguments)
+    options.delete_topic = getattr(options, "delete_topic", False)
+    if options.delete_topic and options.copy_again is None:
+        parser.error("--delete-topic needs --copy-again TABLE")
+    if options.drop and options.copy_again is not None:
+        parser.error("--drop cannot be combined with --copy-again")
+    return options
 
 
 def main(kind: str, arguments: Sequence[str]) -> int:
@@ -92,6 +100,9 @@ def main(kind: str, arguments: Sequence[str]) -> int:
             print(command.drop(session.context, kind, options.name, given))
         else:
             connector = session.connector(kind, options.name, given, replace=options.replace)
+            if options.copy_again is not None:
+                table = None if options.copy_again == "*" else options.copy_again
+                connector.recopy(table, delete_topic=options.delete_topic)
             print(command.run(connector, once=options.once))
         return 0
 

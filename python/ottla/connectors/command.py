@@ -62,7 +62,8 @@ def _wait_for_queries(context: Context, definition: catalog.Connector) -> None:
         try:
             return statements.wait_for_queries(context, definition, monotonic() + _FAILURE_SECONDS)
         except TimedOutError:
-            queries = worker.leading_to(context.catalog, {source.topic for source in definition.sources}, set())
+            topics = {query.relation.topic for query in statements.feeding(context, definition)}
+            queries = worker.leading_to(context.catalog, topics, set())
             if any(it.lag and it.state in ("stopped", "recovering") for it in map(context.status, queries)):
                 raise
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import fnmatch
 import os
 import pathlib
@@ -48,17 +49,21 @@ class Connections:
         topics = [table.topic for table in connector.tables] + [source.topic for source in connector.sources]
         _permit(name, "topic", topics, found.topics)
         if found.endpoint.system != "postgresql":
+            if connector.has_many_topics and connector.options.path is None:
+                return found.endpoint
             return found.endpoint.below(connector.options.path or topics[0])
         tables = [(table.schema, table.name) for table in connector.tables]
         if connector.kind == "sink":
-            tables.append(target_table(connector))
+            tables += [target_table(connector, source.topic) for source in connector.sources]
         _permit(name, "table", [".".join(table) for table in tables], found.tables)
         return found.endpoint
 
 
-def target_table(sink: Connector) -> tuple[str, str]:
-    """The schema and the name of the table that a sink into a database writes."""
-    schema, name = sink.options.table or ("public", sink.sources[0].name)
+def target_table(sink: Connector, topic: str) -> tuple[str, str]:
+    """The schema and the name of the table that a sink into a database writes for this topic."""
+    if sink.has_many_topics:
+        return sink.options.schema or "public", topic
+    schema, name = sink.options.table or (sink.options.schema or "public", sink.sources[0].name)
     return schema, name
 
 
@@ -88,4 +93,5 @@ def _connection(fields: Any) -> _Connection:
         if not isinstance(fields.get(name), list) or not all(isinstance(it, str) for it in fields[name]):
             raise ValueError(f'it must list the {name} that it permits, as in {name} = ["orders", "shop_*"]')
     tables = [it if "." in it or it == "*" else f"public.{it}" for it in fields.get("tables", ())]
+    endpoint = dataclasses.replace(endpoint, topics=tuple(fields["topics"]), tables=tuple(tables))
     return _Connection(endpoint, direction, fields["topics"], tables)

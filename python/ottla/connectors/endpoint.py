@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import fnmatch
 import importlib
 import os
 import re
@@ -11,6 +12,7 @@ from typing import Any, NamedTuple
 
 from ottla._common.extras import install_command
 from ottla._common.redaction import SECRET_NAME, redacted, secret_spans
+from ottla.sql.runtime.catalog import Connector
 from ottla.sql.runtime.pipeline import Paused
 
 
@@ -50,12 +52,16 @@ class Endpoint:
     system     "postgresql", "delta", "parquet" and so on, or "function"
     url        what the system's library opens: a URL without the `delta+`, or an absolute path
     function   the function or the `Target` object, if the program has given one
+    topics     the patterns of the topics that its connection permits
+    tables     likewise, for the tables as schema.name
     """
 
     system: str
     url: str = dataclasses.field(default="", repr=False)
     function: Any = None
     secrets: tuple[str, ...] = dataclasses.field(default=(), repr=False)
+    topics: tuple[str, ...] = ("*",)
+    tables: tuple[str, ...] = ("*",)
 
     @staticmethod
     def of(kind: str, given: Any) -> Endpoint:
@@ -81,6 +87,10 @@ class Endpoint:
             raise ValueError("the URL has a password in its path; write it as postgresql://user:password@host/database")
         return endpoint
 
+    def permits(self, what: str, name: str) -> bool:
+        """Whether its connection permits this "topic" or "table"."""
+        return any(fnmatch.fnmatchcase(name, it) for it in (self.topics if what == "topic" else self.tables))
+
     def below(self, path: str) -> Endpoint:
         """The endpoint of a folder inside this one."""
         if not all(re.fullmatch(r"[\w=-][\w.=-]*", part) for part in path.split("/")):
@@ -89,6 +99,11 @@ class Endpoint:
             )
         folder, mark, query = self.url.partition("?")
         return dataclasses.replace(self, url=f"{folder.rstrip('/')}/{path}{mark}{query}")
+
+    def for_topic(self, sink: Connector, topic: str) -> Endpoint:
+        """Where a sink writes this topic. With many topics, each has a subfolder or a table of the namespace."""
+        has_folders = sink.has_many_topics and self.system not in ("postgresql", _FUNCTION)
+        return self.below(topic) if has_folders else self
 
     @property
     def location(self) -> str:
@@ -120,6 +135,14 @@ class Endpoint:
         """The text without any secret of this endpoint, of the environment, or of a URL that a library has quoted."""
         ambient = [value for name, value in os.environ.items() if SECRET_NAME.search(name) and len(value) >= 8]
         return redacted(text, [*self.secrets, *ambient])
+
+
+def explained(error: BaseException, endpoint: Endpoint, driver: Any) -> Paused | Unavailable:
+    """Says whether a driver's error can pass by itself, in a message without secrets."""
+    is_own = isinstance(error, (Paused, Unavailable))
+    text = endpoint.scrub(str(error) if is_own else f"{endpoint.location}: {type(error).__name__}: {error}".strip())
+    is_transient = isinstance(error, Unavailable) or (not is_own and driver.is_transient(error))
+    return Unavailable(text) if is_transient else Paused(text)
 
 
 def _secrets(url: str) -> tuple[str, ...]:

@@ -12,6 +12,7 @@ from typing import Any
 from ottla.connectors.target import Destination, Step, Target
 from ottla.sql.model import SECOND
 from ottla.sql.rows import Rows
+from ottla.sql.runtime.pipeline import Paused
 
 COMMIT = SECOND
 MERGES = False
@@ -24,6 +25,15 @@ def is_transient(error: Exception) -> bool:
 
 def open_target(destination: Destination) -> contextlib.AbstractContextManager[Target]:
     return contextlib.nullcontext(_Given(destination.endpoint.function))
+
+
+def reset_target(destination: Destination) -> None:
+    """A function only gets all rows again."""
+    given, topic = destination.endpoint.function, destination.topic
+    if hasattr(given, "commit") and hasattr(given, "reset"):
+        given.reset(topic)
+    elif any(name.startswith(f"{topic}/") for name in _Given(given).offsets() or ()):
+        raise Paused(f"its target has offsets of topic {topic}, and no method reset(topic) that removes them")
 
 
 class _Given:

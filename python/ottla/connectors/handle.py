@@ -13,7 +13,7 @@ from ottla.errors import Error
 from ottla.sql.context import Context, dead_letters_text
 from ottla.sql.pull import warn
 from ottla.sql.rows import Rows
-from ottla.sql.runtime import catalog
+from ottla.sql.runtime import catalog, worker
 
 _SLOT_WARNING = "while it does not run, its replication slot makes the database keep all new WAL"
 
@@ -108,6 +108,9 @@ def describe(context: Context, connector: catalog.Connector) -> Rows:
     given = {name: it for name, it in vars(connector.options).items() if it != getattr(type(connector.options), name)}
     if connector.options.table:
         given["table"] = ".".join(connector.options.table)
+    if connector.has_many_topics:
+        tasks = worker.task_statuses(context.catalog, connector, context.local)
+        given["topics"] = ", ".join(worker.topics_read(context.link, connector, tasks))
     if connector.options.commit is not None:
         given["commit"] = f"{connector.options.commit // 1000}ms"
     for table in connector.tables:
@@ -170,9 +173,13 @@ class Connector(Displayable):
         statements.resume(self._context, self._current())
 
     def recopy(self, table: str | None = None, *, delete_topic: bool = False) -> None:
-        """Makes a Postgres source copy this table or all tables again, like RECOPY. It also resumes the source.
+        """Copies this table or all tables again, like RECOPY. It also resumes the connector.
 
-        delete_topic   if True, it first deletes the topic with its schemas, so that types and keys can change
+        A Postgres source reads its database again. A sink empties a target that it has created, and reads the topic
+        from its start.
+
+        delete_topic   if True, a source first deletes the topic with its schemas, so that types and keys can change.
+                       The sinks that read the topic then rebuild their tables
         """
         statements.recopy(self._context, self._current(), table, deletes_topic=delete_topic)
 

@@ -58,6 +58,22 @@ def _table(text: str) -> _Path:
     return ("public", *path)[-2:]
 
 
+def _schema(text: str) -> str:
+    path, *more = _list(lambda rest: None, "sales")(text)
+    if more or len(path) > 1:
+        raise ValueError("the name of one schema")
+    return path[0]
+
+
+def _sources(text: str) -> tuple[str, ...]:
+    items = tuple(dict.fromkeys(item.strip() for item in text.split(",")))
+    if not all(items) or any("*" in it and not re.fullmatch(r"[A-Za-z0-9._*-]{1,249}", it) for it in items):
+        raise ValueError("names or patterns such as 'orders, shop_*', where only * has a special meaning")
+    if len(items) > _SOURCES_MAX:
+        raise ValueError(f"at most {_SOURCES_MAX} names; a pattern such as 'shop_*' can select more")
+    return items
+
+
 _COMMON: dict[str, Callable[[str], Any]] = {
     "url": str,
     "connection": str,
@@ -79,15 +95,17 @@ _OPTIONS: dict[str, dict[str, Callable[[str], Any]]] = {
     },
     "sink": {
         **_COMMON,
-        "source": str,
+        "source": _sources,
         "table": _table,
+        "schema": _schema,
         "commit": options.duration,
         "maintain": lambda text: options.one_of("true", "false")(text) == "true",
         **{name: options.OPTIONS[name].convert for name in ("start", "tasks")},
     },
 }
 _URL = re.compile(rf"://|^({'|'.join(DRIVERS['source'] | DRIVERS['sink'])})\+")
-_ONLY_FOR_DATABASES = ("tables", "table", "prefix", "recopy")
+_SOURCES_MAX = 200  # the definition is one record, and has the columns of each
+_ONLY_FOR_DATABASES = ("schema", "tables", "table", "prefix", "recopy")
 _ONLY_FOR_FOLDERS = ("kafka_topic", "path")
 
 
@@ -139,17 +157,27 @@ def define(kind: Any, name: str | None, given: Mapping[str, Any], endpoint: Endp
         raise SqlError(f"a sink can have at most {TASKS_MAX} tasks")
     if kind == "sink" and "source" not in given:
         raise SqlError("a sink needs the stream, table or topic to copy, as in source = 'orders'")
+    sources = given.get("source", ())
+    if len(sources) > 1 or any("*" in item for item in sources):
+        given = {**given, "topics": sources}
+    if "table" in given and ("topics" in given or "schema" in given):
+        raise SqlError("the option table names the target of one topic; use schema for a table named after each topic")
     own = {field.name: given[field.name] for field in dataclasses.fields(ConnectorOptions) if field.name in given}
     tables = _tables(given) if kind == "source" else ()
     if name is None:
         assert endpoint is not None
-        name = _default_name(given.get("source") or tables[0].topic, kind, endpoint)
+        name = _default_name(_stem(sources[0]) if sources else tables[0].topic, kind, endpoint)
     if not re.fullmatch(r"[A-Za-z0-9._-]{1,150}", name):
         raise SqlError(
             f"the name of a connector has up to 150 letters, digits, dots, - and _, so it cannot be {name!r}"
         )
     location = "" if endpoint is None else endpoint.location
     return Connector(name, kind, given.get("connection"), location, tables, options=ConnectorOptions(**own))
+
+
+def _stem(source: str) -> str:
+    """The name of a sink comes from the first item of its list, so that the list can grow."""
+    return (source.replace("*", "").strip("._-") or "all") if "*" in source else source
 
 
 def _default_name(topic: str, kind: str, endpoint: Endpoint) -> str:

@@ -13,21 +13,20 @@ from typing import Any
 
 from ottla._common.clock import monotonic
 from ottla._common.error_codes import ErrorCode
-from ottla.connectors import options, postgres, sink
-from ottla.connectors.endpoint import Endpoint
+from ottla.connectors import options, postgres, sink, sink_topics
+from ottla.connectors.endpoint import Endpoint, explained
 from ottla.connectors.run import table_text
-from ottla.connectors.task import ConnectorTask, explained
+from ottla.connectors.task import ConnectorTask
 from ottla.errors import Error, SqlError, TimedOutError
 from ottla.sql.context import Context
 from ottla.sql.database import quote_if_needed
 from ottla.sql.dialects.options import suggest
-from ottla.sql.model import Relation, SourceTable
+from ottla.sql.model import Recopy, Relation, SourceTable
 from ottla.sql.pull import warn
 from ottla.sql.runtime import snapshot, worker
-from ottla.sql.runtime.catalog import Connector
-from ottla.sql.runtime.feed import start_offsets
+from ottla.sql.runtime.catalog import Connector, Definition
+from ottla.sql.runtime.feed import identity_of, start_offsets
 from ottla.sql.runtime.task import dead_letter_topic
-from ottla.sql.serialization import formats
 from ottla.sql.serialization.discovery import latest_schema
 
 _REPLACE = "--replace, replace=True or CREATE OR REPLACE"
@@ -51,7 +50,7 @@ def parse(kind: str, name: str | None, given: Mapping[str, Any]) -> tuple[Connec
         endpoint = Endpoint.of(kind, given["url"]) if "url" in given else None
     except ValueError as error:
         raise SqlError(str(error)) from None
-    return options.define(kind, name, given, endpoint), endpoint, given.get("source")
+    return options.define(kind, name, given, endpoint), endpoint, ", ".join(given.get("source", ())) or None
 
 
 def create(
@@ -73,13 +72,16 @@ def create(
     if old is not None and if_exists == "refuse":
         raise SqlError(f"connector {old.name} already exists; use CREATE OR REPLACE, or DROP it first")
     if old is None:
-        new = new if source is None else _with_source(context, new, lookup(source), source)
+        new = new if source is None else _with_sources(context, new, lookup, source)
         _store(context, new, endpoint)
     elif if_exists == "keep" and not _means_the_same(old, new, source):
         warn(f"connector {old.name} exists with a different definition, so this program does not run it")
         return old
     else:
-        new = _revise(context, old, _continuing(old, new, source, may_differ=if_exists == "replace"), endpoint)
+        new = _continuing(old, new, source, may_differ=if_exists == "replace")
+        if new.options.topics != old.options.topics:
+            new = dataclasses.replace(new, sources=_listed(new, lookup))
+        new = _revise(context, old, new, endpoint)
     if endpoint is not None:
         _, before = context.endpoints.get(new.id, (new, endpoint))
         context.endpoints[new.id] = new, endpoint
@@ -91,27 +93,48 @@ def create(
     return new
 
 
-def _with_source(context: Context, new: Connector, relation: Relation | None, name: str) -> Connector:
-    if relation is None:
+def _with_sources(context: Context, new: Connector, lookup: Callable[[str], Relation | None], name: str) -> Connector:
+    link, start = context.link, new.options.start
+    if not new.has_many_topics:
+        relation = _source(new, lookup, name)
+        starts = start_offsets(link, relation.topic, start)
+        if new.options.tasks > len(starts):
+            raise SqlError(f"tasks = {new.options.tasks} needs as many partitions, but {name} has {len(starts)}")
+        return dataclasses.replace(new, sources=(relation,), starts={relation.name: starts})
+    new, topics = dataclasses.replace(new, sources=_listed(new, lookup)), link.describe_all()
+    if text := sink_topics.unmatched(new, topics):
+        warn(f"connector {new.name}: {text}")
+    keys = {
+        topic: worker.start_key(topic, identity_of(link, topic, found.id))
+        for topic, found in topics.items()
+        if start != "earliest" and new.reads(topic)
+    }
+    return dataclasses.replace(new, starts={key: start_offsets(link, topic, start) for topic, key in keys.items()})
+
+
+def _listed(new: Connector, lookup: Callable[[str], Relation | None]) -> tuple[Relation, ...]:
+    """The streams and tables that a sink of many topics names."""
+    by_topic: dict[str, Relation] = {}
+    for relation in (_source(new, lookup, name) for name in new.options.topics if name not in new.patterns):
+        if (other := by_topic.setdefault(relation.topic, relation)) != relation:
+            raise SqlError(f"{other.name} and {relation.name} both read topic {other.topic}; list only one of them")
+    return tuple(by_topic.values())
+
+
+def _source(new: Connector, lookup: Callable[[str], Relation | None], name: str) -> Relation:
+    if (relation := lookup(name)) is None:
         raise SqlError(f"there is no stream, table or topic {name}")
-    formats.check(relation, writes=False)
-    if relation.kind == "table" and not relation.key:
-        raise SqlError(
-            f"table {name} has no key columns, so a sink could not tell which row a record replaces or deletes; "
-            f"declare them, as in CREATE TABLE {quote_if_needed(name)} (id BIGINT PRIMARY KEY, ...)"
-        )
+    sink_topics.check_relation(relation)
     if relation.topic == dead_letter_topic(new):
         raise SqlError(f"connector {new.name} cannot read its own dead letters")
-    starts = start_offsets(context.link, relation.topic, new.options.start)
-    if new.options.tasks > len(starts):
-        raise SqlError(f"tasks = {new.options.tasks} needs as many partitions, but {name} has {len(starts)}")
-    return dataclasses.replace(new, sources=(relation,), starts={relation.name: starts})
+    return relation
 
 
 def _continuing(old: Connector, new: Connector, source: str | None, *, may_differ: bool) -> Connector:
     """The new definition with the identity and the position of the old one."""
     instead = f"choose another name, or first run DROP CONNECTOR {quote_if_needed(old.name)}"
-    if old.kind != new.kind or any(it.name.lower() != (source or "").lower() for it in old.sources):
+    is_other = not old.has_many_topics and any(it.name.lower() != (source or "").lower() for it in old.sources)
+    if old.kind != new.kind or old.has_many_topics != new.has_many_topics or is_other:
         raise SqlError(f"connector {old.name} is a {describe(old)}; {instead}")
     for option in ("tasks", "start"):
         if (before := getattr(old.options, option)) != getattr(new.options, option):
@@ -119,7 +142,9 @@ def _continuing(old: Connector, new: Connector, source: str | None, *, may_diffe
     recopies = {(table.schema, table.name): table.recopies for table in old.tables}
     lost = recopies.keys() - {(table.schema, table.name) for table in new.tables}
     is_elsewhere = (old.connection, old.location, old.options.table) != (None, new.location, new.options.table)
-    if not may_differ and (lost or (is_elsewhere and new.connection is None)):
+    is_elsewhere |= old.options.schema != new.options.schema
+    loses_topics = not set(old.options.topics) <= set(new.options.topics)
+    if not may_differ and (lost or loses_topics or (is_elsewhere and new.connection is None)):
         raise SqlError(
             f"connector {old.name} is a {describe(old)}; choose another name, or replace it and keep its position: "
             + _REPLACE
@@ -129,7 +154,7 @@ def _continuing(old: Connector, new: Connector, source: str | None, *, may_diffe
     if forgotten and not may_differ:  # a forgotten exclude would publish a secret
         raise SqlError(f"connector {old.name} has the option {forgotten[0]}; repeat it, or remove it with {_REPLACE}")
     tables = tuple(dataclasses.replace(it, recopies=recopies.get((it.schema, it.name), 0)) for it in new.tables)
-    kept = {name: getattr(old, name) for name in ("name", "id", "revision", "paused", "sources", "starts")}
+    kept = {name: getattr(old, name) for name in ("name", "id", "revision", "paused", "sources", "starts", "recopies")}
     return dataclasses.replace(new, tables=tables, **kept)
 
 
@@ -149,7 +174,9 @@ def describe(connector: Connector) -> str:
     if connector.kind == "source":
         return f"source from {place} into {', '.join(table.topic for table in connector.tables)}"
     table = f", table {'.'.join(connector.options.table)}" * bool(connector.options.table)
-    return f"sink from {', '.join(source.name for source in connector.sources)} into {place}{table}"
+    schema = f", schema {connector.options.schema}" if connector.options.schema else ""
+    names = connector.options.topics or [source.name for source in connector.sources]
+    return f"sink from {', '.join(names)} into {place}{table}{schema}"
 
 
 @contextlib.contextmanager
@@ -170,7 +197,7 @@ def _check(context: Context, new: Connector, endpoint: Endpoint | None) -> None:
         return
     with _driver(new, endpoint) as driver:
         if new.kind == "sink":
-            return sink.check(context.link, new, endpoint, driver)
+            return sink.check(context.link, context.catalog, new, endpoint, driver)
         for warning in driver.check(context.link, context.catalog, new, endpoint):
             warn(f"connector {new.name}: {endpoint.scrub(warning)}")
 
@@ -203,7 +230,8 @@ def _store(context: Context, new: Connector, endpoint: Endpoint | None) -> None:
     link = context.link
     _check_conflicts(context, new)
     _check(context, new, endpoint)
-    positions = [sink.first_position(link, new, index) if new.sources else None for index in range(new.options.tasks)]
+    tasks = range(new.options.tasks)
+    positions = [sink.first_position(link, new, index) if new.kind == "sink" else None for index in tasks]
     try:
         snapshot.create(link, new, [snapshot.Entry(0, {}, state=position) for position in positions])
         _change(context, None, new)
@@ -217,8 +245,7 @@ def _store(context: Context, new: Connector, endpoint: Endpoint | None) -> None:
 
 def _revise(context: Context, old: Connector, new: Connector, endpoint: Endpoint | None) -> Connector:
     """Running a connector again also resumes it, if an error has paused it."""
-    tasks = worker.task_statuses(context.catalog, old, context.local)
-    paused = old.paused and not any(task.state == "paused" for task in tasks)
+    paused = _is_paused_by_user(context, old)
     if new == old and not _has_paused_tables(context, old):
         if paused != old.paused:
             context.resume(old)
@@ -229,6 +256,11 @@ def _revise(context: Context, old: Connector, new: Connector, endpoint: Endpoint
     _change(context, old, new)
     worker.fence(context.link, old)
     return new
+
+
+def _is_paused_by_user(context: Context, connector: Connector) -> bool:
+    tasks = worker.task_statuses(context.catalog, connector, context.local)
+    return connector.paused and not any(task.state == "paused" for task in tasks)
 
 
 def _has_paused_tables(context: Context, connector: Connector) -> bool:
@@ -247,8 +279,10 @@ def resume(context: Context, old: Connector) -> None:
 
 
 def recopy(context: Context, old: Connector, table: str | None, *, deletes_topic: bool) -> Connector:
+    if old.kind == "sink":
+        return _recopy_sink(context, old, table, deletes_topic=deletes_topic)
     if not any(it.schema for it in old.tables):
-        raise SqlError(f"connector {old.name} is a {describe(old)}; only the source of a database can recopy")
+        raise SqlError(f"connector {old.name} is a {describe(old)}; a source of files cannot recopy")
     chosen = [it for it in old.tables if table in (None, it.name, f"{it.schema}.{it.name}", it.topic)]
     if not chosen:
         raise SqlError(
@@ -263,13 +297,47 @@ def recopy(context: Context, old: Connector, table: str | None, *, deletes_topic
     return new
 
 
+def _recopy_sink(context: Context, old: Connector, table: str | None, *, deletes_topic: bool) -> Connector:
+    if deletes_topic:
+        raise SqlError(f"connector {old.name} is a sink, which deletes no topic; leave out DELETE TOPIC")
+    if old.splits_topics:
+        raise SqlError(
+            f"the {old.options.tasks} tasks of connector {old.name} share one target, so it cannot recopy; delete its "
+            "target, drop the connector and create it again"
+        )
+    topic = ""
+    if table is not None:
+        names = {it.name: it.topic for it in old.sources} | {it: it for it in context.link.topics() if old.reads(it)}
+        if not (topic := names.get(table) or {name.lower(): it for name, it in names.items()}.get(table.lower(), "")):
+            raise SqlError(f"connector {old.name} has no table {table}{suggest(table, names)}")
+    return _ask_to_recopy(context, old, {topic: ""}, paused=False)
+
+
+def _ask_to_recopy(context: Context, old: Connector, deleted: Mapping[str, str], *, paused: bool) -> Connector:
+    """`deleted` has the fields of a `Recopy`: by topic, the id of the one that is about to be deleted."""
+    revision = old.revision + 1
+    kept = [it for it in old.recopies if it.topic not in deleted and "" not in deleted]
+    recopies = (*kept, *(Recopy(topic, revision, id) for topic, id in deleted.items()))
+    new = dataclasses.replace(old, recopies=recopies, revision=revision, paused=paused)
+    _change(context, old, new)
+    worker.fence(context.link, old)
+    if context.local is not None:
+        context.local.wake()
+    return new
+
+
 def _delete_topics(context: Context, source: Connector, topics: list[str]) -> None:
-    """Deletes them with their declarations and their subjects."""
+    """Deletes them with their declarations and their subjects. The sinks that read them rebuild their tables."""
     catalog, link = context.catalog, context.link
-    if users := [job for job in catalog.jobs() if any(it.topic in topics for it in job.sources)]:
+    sinks = [it for it in catalog.connectors() if not it.splits_topics and any(map(it.reads, topics))]
+    if users := [job for job in catalog.jobs() if job not in sinks and any(it.topic in topics for it in job.sources)]:
         names = " and ".join(f"{job.noun} {job.name}" for job in users)
         raise SqlError(f"the topic cannot be deleted while it is in use; first drop {names}")
     context.pause(source)
+    ids = {topic: found.id for topic, found in link.describe_all().items()}
+    for reader in sinks:
+        deleted = {topic: ids.get(topic, "missing") for topic in filter(reader.reads, topics)}
+        _ask_to_recopy(context, reader, deleted, paused=_is_paused_by_user(context, reader))
     for topic in topics:
         link.delete_topic(topic, missing_ok=True)
         if latest_schema(link, f"{topic}-value") is not None:
@@ -313,10 +381,14 @@ def wait_for_queries(context: Context, connector: Connector, deadline: float) ->
     """Waits for the queries that lead to a sink."""
     context.flush()
     context.catalog.refresh()
-    for source in connector.sources:
-        for query in context.catalog.writers(source):
-            left = None if deadline == math.inf else max(0, deadline - monotonic())
-            context.warn_of_dead_letters(worker.wait(context.link, context.catalog, query, left, context.local))
+    for query in feeding(context, connector):
+        left = None if deadline == math.inf else max(0, deadline - monotonic())
+        context.warn_of_dead_letters(worker.wait(context.link, context.catalog, query, left, context.local))
+
+
+def feeding(context: Context, connector: Connector) -> list[Definition]:
+    """The queries that write a topic of this sink."""
+    return [it for it in context.catalog.definitions() if it.is_query and connector.reads(it.relation.topic)]
 
 
 def wait(
@@ -357,6 +429,8 @@ def wait(
     context.warn_of_dead_letters([current])
     if paused := _tables_text([table for task in tasks for table in task.tables], "paused"):
         raise Error(ErrorCode.INVALID_STATE, f"connector {connector.name}: {paused}")
+    if current.has_many_topics and not any(map(current.reads, link.topics())):
+        raise Error(ErrorCode.INVALID_STATE, f"connector {connector.name}: {sink_topics.unmatched(current, ())}")
 
 
 def _tables_text(tables: list[list[str]], state: str) -> str:

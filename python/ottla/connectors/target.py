@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Mapping
-from typing import NamedTuple, Protocol
+import hashlib
+from collections.abc import Callable, Mapping
+from typing import Any, NamedTuple, Protocol
 
 from ottla.connectors.endpoint import Endpoint, Unavailable
 from ottla.sql.database import quote
@@ -20,10 +21,11 @@ class Step:
     Provisional: this API may change in a minor release.
 
     id        unique in the cluster, and valid as a file name. Use it as an idempotency key
-    number    counts the steps of this task, from 1
+    number    counts this task's steps for the topic, from 1
     key       the key columns of a table. A stream has none
     starts    the offsets that the target must have before this step. It lacks partitions that the target has not seen
     ends      the offsets that the target has after it, by "TOPIC/TOPIC_ID/PARTITION"
+    topic     the topic that the rows are from
     """
 
     id: str
@@ -31,6 +33,10 @@ class Step:
     key: tuple[str, ...]
     starts: Mapping[str, int]
     ends: Mapping[str, int]
+
+    @property
+    def topic(self) -> str:
+        return next(iter(self.ends)).partition("/")[0]
 
     def check(self, offsets: Mapping[str, int]) -> None:
         """Raises an error that makes the sink recover, unless the target's offsets are the ones that this step follows.
@@ -43,6 +49,9 @@ class Step:
 
 class Target(Protocol):
     """What a sink writes to. Pass an object with these two methods to `Connection.sink` to write anywhere exactly once.
+
+    A sink of many topics gives it the steps of them all. For RECOPY it needs a third method, `reset(topic)`, which
+    removes the rows and the offsets of that topic.
 
     Provisional: this API may change in a minor release.
     """
@@ -68,14 +77,19 @@ class Destination(NamedTuple):
     offset_names: tuple[str, ...]  # those of `Step.ends`
     task: int
     step_count: int  # that this task has begun
+    connection: Any = None  # what the driver's `connect` has given. All targets of the task share it
+    stops: bool = False  # the first row that the target refuses pauses the table
+    report: Callable[[str | None], None] = lambda text: None  # shows in the status what the target is busy with
+    check_stopped: Callable[[], None] = lambda: None  # raises after a PAUSE or a DROP
 
     @property
     def is_new(self) -> bool:
         return self.step_count == 0
 
     def step_id(self, number: int) -> str:
-        """The ids of one task sort by their numbers."""
-        return f"{self.connector.id}-{self.task}-{number:010}"
+        """The ids of one task and topic sort by their numbers."""
+        part = hashlib.sha256(self.topic.encode()).hexdigest()[:12] if self.connector.has_many_topics else self.task
+        return f"{self.connector.id}-{part}-{number:010}"
 
 
 class Refused(Exception):

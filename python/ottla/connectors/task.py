@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import Any
 
 from ottla.connectors import sink
-from ottla.connectors.endpoint import Endpoint, Unavailable
+from ottla.connectors.endpoint import Endpoint, Unavailable, explained
 from ottla.connectors.run import Run
 from ottla.connectors.steps import StepLimit
 from ottla.errors import Error
@@ -66,11 +66,3 @@ class ConnectorTask(Task):
         self._set(**fields)
         if self.status.records_in != before.records_in or self.status.steps > before.steps + 1:
             self._note_progress()
-
-
-def explained(error: BaseException, endpoint: Endpoint, driver: Any) -> Paused | Unavailable:
-    """Says whether a driver's error can pass by itself, in a message without secrets."""
-    is_own = isinstance(error, (Paused, Unavailable))
-    text = endpoint.scrub(str(error) if is_own else f"{endpoint.location}: {type(error).__name__}: {error}".strip())
-    is_transient = isinstance(error, Unavailable) or (not is_own and driver.is_transient(error))
-    return Unavailable(text) if is_transient else Paused(text)

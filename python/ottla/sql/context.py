@@ -18,7 +18,7 @@ from ottla.sql.model import Relation
 from ottla.sql.pull import Puller, warn
 from ottla.sql.rows import Store
 from ottla.sql.runtime import worker
-from ottla.sql.runtime.catalog import Catalog, Definition, Job
+from ottla.sql.runtime.catalog import Catalog, Connector, Definition, Job
 from ottla.sql.runtime.feed import Link
 from ottla.sql.runtime.task import Status, dead_letter_topic
 
@@ -88,6 +88,18 @@ class Context:
 
     def status(self, query: Job) -> Status:
         return worker.status(self.link, self.catalog, query, self.local)
+
+    def is_used_by(self, connector: Connector, relation: Relation, *, deletes_topic: bool) -> bool:
+        """Whether a connector needs this stream or table, or with `deletes_topic` its topic."""
+        topic = relation.topic
+        if relation.name.lower() in connector.topics or (deletes_topic and topic in connector.topics.values()):
+            return True
+        if not connector.reads(topic) or not connector.patterns:
+            return False
+        tasks = worker.task_statuses(self.catalog, connector, self.local)
+        names = {it.relation.name for it in self.catalog.definitions() if it.relation.topic == topic}
+        is_chosen = relation.name.lower() == topic.lower() or names == {relation.name}
+        return (deletes_topic or is_chosen) and topic in worker.topics_read(self.link, connector, tasks)
 
     def warn_of_dead_letters(self, queries: Iterable[Job]) -> None:
         """Warns once each time that a query has new dead letters, or a new warning in its status."""

@@ -160,6 +160,8 @@ class ConnectorOptions:
     replicas: int | None = None
     value_format: Literal["avro", "json"] | None = None
     maintain: bool | None = later(None)  # of a sink into a lake. By default it maintains the tables that are marked
+    topics: tuple[str, ...] = later(())  # of a sink of many topics: its names and patterns, as they were given
+    schema: str | None = later(None)  # of a sink into a database: where it has a table for each topic
 
 
 @dataclasses.dataclass(frozen=True)
@@ -173,6 +175,15 @@ class SourceTable:
     types: tuple[Column, ...] = ()
     rename: Mapping[str, str] = dataclasses.field(default_factory=dict)
     recopies: int = 0  # how often RECOPY has named it
+
+
+@dataclasses.dataclass(frozen=True)
+class Recopy:
+    """Tells a sink to empty the target of a topic, and to copy the topic again."""
+
+    topic: str  # empty for all
+    revision: int  # of the sink, as of that statement
+    deleted: str = ""  # the id of the topic that a source's RECOPY deletes. The sink waits for its successor
 
 
 @dataclasses.dataclass(frozen=True)

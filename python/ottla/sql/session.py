@@ -643,9 +643,7 @@ class Session:
             if users:
                 raise error_at(f"{name} is in use; first {_drop_statements(users)}", statement, name)
             for connector in self.catalog.connectors():
-                if name.lower() in connector.topics or (
-                    statement.delete_topic and relation.topic in connector.topics.values()
-                ):
+                if self.context.is_used_by(connector, relation, deletes_topic=statement.delete_topic):
                     reason = f"{name} is in use; first DROP CONNECTOR {quote_if_needed(connector.name)}"
                     raise error_at(reason, statement, name)
             if statement.delete_topic and old is not None and old.read_only:

@@ -76,7 +76,7 @@ class Folder:
 
 
 def require_one_task(destination: Destination) -> None:
-    if destination.connector.options.tasks > 1:
+    if destination.connector.splits_topics:
         raise Paused(f"a {destination.endpoint.system} sink has one task, because commits to one table would conflict")
 
 

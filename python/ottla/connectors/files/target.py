@@ -12,7 +12,7 @@ import secrets
 import pyarrow
 
 from ottla.connectors.files import columns
-from ottla.connectors.files.folder import Folder, whole_file
+from ottla.connectors.files.folder import Folder, sync, whole_file
 from ottla.connectors.files.folder import is_transient as is_transient
 from ottla.connectors.target import Destination, Step, Target
 from ottla.sql.database import literal, quote
@@ -38,6 +38,18 @@ def open_target(destination: Destination) -> contextlib.AbstractContextManager[T
                 f"will write those rows again, so delete this task's files after {last}, then RESUME"
             )
     return contextlib.nullcontext(_Files(folder, destination.endpoint.system))
+
+
+def reset_target(destination: Destination) -> None:
+    """Deletes only the steps that this task knows, so a zombie cannot delete those of its successor."""
+    folder, last = Folder(destination.endpoint), destination.step_id(destination.step_count)
+    folder.require_empty("This sink has not written them, so delete them yourself", but=f"{destination.connector.id}-")
+    for name in folder.files():
+        if name.partition(".")[0] <= last:
+            destination.check_stopped()
+            folder.system.delete_file(f"{folder.path}/{name}")
+    if folder.is_local and os.path.isdir(folder.path):
+        sync(folder.path)
 
 
 class _Files:

@@ -5,12 +5,12 @@ from __future__ import annotations
 import contextlib
 import pathlib
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 
 import psycopg
 
 from ottla.connectors.connections import target_table
-from ottla.connectors.endpoint import Unavailable
+from ottla.connectors.endpoint import Endpoint, Unavailable
 from ottla.connectors.postgres import connection
 from ottla.connectors.postgres.connection import is_transient as is_transient
 from ottla.connectors.target import Destination, Refused, Step, between
@@ -114,18 +114,21 @@ def _text(name: str, type: str) -> str:
     return f"'\\x' || hex({quote(name)})" if type == "BLOB" else quote(name)
 
 
+def connect(endpoint: Endpoint, check_stopped: Callable[[], None]) -> connection.Connection:
+    return connection.connect(endpoint)
+
+
 @contextlib.contextmanager
 def open_target(destination: Destination) -> Iterator[_Table]:
-    with connection.connect(destination.endpoint) as db:
-        table = _Table(db, destination)
-        table.changes(destination.columns)
-        yield table
+    table = _Table(destination.connection, destination)
+    table.changes(destination.columns)
+    yield table
 
 
 class _Table:
     def __init__(self, db: connection.Connection, destination: Destination) -> None:
         self._db, self._key = db, destination.key
-        schema, self._name = target_table(destination.connector)
+        schema, self._name = target_table(destination.connector, destination.topic)
         self._table, self._offsets = (f"{quote(schema)}.{quote(name)}" for name in (self._name, _OFFSETS))
         self._schema = schema
         self._columns: Sequence[Column] = ()  # that the table is known to hold

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import fnmatch
 import functools
 import json
 import logging
@@ -24,7 +25,7 @@ from ottla._common.error_codes import ErrorCode
 from ottla._common.sync import run_blocking
 from ottla.errors import Error, FencedError, TimedOutError, UnknownTopicError
 from ottla.sql import database
-from ottla.sql.model import SECOND, Column, ConnectorOptions, Options, Relation, Select, SourceTable
+from ottla.sql.model import SECOND, Column, ConnectorOptions, Options, Recopy, Relation, Select, SourceTable, later
 from ottla.sql.planning.plan import Plan, plan_query
 from ottla.sql.runtime.watermarks import NEVER
 
@@ -149,12 +150,13 @@ class Connector(_Stored):
     connection: str | None  # a name in the workers' file. Without one, only the program that defines it can run it
     location: str = ""  # that program's URL without its secrets, or "function". It is shown and compared, never opened
     tables: tuple[SourceTable, ...] = ()  # of a source
-    sources: tuple[Relation, ...] = ()  # of a sink: its stream or table, as it was found at CREATE
+    sources: tuple[Relation, ...] = ()  # of a sink: the streams and tables that it names, as they were at CREATE
     options: ConnectorOptions = ConnectorOptions()
     starts: Mapping[str, Mapping[int, int]] = dataclasses.field(default_factory=dict)  # as in a `Definition`
     paused: bool = False
     revision: int = 0
     id: str = dataclasses.field(default_factory=lambda: secrets.token_hex(4))
+    recopies: tuple[Recopy, ...] = later(())  # of a sink: the last one for each topic
 
     def __post_init__(self) -> None:
         if not re.fullmatch("[0-9a-z]{1,32}", self.id):  # it becomes a part of names in databases and folders
@@ -162,12 +164,44 @@ class Connector(_Stored):
 
     def without_recopies(self) -> Connector:
         tables = tuple(dataclasses.replace(table, recopies=0) for table in self.tables)
-        return dataclasses.replace(self, tables=tables, revision=0)
+        return dataclasses.replace(self, tables=tables, recopies=(), revision=0)
+
+    @property
+    def has_many_topics(self) -> bool:
+        """Whether it is a sink with a list or a pattern, and so with a target for each topic."""
+        return bool(self.options.topics)
+
+    @property
+    def splits_topics(self) -> bool:
+        """Whether several tasks write one target. The tasks of a sink of many topics each take whole topics."""
+        return self.options.tasks > 1 and not self.has_many_topics
+
+    @property
+    def patterns(self) -> list[str]:
+        return [item for item in self.options.topics if "*" in item]
+
+    def matches(self, topic: str) -> bool:
+        return any(it.topic == topic for it in self.sources) or any(
+            fnmatch.fnmatchcase(topic, it) for it in self.patterns
+        )
+
+    def reads(self, topic: str) -> bool:
+        """Whether this sink names the topic, or one of its patterns selects it."""
+        return any(it.topic == topic for it in self.sources) or (self.matches(topic) and not why_reserved(topic))
 
     @property
     def topics(self) -> dict[str, str]:
         """The topics that it reads or writes, by the lowercase names of their streams and tables."""
         return {it.name.lower(): it.topic for it in self.sources} | {it.topic.lower(): it.topic for it in self.tables}
+
+
+def why_reserved(topic: str) -> str | None:
+    """Why no pattern of a sink selects this topic, or None."""
+    if topic.startswith(("__", "_ottla", "_schemas", "_confluent")):
+        return "a pattern selects no internal topic"
+    if topic.endswith("_dead_letters") or topic.startswith("dlq."):
+        return "a pattern selects no dead letter topic; to copy it, add its name to the sink's list"
+    return None
 
 
 Job = Definition | Connector

@@ -37,7 +37,7 @@ POLL_SECONDS = 0.2  # the longest wait for records, because idleness depends on 
 _START_OVER = "To start from the remaining records, drop the query and create it again"
 _STEP_RECORDS_MAX = 50_000
 _CHECK_SECONDS = 2  # between searches for new partitions, and for topics that were deleted
-_MISSING_SECONDS = 2  # how long a broker's metadata may lack a topic that exists
+MISSING_SECONDS = 2  # how long a broker's metadata may lack a topic that exists
 _STOP_CHECK_MS = 500  # how long an admin operation may go on when the query is being stopped
 _ENDS_SECONDS = 0.25  # how old the proof may be that an idle partition is read to its end
 _CATALOG_SECONDS = 0.1, 0.25  # how old the catalog may be for a step with records, and for one without
@@ -86,6 +86,15 @@ class TopicInfo(NamedTuple):
     partition_count: int
 
 
+class Bounds(NamedTuple):
+    """The first and the end offsets of a topic's partitions, at or after `time`."""
+
+    topic: TopicInfo
+    starts: dict[int, int]
+    ends: dict[int, int]
+    time: float
+
+
 class Link(Connection):
     """Another connection to the same cluster, with the settings that queries need. Its retries end with `stopping`."""
 
@@ -129,7 +138,7 @@ class Link(Connection):
 
     def describe(self, topic: str) -> TopicInfo:
         """Raises Paused if the topic does not exist."""
-        deadline = monotonic() + _MISSING_SECONDS
+        deadline = monotonic() + MISSING_SECONDS
         while True:
             try:
                 found = run_blocking(self._describe_topic(topic))
@@ -139,13 +148,29 @@ class Link(Connection):
                     raise Paused(f"topic {topic} was deleted; drop what uses it, and create that again") from None
             run_blocking(self._sleep(0.1))
 
-    def describe_all(self, topics: list[str]) -> dict[str, TopicInfo]:
-        """Takes one request for all these topics, and omits those that the broker does not know."""
+    def describe_all(self, topics: Iterable[str] = ()) -> dict[str, TopicInfo]:
+        """Takes one request for these topics, or by default for all. It omits those that the broker does not know."""
         try:
-            found = run_blocking(self._admin("metadata", topics=topics))["topics"]
+            found = run_blocking(self._admin("metadata", topics=list(topics)))["topics"]
         except UnknownTopicError:
             found = run_blocking(self._admin("metadata"))["topics"]
         return {it["topic"]: TopicInfo(it["topicId"], len(it["partitions"])) for it in found}
+
+    def bounds(self, topics: list[str], *, is_stable: bool = False) -> dict[str, Bounds]:
+        """Asks each leader once for all these topics. It leaves out one that is missing, or has a partition offline.
+
+        is_stable   the ends are the last stable offsets, and not the high watermarks
+        """
+        if not topics:
+            return {}
+        now, found = time.time(), {}
+        asked = {"timestamps": ["earliest", "latest"], "readCommitted": is_stable, "required": "none"}
+        for topic in run_blocking(self._admin("list_offsets", topics=topics, **asked))["topics"]:
+            offsets = {it["partition"]: it.get("offsets") or [None] for it in topic["partitions"]}
+            if offsets and not any(None in pair for pair in offsets.values()):
+                starts, ends = ({at: pair[side] for at, pair in offsets.items()} for side in (0, 1))
+                found[topic["topic"]] = Bounds(TopicInfo(topic["topicId"], len(offsets)), starts, ends, now)
+        return found
 
     def ends(self, topic: str) -> dict[int, int]:
         """The last stable offsets."""

@@ -470,7 +470,7 @@ def task_statuses(catalog: Catalog, definition: Job, local: LocalWorker | None) 
     return found
 
 
-def status(connection: Connection, catalog: Catalog, definition: Job, local: LocalWorker | None = None) -> Status:
+def status(connection: Link, catalog: Catalog, definition: Job, local: LocalWorker | None = None) -> Status:
     """The status of a query, summed over its tasks, as of the last catalog read. The lag is current."""
     definition = catalog.current(definition) or definition
     tasks = task_statuses(catalog, definition, local)
@@ -479,7 +479,10 @@ def status(connection: Connection, catalog: Catalog, definition: Job, local: Loc
         worst = Status("paused")
     lag = 0 if definition.sources else sum(task.lag for task in tasks)  # only a source itself knows its lag
     offsets = _offsets(tasks)
-    for source in definition.sources:
+    is_many = isinstance(definition, Connector) and definition.has_many_topics
+    if isinstance(definition, Connector) and is_many:
+        lag = _lag_of_topics(connection, definition, tasks)
+    for source in () if is_many else definition.sources:
         with contextlib.suppress(UnknownTopicError):  # the reason says so
             _, starts, ends = run_blocking(connection._offset_bounds(source.topic))
             starts.update(definition.starts.get(source.name, {}))
@@ -487,6 +490,8 @@ def status(connection: Connection, catalog: Catalog, definition: Job, local: Loc
     watermarks = [task.watermark for task in tasks if task.watermark is not None]
     summed = ("records_in", "records_out", "late", "bad", "state_size", "steps", "failures", "warning_count")
     totals: dict[str, Any] = {name: sum(getattr(task, name) for task in tasks) for name in summed}
+    warnings = [task.warning for task in tasks if task.warning]
+    counts = {state: [task.table_counts.get(state, 0) for task in tasks] for state in TABLE_STATES}
     return Status(
         state=worst.state,
         reason=worst.reason,
@@ -495,14 +500,44 @@ def status(connection: Connection, catalog: Catalog, definition: Job, local: Loc
         watermark=min(watermarks) if len(watermarks) == len(tasks) else None,
         waits_for=next((task.waits_for for task in tasks if task.waits_for), None),
         progress=tasks[0].progress,
-        warning=next((task.warning for task in tasks if task.warning), None),
+        warning="; ".join(warnings if is_many else warnings[:1]) or None,
         wal_size=tasks[0].wal_size,
         tables=list({table[0]: table for task in reversed(tasks) for table in task.tables}.values()),
-        table_counts={state: max(task.table_counts.get(state, 0) for task in tasks) for state in TABLE_STATES},
+        table_counts={state: sum(each) if is_many else max(each) for state, each in counts.items()},
         settled=lag == 0 and all(task.settled for task in tasks),
         updated=min(task.updated for task in tasks),
         **totals,
     )
+
+
+def topics_read(connection: Connection, sink: Connector, tasks: list[Status]) -> list[str]:
+    """The topics that a sink of many topics copies or will copy: all that it selects, unless it has left them out."""
+    left_out = {table[3] for task in tasks for table in task.tables if table[1] == "left_out"}
+    topics = [topic for topic in connection.topics() if sink.reads(topic) and topic not in left_out]
+    if len(left_out) < sum(task.table_counts.get("left_out", 0) for task in tasks):  # the statuses name only some
+        joined = {topic for topic, _ in connection.group(snapshot.group_of(sink)).offsets()}
+        return [topic for topic in topics if topic in joined]
+    return topics
+
+
+def _lag_of_topics(link: Link, sink: Connector, tasks: list[Status]) -> int:
+    """Its statuses have no offsets, but its group has."""
+    try:
+        offsets = link.group(snapshot.group_of(sink)).offsets()
+    except Error as error:
+        if not is_denied(error):
+            raise
+        return sum(task.lag for task in tasks)
+    lag = 0
+    for topic, (found, starts, ends, _) in link.bounds(topics_read(link, sink, tasks), is_stable=True).items():
+        starts.update(sink.starts.get(start_key(topic, found.id), {}))
+        lag += sum(max(0, end - offsets.get((topic, at), starts[at])) for at, end in ends.items())
+    return lag
+
+
+def start_key(topic: str, topic_id: str) -> str:
+    """The key of a topic in the `starts` of a sink of many topics. A later topic of that name has other offsets."""
+    return f"{topic}/{topic_id}"
 
 
 def _offsets(tasks: list[Status]) -> dict[tuple[str, int], int]:
@@ -513,7 +548,7 @@ def _offsets(tasks: list[Status]) -> dict[tuple[str, int], int]:
 
 
 def wait(
-    connection: Connection,
+    connection: Link,
     catalog: Catalog,
     definition: Definition,
     timeout: float | None = 60,
@@ -570,7 +605,7 @@ def _promised(catalog: Catalog, source: Relation, reader: Definition, local: Loc
 
 
 def _wait_for(
-    connection: Connection,
+    connection: Link,
     catalog: Catalog,
     query: Definition,
     local: LocalWorker | None,
