@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable
 from typing import Any, NamedTuple
 
 from ottla._common.clock import monotonic
-from ottla.connectors.postgres import pgoutput, tables
+from ottla.connectors.postgres import enums, pgoutput, tables
 from ottla.connectors.postgres.pgoutput import DELETE, INSERT, KIND, NULL, UNCHANGED, UPDATE
 from ottla.connectors.postgres.position import Sweep
 from ottla.connectors.postgres.records import NEXT_VALUE, row_end
@@ -30,6 +30,7 @@ class _Route(NamedTuple):
     batch: Batch
     places: list[int] | None  # of the batch's fields in a change; None if it has no others
     key: Callable[[list[bytes]], Any]
+    watch: enums.Watch | None  # None if no field has an enum
 
 
 class Changes:
@@ -163,6 +164,8 @@ class Changes:
         if kind not in self._ends:
             assert self._transaction is not None
             self._ends[kind] = row_end(_OPERATIONS[kind], *self._transaction[:2])
+        if route.watch is not None and self._transaction is not None:
+            route.watch.look(values, self._transaction[2])
         kept = values if route.places is None else [values[at] for at in route.places]
         row = NEXT_VALUE.join(kept) + self._ends[kind]
         if not route.batch.rows:
@@ -208,9 +211,11 @@ class Changes:
                 for problem in tables.unknown_columns(now, "exclude", table.given.exclude):
                     raise Paused(problem)
             topic.state.facts.update(dict.fromkeys(new, tables.NEW))
-        fields = tuple(topic.field(it.name, self._inspector.type(it.type, it.modifier)) for it in kept.values())
+        found = {at: self._inspector.type(it.type, it.modifier) for at, it in kept.items()}
+        fields = tuple(topic.field(kept[at].name, type) for at, type in found.items())
+        watch = enums.watch({at: type.layout for at, type in found.items() if type}, table.labels, topic.state)
         places = None if len(kept) == len(relation.attributes) else list(kept)
-        self._routes[oid] = _Route(Batch(topic, fields), places, operator.itemgetter(*key))
+        self._routes[oid] = _Route(Batch(topic, fields), places, operator.itemgetter(*key), watch)
         return self._routes[oid]
 
     def _truncate(self, oids: list[int]) -> None:

@@ -44,6 +44,11 @@ def lsn_number(text: str) -> int:
     return high << 32 | low
 
 
+def is_later(xid: int, other: int) -> bool:
+    """Compares the ids of two transactions, which wrap around."""
+    return 0 < (xid - other) % 2**32 < 2**31
+
+
 class Session:
     """It connects when it is entered. `check` raises if it must stop waiting.
 

@@ -10,7 +10,8 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
-from ottla.connectors.postgres import types
+from ottla.connectors.postgres import enums, types
+from ottla.connectors.postgres.enums import Layout
 from ottla.connectors.postgres.session import Session
 from ottla.sql.database import literal, quote
 from ottla.sql.model import INTERNAL_COLUMNS, SourceTable
@@ -20,7 +21,11 @@ NEW = "new"  # the fact about a column or a partition that only the stream has s
 _TYPE = """
 SELECT CASE WHEN typnamespace = 'pg_catalog'::regnamespace THEN typname ELSE '' END AS name, typtype AS kind,
   format_type(oid, -1) AS sql, typbasetype::int8 AS base, typtypmod AS modifier,
-  (SELECT e.oid::int8 FROM pg_type AS e WHERE e.oid = t.typelem AND e.typarray = t.oid AND e.typdelim = ',') AS element
+  (SELECT e.oid::int8 FROM pg_type AS e WHERE e.oid = t.typelem AND e.typarray = t.oid AND e.typdelim = ',') AS element,
+  (SELECT rngsubtype::int8 FROM pg_range WHERE rngtypid = t.oid) AS bound,
+  (SELECT rngtypid::int8 FROM pg_range WHERE rngmultitypid = t.oid) AS range,
+  (SELECT json_object_agg(attnum, atttypid::int8 ORDER BY attnum) FROM pg_attribute
+   WHERE attrelid = typrelid AND attnum > 0 AND NOT attisdropped) AS fields
 FROM pg_type AS t WHERE oid = {}"""
 
 _TABLES = """
@@ -66,7 +71,8 @@ _CHANGES = {  # by the first word of a fact
     "key": "its primary key was created again",
     "column": "its column {} has changed",
     "dropped": "a column was dropped",
-    "label": "a label of an enum was renamed",
+    **dict.fromkeys(enums.FACTS, "a label of an enum was renamed"),
+    "fields": "the attributes of a composite type have changed",
     "file": "it was rewritten, or a partition was truncated or detached",
     "publication": "the publication was changed",
     "cluster": "its topic was mirrored or restored, and may lack the last rows",
@@ -76,7 +82,7 @@ _CHANGES = {  # by the first word of a fact
 class Type(NamedTuple):
     natural: str  # DuckDB's
     sql: str  # PostgreSQL's name of it, or of the base of a domain
-    enum: int | None = None  # the oid of the enum that it has or lists
+    layout: Layout | None = None
 
 
 @dataclasses.dataclass(frozen=True)
@@ -100,7 +106,7 @@ class Table:
     entry: str | None  # identifies its entry in the publication
     parts: list[dict[str, Any]]
     attributes: list[dict[str, Any]]
-    labels: dict[str, str]  # of its enums, by oid
+    labels: enums.Labels  # of its enums, and perhaps of others
 
     @property
     def name(self) -> str:
@@ -123,6 +129,11 @@ class Table:
     def key_attributes(self) -> list[dict[str, Any]]:
         return [it for number in self.key or () for it in self.attributes if it["number"] == number]
 
+    @property
+    def layouts(self) -> list[Layout]:
+        """Those of the copied columns, and of all types inside them."""
+        return [layout for it in self.copied if it["found"].layout for layout in it["found"].layout.walk()]
+
     def column_name(self, attribute: str) -> str:
         return self.given.rename.get(attribute, attribute)
 
@@ -139,7 +150,8 @@ class Table:
                 for it in self.copied
             },
             "dropped": str(self.dropped_count),
-            **{f"label {oid}": label for oid, label in self.labels.items()},
+            **{f"enum {it.oid}": enums.fact(self.labels[it.oid]) for it in self.layouts if it.kind == "enum"},
+            **{f"fields {it.oid}": it.fields for it in self.layouts if it.kind == "composite"},
             **{f"file {part['oid']}": part["file"] for part in self.leaves},
             "publication": self.entry or "none",
         }
@@ -149,7 +161,9 @@ class Table:
         now = self.facts
         for fact, value in old.items():
             kind, _, name = fact.partition(" ")
-            if value != NEW:
+            if kind in enums.FACTS:
+                is_kept = enums.is_kept(kind, name, value, self.labels)
+            elif value != NEW:
                 is_kept = now.get(fact, "") == value
             else:  # a table's first file has the number of its oid
                 is_kept = fact in now and (kind != "file" or now[fact].split()[0] == name)
@@ -182,21 +196,37 @@ class Inspector:
             return self.type(found["base"], found["modifier"])
         element = found["element"] and self.type(found["element"], modifier)
         if element and not element.natural.endswith("[]"):
-            return Type(f"{element.natural}[]", found["sql"], element.enum)
-        return Type(types.duckdb_type(found["name"], modifier), found["sql"], oid if found["kind"] == "e" else None)
+            return Type(f"{element.natural}[]", found["sql"], self._layout(oid, found))
+        return Type(types.duckdb_type(found["name"], modifier), found["sql"], self._layout(oid, found))
+
+    def _layout(self, oid: int, found: dict[str, Any]) -> Layout | None:
+        def layout_of(inner: int) -> Layout | None:
+            type = self.type(inner, -1)
+            return type.layout if type else None
+
+        if found["kind"] == "e":
+            return Layout("enum", oid)
+        if found["kind"] == "c":
+            fields = found["fields"] or {}
+            return Layout("composite", oid, tuple(map(layout_of, fields.values())), " ".join(fields))
+        for kind, inner in (("array", found["element"]), ("range", found["bound"]), ("multirange", found["range"])):
+            if inner and (part := layout_of(inner)):
+                return Layout(kind, oid, (part,))
+        return None
 
     def tables(self, given: Sequence[SourceTable]) -> dict[str, Table]:
         """Those that exist, by topic."""
         names = ", ".join(f"({at}, {literal(it.schema)}, {literal(it.name)})" for at, it in enumerate(given))
         tables = {}
+        labels: dict[int, Sequence[enums.Label]] = {}
+        self._types = {oid: it for oid, it in self._types.items() if it and it["kind"] != "c"}  # the others are fixed
         for row in self._session.rows(_TABLES.format(names=names, publication=literal(self._publication))):
             for it in row["attributes"]:
                 it["found"] = self.type(it["type"], it["modifier"]) or Type("VARCHAR", "text")
-            table = Table(given[row.pop("place")], labels={}, **row)
-            if enums := ", ".join(str(it["found"].enum) for it in table.copied if it["found"].enum):
-                found = self._session.rows(f"SELECT oid, enumlabel FROM pg_enum WHERE enumtypid IN ({enums})")
-                table.labels.update((label["oid"], label["enumlabel"]) for label in found)
+            table = Table(given[row.pop("place")], labels=labels, **row)
             tables[table.given.topic] = table
+        used = {it.oid for table in tables.values() for it in table.layouts if it.kind == "enum"}
+        labels.update(enums.read(self._session, used))
         return tables
 
 
