@@ -444,8 +444,8 @@ def test_excluded_and_generated_columns_are_left_out_without_harm(kafka, db):
         {"id": 1, "n": n} for n in (1, 2, 3)
     ]
     db("ALTER TABLE orders RENAME secret TO hidden; UPDATE orders SET n = 4")
-    eventually(lambda: source.status().state == "paused")
-    assert "exclude names the column secret" in pause_reason(source) and len(changes(kafka)) == 3
+    assert "exclude names the column secret" in pause_reason(source)
+    assert all(record.value.keys() == {"id", "n"} for record in kafka.topic("orders", value="json").read())
 
 
 # --- The database

@@ -176,10 +176,12 @@ class Changes:
 
     def _note(self, relation: pgoutput.Relation) -> None:
         """A partition is described right after its root. It may be gone before a check has seen it."""
-        if self._relations.get(relation.oid) != relation:
+        if self._relations.get(relation.oid) != relation or self._inspector.exclusions.columns(relation.oid):
             self._relations[relation.oid] = relation
             self._routes.pop(relation.oid, None)
         root, self._described = self._described, self._topic_of(relation)
+        if self._described is not None:  # even if its changes are skipped, it may reveal an excluded column
+            self._excluded(relation, self._described)
         if self._described is None and root is not None and root.table.kind == "p" and not root.forgives:
             root.state.facts.setdefault(f"file {relation.oid}", tables.NEW)
 
@@ -189,13 +191,25 @@ class Changes:
         by_name = (it for it in self._topics if (it.table.given.schema, it.table.given.name) == name)
         return next(by_name, None) or next((it for it in self._topics if it.table.oid == relation.oid), None)
 
+    def _excluded(self, relation: pgoutput.Relation, topic: Topic) -> set[int] | None:
+        assert self._transaction is not None
+        lsn, _, xid = self._transaction
+        return self._inspector.exclusions.places(relation, lsn, xid, is_checked=relation.oid == topic.table.oid)
+
     def _route(self, oid: int) -> _Route | None:
         relation, self._routes[oid] = self._relations[oid], None
         if (topic := self._topic_of(relation)) is None:
             return None
         table = topic.table
+        if (excluded := self._excluded(relation, topic)) is None:
+            if topic.forgives:
+                return None
+            raise Paused(
+                f"a change of {table.name} was made between migrations, so it cannot tell which of its values are "
+                f"excluded; run {topic.recopy}"
+            )
         left_out = {*table.given.exclude, *(it["name"] for it in table.attributes if it["generated"])}
-        kept = {at: it for at, it in enumerate(relation.attributes) if it.name not in left_out}
+        kept = {at: it for at, it in enumerate(relation.attributes) if at not in excluded and it.name not in left_out}
         key = [at for at, it in kept.items() if table.column_name(it.name) in topic.key and it.is_identity]
         identity_count = sum(it.is_identity for it in relation.attributes)
         if len(key) != len(topic.key) or (relation.identity == "d" and identity_count != len(key)):
@@ -211,6 +225,8 @@ class Changes:
                 for problem in tables.unknown_columns(now, "exclude", table.given.exclude):
                     raise Paused(problem)
             topic.state.facts.update(dict.fromkeys(new, tables.NEW))
+            if self._excluded(relation, topic) != excluded:
+                return self._route(oid)
         found = {at: self._inspector.type(it.type, it.modifier) for at, it in kept.items()}
         fields = tuple(topic.field(kept[at].name, type) for at, type in found.items())
         watch = enums.watch({at: type.layout for at, type in found.items() if type}, table.labels, topic.state)

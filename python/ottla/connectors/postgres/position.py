@@ -43,6 +43,21 @@ class TableState:
 
 
 @dataclasses.dataclass
+class ExcludedColumn:
+    name: str  # when it was last seen. It is empty once the column is dropped
+    option: tuple[str, ...]  # the schema, the table and the column of the `exclude` that it has come from
+
+
+@dataclasses.dataclass
+class ExcludedTable:
+    """A table with excluded columns. The source need not copy it, as it may be a partition or have another name."""
+
+    columns: dict[int, ExcludedColumn]  # by their numbers
+    versions: list[str] = dataclasses.field(default_factory=list)  # of all its columns, at a check
+    lsn: int = 0  # the changes from here on were made after that check
+
+
+@dataclasses.dataclass
 class Position:
     """All transactions that committed before `lsn` are written, and `count` changes of the one that commits there.
 
@@ -55,6 +70,7 @@ class Position:
     count: int = 0
     last: tuple[int, ...] = (0, 0)  # the LSN and the time of the last commit with changes. They identify the history
     tables: dict[str, TableState] = dataclasses.field(default_factory=dict)  # by topic
+    excluded: dict[int, ExcludedTable] = dataclasses.field(default_factory=dict)  # by oid
 
 
 class Serializer:

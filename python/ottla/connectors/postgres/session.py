@@ -19,6 +19,7 @@ from ottla.sql.runtime.pipeline import Paused
 TICK_SECONDS = 0.1  # the longest wait without a look at the task
 
 _SETTINGS = {
+    "jit": "off",  # the planner overrates the recursive queries of the catalog, and compiling one takes a second
     "row_security": "off",  # a policy then raises, and hides no rows
     "search_path": "",  # so no function or operator of another user runs with the source's rights
 }

@@ -20,6 +20,7 @@ from ottla.connectors.endpoint import Endpoint, Unavailable
 from ottla.connectors.postgres import connection, pgoutput, slot_of, tables
 from ottla.connectors.postgres.changes import Changes
 from ottla.connectors.postgres.copying import Snapshot
+from ottla.connectors.postgres.exclusions import Exclusions
 from ottla.connectors.postgres.position import WHOLE, Copy, Position
 from ottla.connectors.postgres.session import Session
 from ottla.connectors.postgres.slot import Server, Slot
@@ -42,7 +43,8 @@ def check(link: Link, catalog: Catalog, connector: Connector, endpoint: Endpoint
     """Raises Paused with all that is missing, and returns warnings. It changes nothing."""
     name = slot_of(connector)
     with Session(endpoint, "ottla", link.check) as session:
-        server, found = Server(session, name), Inspector(session, name).tables(connector.tables)
+        inspector = Inspector(session, name, Exclusions(session, connector, None))
+        server, found = Server(session, name), inspector.tables(connector.tables)
         new = [table for topic, table in found.items() if output.is_new(catalog, connector, topic)]
         problems = [*_missing(connector, found), *_problems(server, found)]
         _refuse([*problems, *_first_problems(link, catalog, connector, session, new)])
@@ -122,11 +124,12 @@ class _Source:
         self._run, name = run, slot_of(run.connector)
         self._connect = functools.partial(Session, run.endpoint, name, run.link.check, is_dedicated=True)
         self._session = stack.enter_context(self._connect())
-        self._slot, self._inspector = Slot(self._session, name), Inspector(self._session, name)
+        position = typed(Position | None, run.position)
+        self._exclusions = Exclusions(self._session, run.connector, position)
+        self._slot, self._inspector = Slot(self._session, name), Inspector(self._session, name, self._exclusions)
         self._server, self._reported = Server(self._session, name), -math.inf
         if self._server.is_standby and run.position is not None:
             raise Unavailable("the server is a standby")
-        position = typed(Position | None, run.position)
         states = position.tables if position else {}
         found = self._describe()
         new = [table for topic, table in found.items() if topic not in states]
@@ -139,6 +142,7 @@ class _Source:
         self._slot.end_others(run.sleep)
         replication = stack.enter_context(self._connect(replicates=True))
         position = self._start(replication, position)
+        position.excluded = self._exclusions.known
         position.tables = {topic.output.topic: topic.state for topic in self._topics}
         self._writer = Writer(run, position)
         self._writer.commit()
@@ -198,6 +202,10 @@ class _Source:
     def _published(self, found: dict[str, Table]) -> dict[str, Table]:
         return self._describe() if self._slot.publish(list(found.values())) else found
 
+    def _catch_up(self) -> int:
+        self._changes.catch_up(lsn := self._slot.now())
+        return lsn
+
     def _check_tables(self) -> None:
         """Follows the DDL that sends nothing. The stream goes first, as its TRUNCATE may explain a new file."""
         found = self._describe()
@@ -219,6 +227,8 @@ class _Source:
                 has_news = True
         self._changes.commit(has_news=has_news)
         self._changes.forget_routes()
+        if self._exclusions.settle([topic.table.oid for topic in self._topics], self._catch_up):
+            self._changes.commit(has_news=True)
 
     def _plan_copy(self, topic: Topic) -> None:
         table, state = topic.table, topic.state
@@ -255,6 +265,7 @@ class _Source:
             for topic in self._topics:
                 if not snapshot.copy(topic, self._inspector, self._writer, lambda it: self._report(True, progress=it)):
                     break
+        self._changes.forget_routes()  # those that were skipped until now
         for topic in self._topics:
             self._writer.sweep(topic)
 

@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 
 from ottla.connectors.postgres import enums, types
 from ottla.connectors.postgres.enums import Layout
+from ottla.connectors.postgres.exclusions import Exclusions
 from ottla.connectors.postgres.session import Session
 from ottla.sql.database import literal, quote
 from ottla.sql.model import INTERNAL_COLUMNS, SourceTable
@@ -123,7 +124,7 @@ class Table:
 
     @property
     def copied(self) -> list[dict[str, Any]]:
-        return [it for it in self.attributes if not it["generated"] and it["name"] not in self.given.exclude]
+        return [it for it in self.attributes if not it["generated"] and not it["is_excluded"]]
 
     @property
     def key_attributes(self) -> list[dict[str, Any]]:
@@ -182,8 +183,8 @@ def name_of(table: SourceTable) -> str:
 class Inspector:
     """Describes tables and types through one session."""
 
-    def __init__(self, session: Session, publication: str) -> None:
-        self._session, self._publication = session, publication
+    def __init__(self, session: Session, publication: str, exclusions: Exclusions) -> None:
+        self._session, self._publication, self.exclusions = session, publication, exclusions
         self._types: dict[int, dict[str, Any] | None] = {}
 
     def type(self, oid: int, modifier: int) -> Type | None:
@@ -220,8 +221,12 @@ class Inspector:
         tables = {}
         labels: dict[int, Sequence[enums.Label]] = {}
         self._types = {oid: it for oid, it in self._types.items() if it and it["kind"] != "c"}  # the others are fixed
-        for row in self._session.rows(_TABLES.format(names=names, publication=literal(self._publication))):
+        rows = self._session.rows(_TABLES.format(names=names, publication=literal(self._publication)))
+        self.exclusions.refresh(row["oid"] for row in rows)  # afterwards, so that it knows all those columns
+        for row in rows:
+            excluded, named = self.exclusions.columns(row["oid"]), given[row["place"]].exclude
             for it in row["attributes"]:
+                it["is_excluded"] = it["number"] in excluded or it["name"] in named
                 it["found"] = self.type(it["type"], it["modifier"]) or Type("VARCHAR", "text")
             table = Table(given[row.pop("place")], labels=labels, **row)
             tables[table.given.topic] = table

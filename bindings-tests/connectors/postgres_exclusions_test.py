@@ -1,0 +1,137 @@
+"""A source of PostgreSQL: an excluded column stays out of the cluster, whatever migrations do to it."""
+
+import json
+
+import pytest
+from harness.waiting import eventually
+from ottla.connectors.run import Run
+from sourcing import QUIET, assert_equal, pause_reason, rows, started
+
+pytestmark = QUIET
+
+USERS = """
+CREATE TABLE {0} (id int PRIMARY KEY, gone int, name text, password text, note text);
+ALTER TABLE {0} DROP gone, REPLICA IDENTITY FULL; INSERT INTO {0} VALUES (1, 'ann', 'secret', 'tea')"""
+RENEW = "ALTER TABLE {0} RENAME password TO old; ALTER TABLE {0} ADD password text"
+SWAP = "ALTER TABLE {0} RENAME password TO x; ALTER TABLE {0} RENAME note TO password; ALTER TABLE {0} RENAME x TO note"
+WRITE = "UPDATE {0} SET password = 'secret', name = name || '!'"
+MIGRATIONS = {
+    "renewed": [WRITE, RENEW, WRITE],
+    "renewed_twice": [RENEW, WRITE, RENEW.replace("old", "older"), WRITE],
+    "swapped": [SWAP, WRITE],
+    "swapped_back": [SWAP, WRITE, SWAP, WRITE],
+    "renamed_back": [
+        "ALTER TABLE {0} RENAME password TO x; UPDATE {0} SET name = 'bob'; ALTER TABLE {0} RENAME x TO password"
+    ],
+    "replaced": [
+        "ALTER TABLE {0} ADD hash text; UPDATE {0} SET hash = password",
+        "ALTER TABLE {0} DROP password; ALTER TABLE {0} RENAME hash TO password",
+        WRITE,
+    ],
+    "derived": ["ALTER TABLE {0} ADD hint text GENERATED ALWAYS AS (left(password, 9)) STORED", WRITE],
+}
+
+
+def assert_no_secret(kafka):
+    """In any record, which includes dead letters, positions and statuses."""
+    for topic in kafka.topics():
+        for record in kafka.topic(topic, key="bytes", value="bytes").read():
+            assert b"secret" not in repr((record.key, record.value, record.headers)).encode(), f"a leak in {topic}"
+
+
+def stop(source, db):
+    source.pause()
+    eventually(lambda: not db("SELECT 1 FROM pg_replication_slots WHERE active"), "the slot is in use")
+
+
+@pytest.mark.parametrize("is_stopped", [False, True])
+def test_an_exclusion_holds_for_the_column_and_for_its_name(kafka, db, is_stopped):
+    tables = [it for it in MIGRATIONS if is_stopped or it != "replaced"]  # a running source meets hash too early
+    db("; ".join(map(USERS.format, tables)))
+    exclude = [f"{table}.password" for table in tables]
+    source = started(kafka, db, *tables, exclude=exclude)
+    if is_stopped:
+        stop(source, db)
+    for table in tables:
+        for statement in MIGRATIONS[table]:
+            db(statement.format(table))
+    source.resume()
+    for table in tables:
+        assert_equal(source, kafka, db, "id, name", table)
+    assert_no_secret(kafka)
+    db("ALTER TABLE derived ALTER hint DROP EXPRESSION")
+    source = started(kafka, db, *tables, exclude=exclude, replace=True, on_error="dead_letter")
+    source.recopy(delete_topic=True)
+    source.wait()
+    db("; ".join(map(WRITE.format, tables)))
+    assert_equal(source, kafka, db, "id, name, note", "renewed")
+    assert_no_secret(kafka)
+
+
+def test_a_dead_letter_and_a_new_slot_do_not_reveal_it(kafka, db):
+    db(f"{USERS}; ALTER TABLE users ADD day date".format("users"))
+    source = started(kafka, db, "users", exclude="password", on_error="dead_letter")
+    db(f"{RENEW}; UPDATE users SET day = '0044-03-15 BC'; UPDATE users SET day = NULL".format("users"))
+    with pytest.warns(RuntimeWarning, match="dead_letters"):
+        source.wait()
+    stop(source, db)
+    db("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE database = current_database()")
+    db("CREATE TABLE new (LIKE users INCLUDING ALL); INSERT INTO new TABLE users; DROP TABLE users")
+    db("ALTER TABLE new RENAME TO users")
+    source.recopy()
+    assert_equal(source, kafka, db, "id, name", "users")
+    assert_no_secret(kafka)
+    started(kafka, db, "users", replace=True)
+    assert rows(kafka, "SELECT old FROM users") == [("secret",)], "removing the option ends the exclusion"
+
+
+def test_a_change_whose_columns_cannot_be_told_apart_is_not_copied(kafka, db):
+    db("CREATE TABLE users (id int PRIMARY KEY, name text, password text); ALTER TABLE users REPLICA IDENTITY FULL")
+    source = started(kafka, db, "users", exclude="password")
+    db(
+        "INSERT INTO users VALUES (1, 'ann', 'secret'); ALTER TABLE users DROP name;"
+        "ALTER TABLE users RENAME password TO name; ALTER TABLE users ADD password text; UPDATE users SET password = ''"
+    )
+    assert f"cannot tell which of its values are excluded; run RECOPY {db.name} users" in pause_reason(source)
+    source.recopy("users")
+    assert_equal(source, kafka, db, "id", "users")
+    assert_no_secret(kafka)
+
+
+def test_it_passes_to_children_partitions_and_renamed_tables(kafka, db):
+    db(f"{USERS.format('users')}; CREATE TABLE admins (PRIMARY KEY (id)) INHERITS (users)")
+    db("CREATE TABLE logins (id int PRIMARY KEY, name text, password text) PARTITION BY LIST (id)")
+    db("CREATE TABLE early (password text, name text, id int NOT NULL)")
+    db("ALTER TABLE logins ATTACH PARTITION early DEFAULT")
+    source = started(kafka, db, "users", "admins", "logins", exclude="users.password, logins.password")
+    db(f"{RENEW.format('users')}; {RENEW.format('logins')}")
+    db("INSERT INTO admins (id, old, password) VALUES (2, 'secret', 'secret')")
+    db("INSERT INTO logins VALUES (3, '', 'secret')")
+    source.wait()
+    stop(source, db)
+    db("ALTER TABLE logins DETACH PARTITION early; ALTER TABLE users RENAME TO former")
+    db("CREATE TABLE users (LIKE former INCLUDING ALL)")
+    tables = "users", "admins", "logins", "early", "former"
+    kafka.source(db.url, *tables, exclude="users.password, logins.password").resume()
+    source.wait()
+    assert [rows(kafka, f"SELECT id FROM {table}") for table in tables] == [[], [(2,)], [], [(3,)], [(1,)]]
+    assert_no_secret(kafka)
+
+
+def test_a_position_of_an_earlier_release_tells_which_column_was_excluded(kafka, db, monkeypatch):
+    db(USERS.format("users"))
+    source = started(kafka, db, "users", exclude="password")
+    stop(source, db)
+    for statement in (WRITE, RENEW, WRITE):
+        db(statement.format("users"))
+    start = Run.__init__
+
+    def start_without_exclusions(run, *arguments):
+        start(run, *arguments)
+        run.position = json.loads(json.dumps(run.position))
+        run.position.pop("excluded", None)
+
+    monkeypatch.setattr(Run, "__init__", start_without_exclusions)
+    source.resume()
+    assert_equal(source, kafka, db, "id, name, note", "users")
+    assert_no_secret(kafka)
