@@ -202,8 +202,10 @@ class Output:
             dialect="duckdb",
         )
         if self._codec is None or relation != self.relation:
+            stored = self._run.catalog.get(self.topic)
             try:
-                evolution.declare(self._link, self._run.catalog, relation)
+                if stored is None or stored.is_query or stored.relation != relation:  # else it would cost requests
+                    evolution.declare(self._link, self._run.catalog, relation)
             except SqlError as error:
                 raise Paused(f"{error.reason}. To start {self.topic} anew, run {self._remedy}") from None
             self.relation, self._codec, self._encode = relation, formats.Codec(self._link, relation), None

@@ -424,8 +424,8 @@ def wait(
             ErrorCode.TIMED_OUT, f"connector {connector.name} has not caught up: {cause}", retriable=True
         )
     topics = [table.topic for table in connector.tables] + [dead_letter_topic(connector)]
-    for topic in set(topics) & set(link.topics()):
-        worker.wait_until_stable(link, topic, deadline + _REFRESH_SECONDS)
+    if existing := sorted(set(topics) & set(link.topics())):
+        worker.wait_until_stable(link, existing, deadline + _REFRESH_SECONDS)
     context.warn_of_dead_letters([current])
     if paused := _tables_text([table for task in tasks for table in task.tables], "paused"):
         raise Error(ErrorCode.INVALID_STATE, f"connector {connector.name}: {paused}")

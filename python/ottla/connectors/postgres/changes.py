@@ -20,7 +20,9 @@ from ottla.sql.runtime.pipeline import Paused
 
 _STEP_SECONDS = 0.2
 _IDLE_SECONDS = 10  # between steps without rows, which let the database delete its WAL
-_GATHER_SECONDS = 0.01  # waking up for each message would cost more than the message
+_GATHER_SECONDS = 0.01, 0.1  # waking up costs more than many messages. The longer sleep is for a stream that trickles
+_TRICKLE_SIZE_MAX = 500_000  # bytes a second. More would fill the socket's buffer during that sleep
+_MESSAGES_SIZE = 150  # of a transaction with one change, besides its values
 _OPERATIONS = {INSERT: "insert", UPDATE: "update", DELETE: "delete"}
 
 
@@ -60,6 +62,7 @@ class Changes:
         self._transaction: tuple[int, int, int] | None = None
         self._ends: dict[int, bytes] = {}  # of its rows, by operation
         self._repeats = 0  # its changes that an earlier run has written, and that are still to come
+        self._is_awaited = False  # something waits until it has caught up
 
     @property
     def lsn(self) -> int:
@@ -69,7 +72,9 @@ class Changes:
     def catch_up(self, lsn: int) -> None:
         """Commits all transactions before this LSN, and no later one."""
         self._stream.ask()
+        self._is_awaited = True
         self.follow(lambda: self._position.lsn >= lsn)
+        self._is_awaited = False
         self.commit()
 
     def follow(self, is_done: Callable[[], bool]) -> None:
@@ -99,9 +104,16 @@ class Changes:
         if self._transaction is None and self._is_due():
             self.commit()
         if not self._messages and self._row_count and self._transaction is None:
-            self._run.sleep(_GATHER_SECONDS)
+            self._gather()
         elif not self._messages:
             self._stream.wait(TICK_SECONDS)
+
+    def _gather(self) -> None:
+        """Lets more messages arrive, but not beyond the end of the step."""
+        shortest, longest = _GATHER_SECONDS
+        age = monotonic() - self._stepped
+        trickles = self._size + _MESSAGES_SIZE * self._row_count < _TRICKLE_SIZE_MAX * max(age, shortest)
+        self._run.sleep(min(longest if trickles and not self._is_awaited else shortest, max(0, _STEP_SECONDS - age)))
 
     def _is_full(self, row_count: int, size: int, batch_count: int) -> bool:
         """Whether the step is full even without so many of its rows, bytes and batches."""

@@ -663,10 +663,10 @@ def _wait_for(
         now = status(connection, catalog, query, local)
         cause = now.reason or (local and local.error) or f"it is {now.state}, and {now.lag} offsets behind"
         raise TimedOutError(ErrorCode.TIMED_OUT, f"query {query.name} has not caught up: {cause}", retriable=True)
-    wait_until_stable(connection, query.relation.topic, deadline, on_wait)
+    wait_until_stable(connection, [query.relation.topic], deadline, on_wait)
     if any(task.late or task.bad for task in tasks):
         with contextlib.suppress(UnknownTopicError):  # somebody has deleted the dead letters
-            wait_until_stable(connection, dead_letter_topic(query), deadline, on_wait)
+            wait_until_stable(connection, [dead_letter_topic(query)], deadline, on_wait)
 
 
 def check_not_paused(job: Job, tasks: list[Status]) -> None:
@@ -675,20 +675,22 @@ def check_not_paused(job: Job, tasks: list[Status]) -> None:
         raise Error(ErrorCode.INVALID_STATE, f"{job.noun} {job.name} is paused{reason}")
 
 
-def latest_offsets(connection: Connection, topic: str, *, isolation_level: int) -> dict[int, int]:
-    return run_blocking(connection._offsets_at(topic, "latest", readCommitted=isolation_level == 1))
+def _latest_offsets(connection: Connection, topics: list[str], *, is_committed: bool) -> dict[tuple[str, int], int]:
+    listing = connection._admin("list_offsets", topics=topics, timestamps=["latest"], readCommitted=is_committed)
+    found = run_blocking(listing)["topics"]
+    return {(it["topic"], listed["partition"]): listed["offsets"][0] for it in found for listed in it["partitions"]}
 
 
 def wait_until_stable(
-    connection: Connection, topic: str, deadline: float, on_wait: Callable[[], None] | None = None
+    connection: Connection, topics: list[str], deadline: float, on_wait: Callable[[], None] | None = None
 ) -> None:
-    """A commit returns before its markers are written. This waits until readers see all that the topic has now."""
-    high_watermarks = latest_offsets(connection, topic, isolation_level=0)
+    """A commit returns before its markers are written. This waits until readers see all that the topics have now."""
+    high_watermarks = _latest_offsets(connection, topics, is_committed=False)
     for _ in attempts(deadline, on_wait):
-        stable = latest_offsets(connection, topic, isolation_level=1)
-        if all(stable[at] >= end for at, end in high_watermarks.items()):
+        stable = _latest_offsets(connection, topics, is_committed=True)
+        if not (topics := sorted({it[0] for it, end in high_watermarks.items() if stable.get(it, end) < end})):
             return
-    raise TimedOutError(ErrorCode.TIMED_OUT, f"an open transaction hides the end of topic {topic}", retriable=True)
+    raise TimedOutError(ErrorCode.TIMED_OUT, f"an open transaction hides the end of topic {topics[0]}", retriable=True)
 
 
 def attempts(deadline: float, on_wait: Callable[[], None] | None = None) -> Iterator[None]:
