@@ -20,6 +20,7 @@ LABELS = {
     "start_seconds": "CPU of start-up, s",
     "peak_mb": "peak memory, MB",
     "idle_percent": "CPU, % of a core",
+    "busy_percent": "CPU while all are busy, % of a core",
 }
 CHANGES = ["copy", "inserts", "updates", "small"]
 FORMATS = ["avro", "json"]
@@ -27,7 +28,7 @@ APPENDING = ["parquet", "jsonl", "delta", "iceberg", "postgres", "function"]
 MERGING = ["delta", "postgres"]
 APPENDS = [[f"{format}-{target}" for target in APPENDING] for format in FORMATS]
 SECTIONS = [
-    ("The source", None, [[name] for name in (*CHANGES, "paced", "idle-source", "first-row", "transaction")]),
+    ("The source", None, [[name] for name in (*CHANGES, "paced", "idle-source", "first-row", "transaction", "tables")]),
     ("Sinks", None, [*APPENDS, [f"merge-{target}" for target in MERGING], ["idle-sink"]]),
 ]
 TARGETS = [
@@ -37,6 +38,8 @@ TARGETS = [
     Target("Peak memory under load, times that of Debezium", CHANGES, ["ratio_peak_mb"], 1 / 3),
     Target("Time to the first row, times that of Debezium", ["first-row"], ["ratio_first_seconds"], 1 / 5),
     Target("Peak memory for a transaction of a million rows, MB", ["transaction"], ["peak_mb"], 250, 1_000_000),
+    Target("200 busy tables, % of a core", ["tables"], ["busy_percent"], 50, 200),
+    Target("200 idle tables, % of a core", ["tables"], ["idle_percent"], 3, 200),
     Target("An appending sink: ns of CPU per record (300,000/s)", sum(APPENDS, []), ["record_ns"], 3333, 1_000_000),
 ]
 REPORT = Report(LABELS, TARGETS, SECTIONS)

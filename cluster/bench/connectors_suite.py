@@ -34,7 +34,7 @@ import readers  # noqa: E402
 REPORT = connectors_report.REPORT
 HAS_PEERS = False
 COMPARES_BUILDS = False
-SIZES = {"rows": [400_000], "transaction": [1_000_000], "records": [2_000_000]}
+SIZES = {"rows": [400_000], "transaction": [1_000_000], "records": [2_000_000], "tables": [200]}
 # The options of connect-standalone.sh and kafka-run-class.sh.
 CONNECT_JVM = (
     "-Xms256M -Xmx2G -server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 "
@@ -74,6 +74,8 @@ def run(bench):
         attempt(bench, first_row, None, bench, node, postgres)
         for count in bench.sizes["transaction"]:
             attempt(bench, transaction, count, node, postgres, count)
+        for count in bench.sizes["tables"]:
+            attempt(bench, tables, count, bench, node, postgres, count)
         sinks = Sinks(node, postgres)
         for count in bench.sizes["records"]:
             for format, target in itertools.product(FORMATS, APPENDING):
@@ -87,9 +89,12 @@ def run(bench):
 
 
 class Source(contextlib.ExitStack):
-    """One of SOURCES, with its own database. That has the table `orders` with so many rows."""
+    """One of SOURCES, with its own database. That has the table `orders` with so many rows.
 
-    def __init__(self, name, node, postgres, count):
+    For Ottla it may have more tables like that, which are empty.
+    """
+
+    def __init__(self, name, node, postgres, count, table_count=1):
         super().__init__()
         for group in () if name == "ottla" else ("tools", "debezium"):
             peers.fetched.get(group)  # a download must not count as its start
@@ -100,6 +105,9 @@ class Source(contextlib.ExitStack):
         self.folder.mkdir()
         postgres.psql(f"CREATE DATABASE {self.database}")
         postgres.psql(f"CREATE SEQUENCE ids; CREATE TABLE orders ({COLUMNS.format('PRIMARY KEY')})", self.database)
+        self.tables = ["orders", *(f"orders{number}" for number in range(1, table_count))]
+        for table in self.tables[1:]:
+            postgres.psql(f"CREATE TABLE {table} (LIKE orders INCLUDING ALL)", self.database)
         self.change(INSERT, count)
 
     def start(self):
@@ -107,7 +115,7 @@ class Source(contextlib.ExitStack):
         node, name = self.node, self.database
         self.callback(self.drop_database)
         if self.name == "ottla":
-            command = ["source", self.postgres.url(name), "orders", f"--prefix={name}_", "-b", node.address]
+            command = ["source", self.postgres.url(name), *self.tables, f"--prefix={name}_", "-b", node.address]
             log = self.enter_context((self.folder / "worker.log").open("w"))
             self.process = self.enter_context(node.python("-m", "ottla", *command, stderr=log))
         else:
@@ -117,9 +125,11 @@ class Source(contextlib.ExitStack):
         self.pids = [self.process.pid]
         kafka = self.enter_context(ottla.connect(node.address, isolation_level="read_committed"))
         self.consumer = self.enter_context(kafka.consumer())
-        self.wait_for("its start", lambda: self.topic in kafka.topics(), 0.01)
-        self.consumer.assign([(self.topic, 0)])
-        self.consumer.seek((self.topic, 0), "earliest")
+        partitions = [(self.topic.removesuffix("orders") + table, 0) for table in self.tables]
+        self.wait_for("its start", lambda: partitions[-1][0] in kafka.topics(), 0.01)
+        self.consumer.assign(partitions)
+        for partition in partitions:
+            self.consumer.seek(partition, "earliest")
 
     def drop_database(self):
         own = f"FROM pg_replication_slots WHERE database = '{self.database}'"
@@ -136,10 +146,12 @@ class Source(contextlib.ExitStack):
         self.written += count
 
     def pgbench(self, count, *options):
-        """Inserts each row in its own transaction."""
-        command = self.postgres.command("pgbench", "-nf-", "-Mprepared", f"-t{count}", *options, database=self.database)
-        subprocess.run(command, input=INSERT.format(count=1), text=True, capture_output=True, check=True)
-        self.written += count
+        """Each transaction inserts one row into each table."""
+        inserts = "\\;".join(INSERT.format(count=1).replace("orders", table) for table in self.tables)
+        mode = "-Mprepared" if len(self.tables) == 1 else "-Msimple"
+        command = self.postgres.command("pgbench", "-nf-", mode, f"-t{count}", *options, database=self.database)
+        subprocess.run(command, input=inserts, text=True, capture_output=True, check=True)
+        self.written += count * len(self.tables)
 
     def poll(self):
         """Waits for more committed records, and counts them."""
@@ -268,6 +280,19 @@ def transaction(note, node, postgres, count):
     with Source("ottla", node, postgres, 1) as source:
         source.copy()
         note(row_us=source.window(lambda _: source.change(INSERT, count))["cold_us"], peak_mb=source.peak_mb())
+
+
+def tables(note, bench, node, postgres, count):
+    """One `ottla source` follows so many tables. For 20 s, five transactions a second insert a row into each, so every
+    step has all tables. Then nothing changes for 20 s. The start includes creating and declaring the topics."""
+    seconds = 20 * bench.effort.scale
+    with Source("ottla", node, postgres, 1, count) as source:
+        source.copy()
+        source.window(lambda _: source.pgbench(1))
+        note(start_seconds=measure.cpu_seconds(source.process.pid))
+        row_us = source.window(lambda _: source.pgbench(round(5 * seconds), "-R5"))["cold_us"]
+        note(row_us=row_us, busy_percent=100 * 5 * count * row_us / 1e6)
+        note(idle_percent=100 * measure.idle_cores(source.pids, seconds), peak_mb=source.peak_mb())
 
 
 # --- Sinks

@@ -21,7 +21,7 @@ def test_the_targets_of_connectors_get_their_figures(tmp_path, only):
         tmp_path,
         "--only",
         only,
-        "--sizes=rows=1000 transaction=100 records=100",
+        "--sizes=rows=1000 transaction=100 records=100 tables=3",
     ]
     done = subprocess.run(command, capture_output=True, text=True, timeout=900)
     assert done.returncode == 0, done.stdout + done.stderr
