@@ -246,6 +246,31 @@ def test_a_new_partition_is_copied_alone_and_a_lost_one_is_swept(kafka, db):
         assert_equal(source, kafka, db)
 
 
+def test_each_change_of_a_new_partition_arrives_once(kafka, db):
+    db("CREATE TABLE orders (id serial PRIMARY KEY, n int DEFAULT 0) PARTITION BY RANGE (id)")
+    source, like = started(kafka, db), "(LIKE orders INCLUDING ALL)"
+    for statement in (
+        "CREATE TABLE a PARTITION OF orders FOR VALUES FROM (0) TO (10); INSERT INTO orders VALUES (1)",
+        "CREATE TABLE b PARTITION OF orders FOR VALUES FROM (10) TO (20) PARTITION BY RANGE (id)",
+        "CREATE TABLE b1 PARTITION OF b DEFAULT; INSERT INTO b1 VALUES (11)",
+        f"CREATE TABLE c {like}; INSERT INTO c VALUES (21);"
+        "ALTER TABLE orders ATTACH PARTITION c FOR VALUES FROM (20) TO (30)",
+        "INSERT INTO orders VALUES (22)",
+        f"CREATE TABLE d {like} PARTITION BY RANGE (id); CREATE TABLE d1 PARTITION OF d DEFAULT",
+        "INSERT INTO d VALUES (31); ALTER TABLE orders ATTACH PARTITION d FOR VALUES FROM (30) TO (40)",
+    ):
+        db(statement)
+    assert_equal(source, kafka, db)
+    assert sorted(changes(kafka)) == [("copy", 21), ("copy", 31), ("insert", 1), ("insert", 11), ("insert", 22)]
+    for statement in (
+        "CREATE TABLE e PARTITION OF orders FOR VALUES FROM (40) TO (50); INSERT INTO orders VALUES (41), (42)",
+        "ALTER TABLE orders DETACH PARTITION e; DELETE FROM e WHERE id = 41",
+        "ALTER TABLE orders ATTACH PARTITION e FOR VALUES FROM (40) TO (50)",
+    ):
+        db(statement)
+    assert_equal(source, kafka, db)
+
+
 @pytest.mark.parametrize("end", ["DROP TABLE", "TRUNCATE"])
 def test_a_partition_that_loses_its_rows_before_any_check_is_swept(kafka, db, end):
     db("CREATE TABLE orders (id int PRIMARY KEY) PARTITION BY LIST (id)")

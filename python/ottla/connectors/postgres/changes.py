@@ -23,6 +23,7 @@ _IDLE_SECONDS = 10  # between steps without rows, which let the database delete 
 _GATHER_SECONDS = 0.01, 0.1  # waking up costs more than many messages. The longer sleep is for a stream that trickles
 _TRICKLE_SIZE_MAX = 500_000  # bytes a second. More would fill the socket's buffer during that sleep
 _MESSAGES_SIZE = 150  # of a transaction with one change, besides its values
+_STREAMED_MAX = 100_000  # transactions that are noted for a partition. Its copy repeats the rows of later ones
 _OPERATIONS = {INSERT: "insert", UPDATE: "update", DELETE: "delete"}
 
 
@@ -54,6 +55,7 @@ class Changes:
         self._relations: dict[int, pgoutput.Relation] = {}
         self._described: Topic | None = None  # by the last of those
         self._routes: dict[int, _Route | None] = {}
+        self._collecting: set[Topic] = set()  # those that have an entry in `streamed`
         self._batches: list[Batch] = []  # in the order in which their first rows came
         self._row_count = self._size = 0
         self._rows_max = writer.rows_max
@@ -142,6 +144,11 @@ class Changes:
     def forget_routes(self) -> None:
         """For after a new description of the tables."""
         self._routes.clear()
+        for topic in self._collecting:
+            parts = topic.state.copy.parts if topic.state.copy else ()
+            is_open = {oid: oid in parts or f"seen {oid}" in topic.state.facts for oid in topic.streamed}
+            topic.streamed = {oid: xids for oid, xids in topic.streamed.items() if is_open[oid]}
+        self._collecting = {topic for topic in self._collecting if topic.streamed}
 
     def _begin(self, message: bytes) -> None:
         self._transaction = lsn, time, _ = pgoutput.begin(message)
@@ -149,6 +156,10 @@ class Changes:
         if lsn > self._position.lsn:
             self._position.lsn, self._position.count = lsn, 0
         self._repeats = self._position.count
+        for topic in self._collecting:
+            for xids in topic.streamed.values():
+                if len(xids) < _STREAMED_MAX:
+                    xids.add(self._transaction[2])
 
     def _change(self, kind: int, message: bytes) -> None:
         if self._repeats:
@@ -195,7 +206,17 @@ class Changes:
         if self._described is not None:  # even if its changes are skipped, it may reveal an excluded column
             self._excluded(relation, self._described)
         if self._described is None and root is not None and root.table.kind == "p" and not root.forgives:
-            root.state.facts.setdefault(f"file {relation.oid}", tables.NEW)
+            self._note_partition(root, relation.oid)
+
+    def _note_partition(self, topic: Topic, oid: int) -> None:
+        """The stream has all its changes from here on, so its copy can leave out the rows of these transactions."""
+        assert self._transaction is not None
+        facts, copy, xid = topic.state.facts, topic.state.copy, self._transaction[2]
+        if is_new := facts.setdefault(f"file {oid}", tables.NEW) == tables.NEW:
+            facts.setdefault(f"seen {oid}", str(xid))
+        if is_new or (copy is not None and oid in copy.parts):
+            topic.streamed.setdefault(oid, set()).add(xid)
+            self._collecting.add(topic)
 
     def _topic_of(self, relation: pgoutput.Relation) -> Topic | None:
         """The name finds a table that was created again, and the oid one that has another name for a while."""

@@ -10,8 +10,8 @@ from ottla._common.clock import monotonic
 from ottla.connectors.postgres.pgoutput import NULL
 from ottla.connectors.postgres.position import WHOLE, Copy, Sweep
 from ottla.connectors.postgres.records import NEXT_VALUE, row_end
-from ottla.connectors.postgres.session import TICK_SECONDS, Session, lsn_number
-from ottla.connectors.postgres.tables import Inspector, Table
+from ottla.connectors.postgres.session import TICK_SECONDS, Session, is_later, lsn_number
+from ottla.connectors.postgres.tables import Inspector
 from ottla.connectors.postgres.topics import STEP_SIZE_MAX, Batch, Topic, Writer
 from ottla.sql.database import literal, quote
 from ottla.sql.model import SECOND
@@ -60,7 +60,7 @@ class Snapshot:
                 ends = topic.output.ends()
                 topic.state.sweep = Sweep(ends, self.lsn, self._time) if any(ends.values()) else None
             self._limit = min(self._limit, writer.rows_max)
-            for lines, is_last in self._steps(self._select(now, copy)):
+            for lines, is_last in self._steps(self._select(topic, copy)):
                 writer.commit([self._advance(topic, copy, lines, is_last)])
                 of = f" of about {now.estimate:,}" * (now.estimate > copy.count and copy.parts[:1] == [WHOLE])
                 report(f"copying {table.name}: {copy.count:,}{of} rows")
@@ -68,9 +68,10 @@ class Snapshot:
                     return False
         return True
 
-    def _select(self, table: Table, copy: Copy) -> str:
+    def _select(self, topic: Topic, copy: Copy) -> str:
         """The limit makes it use the index. Without the key's own operators, > could differ from ORDER BY."""
-        conditions, key = ["true"], table.key_attributes
+        table = topic.table
+        conditions, key = [self._unstreamed(topic, copy.parts[0])], table.key_attributes
         if copy.parts[0] != WHOLE:  # the user may have no right on the partition itself
             conditions += filter(None, self._session.execute(f"SELECT pg_get_partition_constraintdef({copy.parts[0]})"))
         if copy.after is not None:
@@ -80,6 +81,19 @@ class Snapshot:
         columns, order = (", ".join(quote(it["name"]) for it in chosen) for chosen in (table.copied, key))
         where = " AND ".join(f"({condition})" for condition in conditions)
         return f"SELECT {columns} FROM {table.only} WHERE {where} ORDER BY {order} LIMIT {self._limit}"
+
+    def _unstreamed(self, topic: Topic, part: int) -> str:
+        """The condition for the rows of an attached partition that the stream has not had.
+
+        Once the ids have wrapped around, an old row may have the id of a recent transaction. The stream of version 14
+        may lack changes of such a partition.
+        """
+        attachments = topic.table.attachments(part)
+        xids = [xid for xid in topic.streamed.get(part, ()) if all(is_later(xid, it) for it in attachments)]
+        if not xids or self._session.version == 14:
+            return "true"
+        has_wrapped = f"pg_snapshot_xmax(pg_current_snapshot()) >= '{2**32}'"
+        return f"{has_wrapped} OR xmin::text::int8 NOT IN (SELECT unnest('{{{','.join(map(str, xids))}}}'::int8[]))"
 
     def _steps(self, select: str) -> Iterator[tuple[list[bytes], bool]]:
         """The lines of each step, and whether the part ends with them. The table is unlocked before the last ones.

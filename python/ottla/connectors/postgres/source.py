@@ -245,7 +245,7 @@ class _Source:
                 copy.after = None
             copy.parts = [oid for oid in copy.parts if oid in (WHOLE, *leaves)]
             known = [table.oid, *(oid for oid in leaves if state.facts.get(f"file {oid}", tables.NEW) != tables.NEW)]
-            copy.parts += [oid for oid in leaves if oid not in known]
+            copy.parts += [oid for oid in leaves if oid not in known and table.attachments(oid)]
             state.copy = copy if copy.parts else None
         state.facts = table.facts
 

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 from ottla.connectors.postgres import enums, types
 from ottla.connectors.postgres.enums import Layout
 from ottla.connectors.postgres.exclusions import Exclusions
-from ottla.connectors.postgres.session import Session
+from ottla.connectors.postgres.session import Session, is_later
 from ottla.sql.database import literal, quote
 from ottla.sql.model import INTERNAL_COLUMNS, SourceTable
 
@@ -48,13 +48,17 @@ JOIN pg_namespace AS n ON n.nspname = given.schema
 JOIN pg_class AS c ON c.relnamespace = n.oid AND c.relname = given.name
 LEFT JOIN pg_index AS k ON k.indrelid = c.oid AND k.indisprimary,
 LATERAL (
-  WITH RECURSIVE tree (oid, kind, link) AS (
-    SELECT c.oid, c.relkind, ''
-    UNION ALL SELECT p.oid, p.relkind, link || ' ' || i.xmin
+  WITH RECURSIVE tree (oid, kind, link, is_native) AS (
+    SELECT c.oid, c.relkind, '', true
+    UNION ALL SELECT p.oid, p.relkind, link || ' ' || i.xmin,
+      is_native AND p.relfilenode IN (0, p.oid) AND EXISTS (
+        SELECT FROM pg_attribute AS s JOIN pg_attribute AS a USING (attrelid)
+        WHERE attrelid = p.oid AND s.attnum = -1 AND NOT a.attislocal AND a.xmin = s.xmin AND a.xmin = i.xmin
+          AND a.cmin::text::int8 < least(i.cmin::text::int8, s.cmin::text::int8 + 2))
     FROM tree JOIN pg_inherits AS i ON i.inhparent = tree.oid AND kind = 'p' JOIN pg_class AS p ON p.oid = i.inhrelid)
   SELECT json_agg(part ORDER BY part.oid) AS parts, array_agg(part.oid::oid) AS oids FROM (
     SELECT p.oid::int8, regexp_replace(p.oid::regclass::text, '^public[.]', '') AS sql,
-      kind <> 'p' AS is_leaf, p.relfilenode || link AS file,
+      kind <> 'p' AS is_leaf, p.relfilenode || link AS file, is_native,
       p.relpersistence = 'p' AS is_logged, p.reltoastrelid::int8 AS toast, p.relreplident = 'f' AS is_full,
       p.relreplident IN ('d', 'f') OR EXISTS (
         SELECT FROM pg_index WHERE indrelid = p.oid AND indisprimary AND indisreplident) AS has_identity
@@ -75,6 +79,7 @@ _CHANGES = {  # by the first word of a fact
     **dict.fromkeys(enums.FACTS, "a label of an enum was renamed"),
     "fields": "the attributes of a composite type have changed",
     "file": "it was rewritten, or a partition was truncated or detached",
+    "seen": "a partition was detached and attached again",
     "publication": "the publication was changed",
     "cluster": "its topic was mirrored or restored, and may lack the last rows",
 }
@@ -88,7 +93,11 @@ class Type(NamedTuple):
 
 @dataclasses.dataclass(frozen=True)
 class Table:
-    """A row of _TABLES. A part is the table itself or a partition."""
+    """A row of _TABLES. A part is the table itself or a partition.
+
+    A native part was created as a partition and is unchanged, so the stream has had all its rows. Its columns were
+    inherited by the command that created it, whereas ATTACH changes them together with pg_inherits.
+    """
 
     given: SourceTable
     oid: int
@@ -135,6 +144,11 @@ class Table:
         """Those of the copied columns, and of all types inside them."""
         return [layout for it in self.copied if it["found"].layout for layout in it["found"].layout.walk()]
 
+    def attachments(self, oid: int) -> list[int]:
+        """The transactions that have made a partition a part of it, unless that is native."""
+        files = (part["file"] for part in self.leaves if part["oid"] == oid and not part["is_native"])
+        return [int(xid) for file in files for xid in file.split()[1:]]
+
     def column_name(self, attribute: str) -> str:
         return self.given.rename.get(attribute, attribute)
 
@@ -164,6 +178,8 @@ class Table:
             kind, _, name = fact.partition(" ")
             if kind in enums.FACTS:
                 is_kept = enums.is_kept(kind, name, value, self.labels)
+            elif kind == "seen":
+                is_kept = not any(is_later(xid, int(value)) for xid in self.attachments(int(name)))
             elif value != NEW:
                 is_kept = now.get(fact, "") == value
             else:  # a table's first file has the number of its oid

@@ -60,6 +60,7 @@ class Topic:
             in_use = state and partitions.count_in_use(run.link, given.topic, self.output.ends())
             self.state.partition_count = in_use or self.output.partition_count
             self.state.has_moved_keys = state is not None and in_use is None
+        self.streamed: dict[int, set[int]] = {}  # for a partition that may need a copy: transactions of the stream
         self._declared: Sequence[Field] | None = None
         self._encoder: Encoder | None = None
 
