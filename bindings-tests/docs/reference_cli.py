@@ -15,7 +15,13 @@ commands at work.
 """
 COLUMN = 30  # where --help begins a description
 CONNECTION = ("-b`", "--command-config", "--profile")
-PYTHON_COMMANDS = {"sql": "[SQL]", "source": "URL TABLE...", "sink": "SOURCE URL", "sim": "[LINE...]"}
+PYTHON_COMMANDS = {
+    "sql": "[SQL]",
+    "source": "URL TABLE...",
+    "sink": "SOURCE URL",
+    "verify": "DATABASE TARGET [TABLE...]",
+    "sim": "[LINE...]",
+}
 
 
 @dataclasses.dataclass

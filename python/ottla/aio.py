@@ -973,6 +973,24 @@ class Connection(_Closeable[LoopConnection], AttributeHints):
         given = {**options, "source": source, "url": target}
         return await self._connector(lambda session: session.connector("sink", name, given, replace=replace))
 
+    async def verify(
+        self,
+        source: str,
+        target: str,
+        *tables: str,
+        sink: str | None = None,
+        limit: int = 10,
+        timeout: float | None = 60,
+    ) -> Any:
+        """Compares the tables of a database with a sink's target, like `ottla.Connection.verify`."""
+        connection = self._inner
+        session = await connection._call(lambda: connection._sql_session(flushes=False))
+        return await _sql.module("sql.aio").cancellable(
+            connection,
+            session.context,
+            lambda: session.verify(source, target, tables, sink=sink, limit=limit, timeout=timeout),
+        )
+
     async def connector(self, name: str) -> Any:
         """Returns the `Connector` of an existing source or sink, wherever it runs."""
         return await self._connector(lambda session: session.named_connector(name))

@@ -352,6 +352,31 @@ class ClientApi(AttributeHints):
         given = {**options, "source": source, "url": target}
         return self._sql_session().connector("sink", name, given, replace=replace)
 
+    def verify(
+        self,
+        source: str,
+        target: str,
+        *tables: str,
+        sink: str | None = None,
+        limit: int = 10,
+        timeout: float | None = 60,
+    ) -> Any:
+        """Compares the tables of a database with what sinks have made of them, and names the rows that differ.
+
+        Provisional: this API may change in a minor release.
+
+        Returns an `ottla.connectors.Verification`, which is true if all tables are equal. The application and the
+        connectors keep running, and a row that is only on its way is no difference.
+
+        source    the database, as postgresql://host/database
+        target    the URL of a sink or of a workers' connection, or a folder above those of several sinks
+        tables    the tables to compare. By default, all that reach this target
+        sink      the name of the sink, if the URL does not identify it
+        limit     how many rows of each table it names. It counts all
+        timeout   how many seconds a connector may take to catch up
+        """
+        return self._sql_session().verify(source, target, tables, sink=sink, limit=limit, timeout=timeout)
+
     def connector(self, name: str) -> Any:
         """Returns the `ottla.connectors.Connector` of an existing source or sink, wherever it runs.
 

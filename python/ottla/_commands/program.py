@@ -12,7 +12,8 @@ PATH = pathlib.Path(__file__).parents[1] / "bin" / "ottla"
 def main() -> None:
     """Replaces this process with the program, which keeps its arguments, signals and streams.
 
-    Only `ottla sim`, `ottla sql`, `ottla source` and `ottla sink` run in Python, because they need the library.
+    Only `ottla sim`, `ottla sql`, `ottla source`, `ottla sink` and `ottla verify` run in Python, because they need
+    the library.
     """
     if sys.argv[1:2] == ["sim"]:
         from ottla._commands import sim
@@ -26,4 +27,8 @@ def main() -> None:
         from ottla._commands import connectors
 
         sys.exit(connectors.main(sys.argv[1], sys.argv[2:]))
+    if sys.argv[1:2] == ["verify"]:
+        from ottla._commands import verify
+
+        sys.exit(verify.main(sys.argv[2:]))
     os.execv(PATH, ["ottla", *sys.argv[1:]])

@@ -5,5 +5,6 @@ Create them with `Connection.source` and `Connection.sink`, with `ottla source` 
 
 from ottla.connectors.handle import Connector, Status, TableStatus
 from ottla.connectors.target import Step, Target
+from ottla.connectors.verification.result import Difference, TableVerification, Verification
 
-__all__ = ["Connector", "Status", "Step", "TableStatus", "Target"]
+__all__ = ["Connector", "Difference", "Status", "Step", "TableStatus", "TableVerification", "Target", "Verification"]

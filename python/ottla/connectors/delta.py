@@ -14,7 +14,7 @@ import pyarrow
 from deltalake import CommitProperties, DeltaTable, PostCommitHookProperties, Transaction, write_deltalake
 from deltalake.exceptions import CommitFailedError, DeltaError, TableNotFoundError
 
-from ottla.connectors.endpoint import Unavailable
+from ottla.connectors.endpoint import Endpoint, Unavailable
 from ottla.connectors.files import columns
 from ottla.connectors.files.folder import Folder, require_one_task, s3_settings
 from ottla.connectors.files.folder import is_transient as is_transient
@@ -85,12 +85,7 @@ class _Delta:
         self._folder = Folder(destination.endpoint)
         self._files, self._upkeep = upkeep.Files(self._folder.system, self._folder.path), upkeep.Upkeep(destination)
         self._destination, self._topic, self._names = destination, destination.topic, destination.offset_names
-        self._options: dict[str, str] = {}
-        if self._folder.url.startswith("s3://"):
-            s3 = s3_settings()
-            self._options = {"AWS_REGION": self._folder.system.region, "conditional_put": "etag"}
-            if "endpoint" in s3:
-                self._options |= {"AWS_ENDPOINT_URL": s3["endpoint"], "AWS_ALLOW_HTTP": "true"}
+        self._options = _storage_options(self._folder)
         self._known: tuple[Any, dict[str, int]] = (None, {})  # the offsets in one version of one table
 
     def check(self) -> None:
@@ -306,6 +301,25 @@ class _Delta:
             return Outcome()
         obstacle = delta_files.obstacle(table) or "files outside its folder"
         return Outcome(warning=f"{self._folder.name} has {obstacle}, so a change may read and rewrite large files")
+
+
+def read_target(endpoint: Endpoint) -> Iterator[Any]:
+    """Arrow streams with the rows of its newest version."""
+    folder = Folder(endpoint)
+    try:
+        table = DeltaTable(folder.url, storage_options=_storage_options(folder))
+    except TableNotFoundError:
+        return
+    yield pyarrow.RecordBatchReader.from_stream(table.scan())
+
+
+def _storage_options(folder: Folder) -> dict[str, str]:
+    if not folder.url.startswith("s3://"):
+        return {}
+    options = {"AWS_REGION": folder.system.region, "conditional_put": "etag"}
+    if "endpoint" in (s3 := s3_settings()):
+        options |= {"AWS_ENDPOINT_URL": s3["endpoint"], "AWS_ALLOW_HTTP": "true"}
+    return options
 
 
 def _time(parameters: Mapping[str, Any]) -> Any:

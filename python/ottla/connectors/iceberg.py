@@ -17,7 +17,7 @@ from pyiceberg.catalog import Catalog, load_catalog
 from pyiceberg.catalog.noop import NoopCatalog
 from pyiceberg.expressions import AlwaysTrue
 from pyiceberg.io import FileIO
-from pyiceberg.io.pyarrow import PyArrowFileIO
+from pyiceberg.io.pyarrow import ArrowScan, PyArrowFileIO
 from pyiceberg.partitioning import UNPARTITIONED_PARTITION_SPEC
 from pyiceberg.table import CommitTableResponse, Table, Transaction
 from pyiceberg.table.metadata import TableMetadata, TableMetadataUtil, new_table_metadata
@@ -101,6 +101,20 @@ def _catalog(endpoint: Endpoint) -> tuple[Catalog, tuple[str, ...]]:
     s3: dict[str, Any] = {f"s3.{name}": value for name, value in folder.s3_settings().items()}
     properties: dict[str, Any] = s3 | settings
     return load_catalog(found[1], **properties), tuple(found[2].split("/")[1:])
+
+
+def read_target(endpoint: Endpoint) -> Iterator[Any]:
+    """Arrow batches with the rows of its current snapshot. pyiceberg's own reader would hold all files in memory."""
+    catalog, name = _catalog(endpoint)
+    with catalog:
+        try:
+            table = catalog.load_table(name)
+        except exceptions.NoSuchTableError, exceptions.NoSuchNamespaceError:
+            return
+        scan = table.scan()
+        reader = ArrowScan(table.metadata, table.io, scan.projection(), scan.row_filter)
+        for task in scan.plan_files():
+            yield from reader.to_record_batches([task])
 
 
 def _offsets(table: Table | None) -> dict[str, int]:

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ottla.connectors import handle, statements
+from ottla.connectors.endpoint import Endpoint
+from ottla.connectors.verification.result import Verification
 from ottla.errors import SqlError
 from ottla.sql import session
 from ottla.sql.dialects import parser
@@ -37,6 +39,16 @@ class Session(session.Session):
             raise SqlError("this connection may only read topics; SHOW CONNECTORS has the statuses")
         self.catalog.refresh()
         return handle.Connector(self.context, statements.named(self.context, name))
+
+    def verify(self, source: str, target: str, tables: Sequence[str], **options: Any) -> Verification:
+        """See `Connection.verify`."""
+        if self.is_read_only:  # it asks the connectors to catch up, which writes to the catalog
+            raise SqlError("this connection may only read topics, so it cannot verify a target")
+        self.context.flush()
+        Endpoint("postgresql").driver("source")  # its ImportError names the extra
+        from ottla.connectors.verification.verify import verify
+
+        return verify(self.context, source, target, tables, **options)
 
     def _execute(self, statement: parser.Statement, run: bool, names: Names) -> Any:
         match statement:

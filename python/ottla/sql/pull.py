@@ -35,7 +35,7 @@ cancellation: contextvars.ContextVar[threading.Event | None] = contextvars.Conte
 """The event with which `Puller.cancel` ends the pull queries of this thread."""
 
 
-def _check_cancellation() -> None:
+def check_cancellation() -> None:
     if (event := cancellation.get()) is not None and event.is_set():
         raise ClosedError(ErrorCode.CLOSED, "the pull query was cancelled")
 
@@ -107,7 +107,7 @@ class Puller:
         with self._lock:
             try:
                 self._running, self._on_misfits = (cancellation.get(), db), on_misfits
-                _check_cancellation()
+                check_cancellation()
                 for relation, columns in reads:
                     self._load(db, relation, columns, last, by_offset)
                 return self._store.rows(db, select, parameters)
@@ -183,7 +183,7 @@ class Puller:
             for partition in unread:
                 consumer.seek(partition, starts[partition[1]])
             while unread:
-                _check_cancellation()
+                check_cancellation()
                 batch = consumer.poll_arrow(_SILENCE_SECONDS, ends=limits)
                 if not batch.offsets:
                     text = (

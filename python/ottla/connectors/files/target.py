@@ -8,9 +8,13 @@ import contextlib
 import glob
 import os
 import secrets
+from collections.abc import Iterator
+from typing import Any
 
 import pyarrow
+import pyarrow.parquet
 
+from ottla.connectors.endpoint import Endpoint
 from ottla.connectors.files import columns
 from ottla.connectors.files.folder import Folder, sync, whole_file
 from ottla.connectors.files.folder import is_transient as is_transient
@@ -50,6 +54,19 @@ def reset_target(destination: Destination) -> None:
             folder.system.delete_file(f"{folder.path}/{name}")
     if folder.is_local and os.path.isdir(folder.path):
         sync(folder.path)
+
+
+def open_files(endpoint: Endpoint) -> Iterator[Any]:
+    folder = Folder(endpoint)
+    for info in folder.files().values():
+        with folder.system.open_input_file(info.path) as file:
+            yield file
+
+
+def read_target(endpoint: Endpoint) -> Iterator[Any]:
+    """Arrow batches with the rows of a folder of Parquet files."""
+    for file in open_files(endpoint):
+        yield from pyarrow.parquet.ParquetFile(file).iter_batches()
 
 
 class _Files:

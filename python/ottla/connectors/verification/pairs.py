@@ -1,0 +1,127 @@
+"""Finds the connectors that lead from a database to a target, and the tables that they copy."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Sequence
+
+from ottla.connectors import statements
+from ottla.connectors.endpoint import Endpoint
+from ottla.connectors.postgres import slot_of
+from ottla.connectors.postgres.tables import name_of
+from ottla.connectors.verification.comparison import Pair
+from ottla.connectors.verification.result import TableVerification
+from ottla.errors import SqlError
+from ottla.sql.context import Context
+from ottla.sql.dialects.options import suggest
+from ottla.sql.model import SourceTable
+from ottla.sql.runtime.catalog import Connector
+
+_LISTED_MAX = 10  # names in one message
+
+
+def find_sources(context: Context, endpoint: Endpoint, slots: Collection[str]) -> list[Connector]:
+    """A source is known by its slot, because it may reach the database by another URL, or by a workers' connection."""
+    found = [
+        it
+        for it in context.catalog.connectors()
+        if it.kind == "source" and (slot_of(it) in slots or _place(it.location) == _place(endpoint.location))
+    ]
+    if not found:
+        raise SqlError(f"no source reads {endpoint.location}; SHOW CONNECTORS lists the connectors")
+    return found
+
+
+def find_pairs(context: Context, sources: Sequence[Connector], target: Endpoint, sink_name: str | None) -> list[Pair]:
+    """Without a name, it takes the sinks that have this location, or else those of a workers' connection."""
+    tables = [(source, table) for source in sources for table in source.tables]
+
+    def pairs(sinks: Sequence[Connector]) -> list[Pair]:
+        return [
+            Pair(source, table, sink, _endpoint(target, sink, table.topic))
+            for source, table in tables
+            for sink in sinks
+            if sink.reads(table.topic)
+        ]
+
+    sinks = [it for it in context.catalog.connectors() if it.kind == "sink"]
+    if sink_name is not None:
+        sink = statements.named(context, sink_name)
+        if sink.location and _below(target, sink) is None:
+            raise SqlError(f"connector {sink.name} is a {statements.describe(sink)}, and not into {target.location}")
+        found = pairs([sink])
+    elif not (found := pairs([it for it in sinks if _below(target, it) is not None])):
+        found = pairs([it for it in sinks if it.connection is not None])
+        if len({it.sink.connection for it in found}) > 1:
+            names = listed(sorted({it.sink.name for it in found}))
+            raise SqlError(f"the sinks {names} use several connections; choose the one for {target.location}: --sink")
+    if not found:
+        names = listed([it.name for it in sources])
+        raise SqlError(f"no sink copies a topic of source {names} into {target.location}; see SHOW CONNECTORS")
+    return found
+
+
+def _place(location: str) -> str:
+    """A location without its user."""
+    return re.sub("://[^/]*@", "://", location)
+
+
+def _below(target: Endpoint, sink: Connector) -> str | None:
+    """The path from the target to the sink's own location, or None if that is elsewhere."""
+    given, own = _place(target.location), _place(sink.location)
+    if own == given:
+        return ""
+    return own.removeprefix(f"{given}/") if own.startswith(f"{given}/") and target.system != "postgresql" else None
+
+
+def _endpoint(target: Endpoint, sink: Connector, topic: str) -> Endpoint:
+    """For a sink of the workers, the target is the URL of its connection."""
+    if target.system == "postgresql":
+        return target
+    if sink.connection is None:
+        path = _below(target, sink)
+    else:
+        path = sink.options.path or (None if sink.has_many_topics else topic)
+    return (target.below(path) if path else target).for_topic(sink, topic)
+
+
+def select(
+    context: Context, sources: Sequence[Connector], pairs: Sequence[Pair], names: Sequence[str]
+) -> tuple[list[Pair], list[TableVerification], list[str]]:
+    """Returns the pairs of the named tables or of all, the results of those that have no pair, and notes."""
+    reasons = {
+        name: f"not compared: source {source.name} leaves it out: {reason}"
+        for source in sources
+        for name, state, reason, _ in context.status(source).tables
+        if state == "left_out"
+    }
+    copied = {it.table.topic for it in pairs}
+    others = [table for source in sources for table in source.tables if table.topic not in copied]
+    if not names:
+        unread = [name_of(it) for it in others if name_of(it) not in reasons]
+        notes = (
+            [f"tables not compared, because no sink copies them into this target: {listed(unread)}"] if unread else []
+        )
+        if not any(it.sink.has_many_topics for it in pairs):  # then nobody expects those tables in this target
+            return list(pairs), [], notes + [f"{name}: {reason}" for name, reason in reasons.items()]
+        return list(pairs), [TableVerification(name, "undecided", notes=(it,)) for name, it in reasons.items()], notes
+    skipped = []
+    for name in names:
+        if any(name in _names(it.table) for it in pairs):
+            continue
+        reason = reasons.get(name.removeprefix("public."))
+        if reason is None and not any(name in _names(it) for it in others):
+            known = [name_of(table) for source in sources for table in source.tables]
+            raise SqlError(f"no source of this database has a table {name}{suggest(name, known)}")
+        reason = reason or "not compared: no sink copies it into this target"
+        skipped.append(TableVerification(name, "undecided", notes=(reason,)))
+    return [it for it in pairs if set(names) & _names(it.table)], skipped, []
+
+
+def _names(table: SourceTable) -> set[str]:
+    return {name_of(table), f"{table.schema}.{table.name}", table.topic}
+
+
+def listed(names: Sequence[str]) -> str:
+    more = len(names) - _LISTED_MAX
+    return ", ".join(names[:_LISTED_MAX]) + (f" and {more} more" if more > 0 else "")
