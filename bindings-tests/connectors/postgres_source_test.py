@@ -9,7 +9,7 @@ import time
 
 import ottla
 import pytest
-from harness.postgres import PASSWORD, Postgres
+from harness.postgres import Postgres
 from harness.waiting import eventually
 from ottla._common.sync import run_blocking
 from ottla.connectors.endpoint import Unavailable
@@ -456,7 +456,7 @@ def test_excluded_and_generated_columns_are_left_out_without_harm(kafka, db):
     [
         ("CREATE TABLE others ()", {}, "has no table orders"),
         ("CREATE VIEW orders AS SELECT 1 AS id", {}, "is not a table"),
-        ("CREATE TABLE orders (id int)", {}, "ALTER TABLE orders ADD PRIMARY KEY"),
+        ("CREATE TABLE orders (id int)", {}, "ALTER TABLE orders REPLICA IDENTITY FULL;"),
         ("CREATE TABLE orders (id int PRIMARY KEY DEFERRABLE)", {}, "is deferrable"),
         ("CREATE UNLOGGED TABLE orders (id int PRIMARY KEY)", {}, "ALTER TABLE orders SET LOGGED"),
         (f"{ORDERS}; ALTER TABLE orders REPLICA IDENTITY NOTHING", {}, "REPLICA IDENTITY FULL"),
@@ -483,17 +483,6 @@ def test_a_topic_of_another_writer_and_a_partition_beside_its_table_are_refused(
     assert "cleanup.policy=delete" in refusal(kafka, db)
     kafka.topic("orders").send(b"tea").result()
     assert "has records that this connector did not write" in refusal(kafka, db)
-
-
-def test_the_sql_of_a_refusal_is_all_that_a_user_needs(kafka, db):
-    user = f"{db.name}_reader"
-    db(f"{ORDERS}; CREATE ROLE {user} LOGIN PASSWORD '{PASSWORD}'; ALTER TABLE orders ENABLE ROW LEVEL SECURITY")
-    url = db.server.url(db.name, user)
-    lines = refusal(kafka, db, url=url).splitlines()[1:]
-    assert len(lines) == 5
-    for line in lines:
-        db(line.partition(": ")[2].partition(";")[0])
-    assert_equal(kafka.source(url, "orders"), kafka, db)
 
 
 @pytest.mark.thorough

@@ -23,6 +23,15 @@ def pause_reason(source):
     return caught.value.message
 
 
+def reported(source, state):
+    """The reasons of the tables that the status shows in this state, by name."""
+    return {table.name: table.reason for table in source.status().tables if table.state == state}
+
+
+def published(db):
+    return sorted(name for (name,) in db("SELECT prrelid::regclass::text FROM pg_publication_rel"))
+
+
 def refusal(kafka, db, *tables, url=None, **options):
     """The error of CREATE, which must leave nothing behind."""
     before = kafka.topics()

@@ -309,7 +309,7 @@ class ClientApi(AttributeHints):
         later continues from there, exactly once. Requires the extra `postgres` or `files`.
 
         url       postgresql://host/database, or parquet+, csv+ or jsonl+ before a folder or a bucket
-        tables    the tables to copy; for files, the one topic to write
+        tables    the tables to copy, or patterns such as "sales.*" and "*"; for files, the one topic to write
         name      by default the name of the database, or that of the topic and the format
         replace   if True, a connector of this name may get another URL or lose tables. It keeps its position
         options   those of CREATE SOURCE CONNECTOR, such as prefix="shop_" or exclude=["customers.password"]

@@ -19,10 +19,12 @@ _DEFAULT_NAMES = {"source": "the database, or the topic and the format", "sink":
 _ON_ERROR = "on_error", "POLICY", "for a bad row: dead_letter or stop (default: stop for a table, else dead_letter)"
 _OPTIONS = {  # those of CREATE CONNECTOR
     "source": [
-        ("prefix", "TEXT", "begin the name of each table's topic with this"),
-        ("exclude", "COLUMNS", "leave these out, as in 'customers.password, orders.note'"),
+        ("prefix", "TEXT", "begin the name of each table's topic with this (default with --all: DATABASE_)"),
+        ("exclude_tables", "TABLES", "leave these out of what a pattern selects, as in 'sessions, tmp_*'"),
+        ("exclude", "COLUMNS", "leave these out, as in 'customers.password, *.note'"),
         ("types", "COLUMNS", "give these another type, as in 'orders.valid_to VARCHAR'"),
         ("rename", "COLUMNS", "give these another name, as in 'orders.from AS origin'"),
+        ("publication", "NAME", "read this publication and never alter it, so that the user need not own the tables"),
         ("recopy", "WHEN", "when to copy a table again after DDL that logs no changes: auto or manual"),
         ("value_format", "FORMAT", "the format of the values: avro or json (default: avro, but json for text files)"),
         ("partitions", "N", "the number of partitions of a new topic"),
@@ -50,7 +52,13 @@ def _parse(kind: str, arguments: Sequence[str]) -> argparse.Namespace:
     add = parser.add_argument
     if kind == "source":
         add("url", metavar="URL", help="either postgresql://HOST/DATABASE, or parquet+, csv+ or jsonl+ before a folder")
-        add("tables", metavar="TABLE", nargs="+", help="the tables to copy; for files, the topic to write")
+        add(
+            "tables",
+            metavar="TABLE",
+            nargs="*",
+            help="tables, or patterns such as 'sales.*'; for files, the topic",
+        )
+        add("--all", action="store_true", help="copy the tables of all schemas, including those that are created later")
     else:
         add("source", metavar="SOURCE", nargs="+", help="the streams, tables or topics to copy, or a pattern: 'shop_*'")
         add(
@@ -79,6 +87,12 @@ def _parse(kind: str, arguments: Sequence[str]) -> argparse.Namespace:
         parser.error("--delete-topic needs --copy-again TABLE")
     if options.drop and options.copy_again is not None:
         parser.error("--drop cannot be combined with --copy-again")
+    if kind == "source" and options.all:
+        if not options.url.startswith("postgres"):
+            parser.error("--all selects the tables of a database, so the URL must begin with postgresql://")
+        options.tables.append("*")
+    elif kind == "source" and not options.tables:
+        parser.error("name the tables to copy, or give --all; for files, name the topic to write")
     return options
 
 

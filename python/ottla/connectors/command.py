@@ -49,7 +49,7 @@ def run(connector: Connector, *, once: bool) -> str:
             raise Error(error.code, f"{error.message}. Running this command again also resumes it") from None
         raise
     finally:
-        if any(table.schema for table in definition.tables) and context.catalog.current(definition):
+        if definition.reads_database and context.catalog.current(definition):
             _say(
                 "the replication slot keeps all new WAL until this source runs again. To remove the source for good, "
                 "add --drop to this command"

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import dataclasses
-import fnmatch
 import os
 import pathlib
 import re
@@ -21,8 +20,6 @@ from ottla.sql.runtime.pipeline import Paused
 class _Connection(NamedTuple):
     endpoint: Endpoint
     direction: str
-    topics: list[str]  # patterns with *
-    tables: list[str]  # likewise, for schema.name
 
 
 class Connections:
@@ -46,16 +43,19 @@ class Connections:
             raise Unavailable(f"its worker has no connection {name}; add it to the file of `ottla sql --connections`")
         if found.direction != connector.kind:
             raise Paused(f"connection {name} is for a {found.direction}, not for a {connector.kind}")
-        topics = [table.topic for table in connector.tables] + [source.topic for source in connector.sources]
-        _permit(name, "topic", topics, found.topics)
+        named = connector.with_joined(()).tables  # the task itself checks the tables that patterns select
+        topics = [table.topic for table in named] + [source.topic for source in connector.sources]
+        _permit(name, found.endpoint, "topic", topics)
         if found.endpoint.system != "postgresql":
+            if connector.selection is not None or named != connector.tables:
+                raise Paused(f"connection {name} is for files, so it has no tables for a pattern to select")
             if connector.has_many_topics and connector.options.path is None:
                 return found.endpoint
             return found.endpoint.below(connector.options.path or topics[0])
-        tables = [(table.schema, table.name) for table in connector.tables]
+        tables = [(table.schema, table.name) for table in named]
         if connector.kind == "sink":
             tables += [target_table(connector, source.topic) for source in connector.sources]
-        _permit(name, "table", [".".join(table) for table in tables], found.tables)
+        _permit(name, found.endpoint, "table", [".".join(table) for table in tables])
         return found.endpoint
 
 
@@ -67,9 +67,9 @@ def target_table(sink: Connector, topic: str) -> tuple[str, str]:
     return schema, name
 
 
-def _permit(connection: str | None, what: str, names: list[str], patterns: list[str]) -> None:
+def _permit(connection: str | None, endpoint: Endpoint, what: str, names: list[str]) -> None:
     for name in names:
-        if not any(fnmatch.fnmatchcase(name, pattern) for pattern in patterns):
+        if not endpoint.permits(what, name):
             raise Paused(f"connection {connection} does not permit {what} {name}; add it to its {what}s, then RESUME")
 
 
@@ -93,5 +93,4 @@ def _connection(fields: Any) -> _Connection:
         if not isinstance(fields.get(name), list) or not all(isinstance(it, str) for it in fields[name]):
             raise ValueError(f'it must list the {name} that it permits, as in {name} = ["orders", "shop_*"]')
     tables = [it if "." in it or it == "*" else f"public.{it}" for it in fields.get("tables", ())]
-    endpoint = dataclasses.replace(endpoint, topics=tuple(fields["topics"]), tables=tuple(tables))
-    return _Connection(endpoint, direction, fields["topics"], tables)
+    return _Connection(dataclasses.replace(endpoint, topics=tuple(fields["topics"]), tables=tuple(tables)), direction)

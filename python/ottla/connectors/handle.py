@@ -7,7 +7,7 @@ import dataclasses
 
 from ottla._common.error_codes import ErrorCode
 from ottla._display.render import Displayable, Grid, Page, count
-from ottla.connectors import statements
+from ottla.connectors import selection, statements
 from ottla.connectors.run import table_text
 from ottla.errors import Error
 from ottla.sql.context import Context, dead_letters_text
@@ -113,6 +113,9 @@ def describe(context: Context, connector: catalog.Connector) -> Rows:
         given["topics"] = ", ".join(worker.topics_read(context.link, connector, tasks))
     if connector.options.commit is not None:
         given["commit"] = f"{connector.options.commit // 1000}ms"
+    if chosen := connector.selection:
+        given["patterns"] = ", ".join(map(selection.text, chosen.patterns))
+        given["exclude_tables"] = ", ".join(map(selection.text, chosen.excluded))
     for table in connector.tables:
         parts = [f"without {name}" for name in table.exclude] + [f"{name} {type}" for name, type in table.types]
         parts += [f"{name} AS {new}" for name, new in table.rename.items()]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import glob
 import os
 import re
 import urllib.parse
@@ -10,26 +11,45 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from ottla._common.redaction import secrets_of
+from ottla.connectors import selection
 from ottla.connectors.endpoint import DRIVERS, Endpoint
 from ottla.errors import SqlError
 from ottla.sql.dialects import options, parser
 from ottla.sql.dialects.tokens import Reader
-from ottla.sql.model import Column, ConnectorOptions, SourceTable
-from ottla.sql.runtime.catalog import TASKS_MAX, TOPIC, Connector
+from ottla.sql.model import Column, ConnectorOptions, Selection, SourceTable
+from ottla.sql.runtime.catalog import TASKS_MAX, Connector
 
 _Path = tuple[str, ...]  # schema, table and column, as far as they are given
+_QUOTED = r'"(?:[^"]|"")+"'
+_PART = re.compile(rf"(?:{_QUOTED}|[\w$*])+")
+_PATH = re.compile(rf"{_PART.pattern}(?:\s*\.\s*{_PART.pattern})*")
+
+
+class _Pattern(str):
+    """A part of a path that has a * outside quotes, in the syntax of `fnmatch`."""
+
+
+def _part(text: str) -> str:
+    """As in Postgres, only quotes keep capitals."""
+    pieces = re.findall(f'{_QUOTED}|[^"]+', text)
+    names = [it[1:-1].replace('""', '"') if it[0] == '"' else it.lower() for it in pieces]
+    if not any("*" in it for it in pieces if it[0] != '"'):
+        return "".join(names)
+    return _Pattern("".join(glob.escape(name) if it[0] == '"' else name for it, name in zip(pieces, names)))
 
 
 def _paths(text: str) -> Iterator[tuple[_Path, Reader]]:
-    """For each item of a list: its dotted name, and the rest. As in Postgres, only quotes keep capitals."""
+    """For each item of a list: its dotted name, and the rest."""
     for item in Reader.of(text).items():
-        path: list[str] = []
-        while not path or item.take("."):
-            if not item.next.name:
-                raise item.unexpected("a name")
-            token = item.pop()
-            path.append(token.name if token.kind == "quoted" else token.name.lower())
-        yield tuple(path), item
+        if not item.rest or (found := _PATH.match(text, item.next.at)) is None:
+            raise item.unexpected("a name")
+        while item.rest and item.next.at + len(item.next.text) <= found.end():
+            item.pop()
+        yield tuple(map(_part, _PART.findall(found[0]))), item
+
+
+def _has_pattern(path: _Path) -> bool:
+    return any(isinstance(part, _Pattern) for part in path)
 
 
 def _list(read: Callable[[Reader], Any], example: str) -> Callable[[str], dict[_Path, Any]]:
@@ -53,14 +73,14 @@ def _new_name(reader: Reader) -> str:
 
 def _table(text: str) -> _Path:
     path, *more = _list(lambda rest: None, "sales.orders")(text)
-    if more or len(path) > 2:
+    if more or len(path) > 2 or _has_pattern(path):
         raise ValueError("one table, such as 'orders' or 'sales.orders'")
     return ("public", *path)[-2:]
 
 
 def _schema(text: str) -> str:
     path, *more = _list(lambda rest: None, "sales")(text)
-    if more or len(path) > 1:
+    if more or len(path) > 1 or _has_pattern(path):
         raise ValueError("the name of one schema")
     return path[0]
 
@@ -74,6 +94,13 @@ def _sources(text: str) -> tuple[str, ...]:
     return items
 
 
+def _publication(text: str) -> str:
+    path, *more = _list(lambda rest: None, "shop")(text)
+    if more or len(path) > 1 or _has_pattern(path):
+        raise ValueError("the name of one publication")
+    return path[0]
+
+
 _COMMON: dict[str, Callable[[str], Any]] = {
     "url": str,
     "connection": str,
@@ -84,6 +111,8 @@ _OPTIONS: dict[str, dict[str, Callable[[str], Any]]] = {
     "source": {
         **_COMMON,
         "tables": _list(lambda rest: None, "orders, sales.customers"),
+        "exclude_tables": _list(lambda rest: None, "sessions, tmp_*"),
+        "publication": _publication,
         "kafka_topic": str,
         "prefix": str,
         "exclude": _list(lambda rest: None, "customers.password, orders.note"),
@@ -105,7 +134,7 @@ _OPTIONS: dict[str, dict[str, Callable[[str], Any]]] = {
 }
 _URL = re.compile(rf"://|^({'|'.join(DRIVERS['source'] | DRIVERS['sink'])})\+")
 _SOURCES_MAX = 200  # the definition is one record, and has the columns of each
-_ONLY_FOR_DATABASES = ("schema", "tables", "table", "prefix", "recopy")
+_ONLY_FOR_DATABASES = ("schema", "tables", "table", "prefix", "recopy", "exclude_tables", "publication")
 _ONLY_FOR_FOLDERS = ("kafka_topic", "path")
 
 
@@ -163,16 +192,20 @@ def define(kind: Any, name: str | None, given: Mapping[str, Any], endpoint: Endp
     if "table" in given and ("topics" in given or "schema" in given):
         raise SqlError("the option table names the target of one topic; use schema for a table named after each topic")
     own = {field.name: given[field.name] for field in dataclasses.fields(ConnectorOptions) if field.name in given}
-    tables = _tables(given) if kind == "source" else ()
+    if kind == "source" and ("tables" in given) == ("kafka_topic" in given):
+        raise SqlError("a source needs either the tables of a database, or one kafka_topic for its files")
     if name is None:
         assert endpoint is not None
-        name = _default_name(_stem(sources[0]) if sources else tables[0].topic, kind, endpoint)
+        name = _default_name(_stem(sources[0]) if sources else given.get("kafka_topic", ""), kind, endpoint)
     if not re.fullmatch(r"[A-Za-z0-9._-]{1,150}", name):
         raise SqlError(
             f"the name of a connector has up to 150 letters, digits, dots, - and _, so it cannot be {name!r}"
         )
     location = "" if endpoint is None else endpoint.location
-    return Connector(name, kind, given.get("connection"), location, tables, options=ConnectorOptions(**own))
+    connector = Connector(name, kind, given.get("connection"), location, options=ConnectorOptions(**own))
+    if kind == "sink":
+        return connector
+    return _with_tables(connector, given, name if endpoint is None else _default_name("", kind, endpoint))
 
 
 def _stem(source: str) -> str:
@@ -193,41 +226,59 @@ def _default_name(topic: str, kind: str, endpoint: Endpoint) -> str:
     return re.sub(r"[^A-Za-z0-9_]", "_", name)
 
 
-def _tables(given: Mapping[str, Any]) -> tuple[SourceTable, ...]:
-    if ("tables" in given) == ("kafka_topic" in given):
-        raise SqlError("a source needs either the tables of a database, or one kafka_topic for its files")
-    topics = {("", given["kafka_topic"]): given["kafka_topic"]} if "kafka_topic" in given else {}
-    for path in given.get("tables", ()):
-        if len(path) > 2:
-            raise SqlError(f"{'.'.join(path)} is not the name of a table; write it as orders or as sales.orders")
-        schema, name = ("public", *path)[-2:]
-        topics[schema, name] = given.get("prefix", "") + re.sub(
-            r"[^A-Za-z0-9_-]", "_", name if schema == "public" else f"{schema}_{name}"
-        )
-    seen: dict[str, tuple[str, str]] = {}
-    for table, topic in topics.items():
-        if not re.fullmatch(r"[A-Za-z0-9._-]{1,249}", topic) or topic.startswith((TOPIC, "__")):
-            raise SqlError(f"{topic!r} cannot be the name of a source's topic")
-        if (other := seen.setdefault(topic.lower(), table)) != table:
-            raise SqlError(f"tables {'.'.join(other)} and {'.'.join(table)} would share topic {topic}; use two sources")
+def _table_path(path: _Path) -> _Path:
+    """The schema and the name. A * alone stands for the tables of all schemas."""
+    if len(path) > 2:
+        raise SqlError(f"{'.'.join(path)} is not the name of a table; write it as orders or as sales.orders")
+    return path * 2 if path == ("*",) and _has_pattern(path) else ("public", *path)[-2:]
 
-    def columns(option: str, table: tuple[str, str]) -> dict[str, Any]:
-        return {path[-1]: it for path, it in given.get(option, {}).items() if table_of(option, path) == table}
 
-    def table_of(option: str, path: _Path) -> tuple[str, ...]:
-        """A column needs no table if there is only one."""
-        table = next(iter(topics)) if len(path) == len(topics) == 1 else ("public", *path[:-1])[-2:]
-        if table not in topics or len(path) > 3:
-            raise SqlError(f"{option} names {'.'.join(path)}, which is not a column of the source's tables")
-        return table
+def _pattern(path: _Path) -> tuple[str, ...]:
+    return tuple(str(part) if isinstance(part, _Pattern) else glob.escape(part) for part in path)
 
-    return tuple(
-        SourceTable(
-            *table,
-            topic,
-            exclude=tuple(columns("exclude", table)),
-            types=tuple(Column(*item) for item in columns("types", table).items()),
-            rename=columns("rename", table),
-        )
-        for table, topic in topics.items()
-    )
+
+def _with_tables(source: Connector, given: Mapping[str, Any], database: str) -> Connector:
+    paths = [*dict.fromkeys(map(_table_path, given.get("tables", ())))]
+    named = [path for path in paths if not _has_pattern(path)] if paths else [("", given["kafka_topic"])]
+    patterns = tuple(_pattern(path) for path in paths if _has_pattern(path))
+    excluded = tuple(_pattern(_table_path(path)) for path in given.get("exclude_tables", ()))
+    if excluded and not patterns:
+        raise SqlError("exclude_tables has a meaning only if the tables have a pattern, such as * or sales.*")
+    prefix = given.get("prefix", f"{database}_" if selection.ALL in patterns else "")
+    if patterns and not selection.is_valid_topic(f"{prefix}t"):
+        raise SqlError(f"the name of a source's topic cannot begin with {prefix!r}; set another prefix")
+    chosen = Selection(patterns, excluded, prefix)
+    chosen = dataclasses.replace(chosen, rules=tuple(_rules(given, named, chosen)))
+    tables = [selection.derive(chosen, *path, joined=False) for path in named]
+    if not paths:
+        tables = [dataclasses.replace(tables[0], topic=given["kafka_topic"])]
+    seen: dict[str, _Path] = {}
+    for path, table in zip(named, tables):
+        if not selection.is_valid_topic(table.topic):
+            raise SqlError(f"{table.topic!r} cannot be the name of a source's topic")
+        if (other := seen.setdefault(table.topic.lower(), path)) != path:
+            names = f"{'.'.join(other)} and {'.'.join(path)}"
+            raise SqlError(f"tables {names} would share topic {table.topic}; use two sources")
+    has_patterns = patterns or not all(selection.is_exact((rule.schema, rule.name)) for rule in chosen.rules)
+    return dataclasses.replace(source, tables=tuple(tables), selection=chosen if has_patterns else None)
+
+
+def _rules(given: Mapping[str, Any], named: list[_Path], chosen: Selection) -> Iterator[SourceTable]:
+    """One for each column in the options. A column needs no table if there is only one."""
+    for option in ("exclude", "types", "rename"):
+        for path, value in given.get(option, {}).items():
+            column, said = path[-1], f"{option} names {'.'.join(path)}, which"
+            if _has_pattern(path[-1:]):
+                raise SqlError(f"{said} has a * in place of one column; to leave out tables, use exclude_tables")
+            if len(path) == 1 and chosen.patterns:
+                raise SqlError(
+                    f"{said} lacks its table; write TABLE.{column}, or *.{column} for all tables. To leave out a "
+                    "table, use exclude_tables"
+                )
+            table = named[0] if len(path) == len(named) == 1 else _table_path(path[:-1]) if 1 < len(path) < 4 else ()
+            is_pattern = _has_pattern(table) and "tables" in given
+            if not (is_pattern or table in named or (table and selection.selects(chosen, *table))):
+                raise SqlError(f"{said} is not a column of the source's tables")
+            values: Any = {"exclude": (column,), "types": (Column(column, value),), "rename": {column: value}}
+            schema, name = _pattern(table)
+            yield SourceTable(schema, name, "", **{option: values[option]})

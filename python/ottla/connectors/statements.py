@@ -13,7 +13,7 @@ from typing import Any
 
 from ottla._common.clock import monotonic
 from ottla._common.error_codes import ErrorCode
-from ottla.connectors import options, postgres, sink, sink_topics
+from ottla.connectors import options, postgres, selection, sink, sink_topics
 from ottla.connectors.endpoint import Endpoint, explained
 from ottla.connectors.run import table_text
 from ottla.connectors.task import ConnectorTask
@@ -21,7 +21,7 @@ from ottla.errors import Error, SqlError, TimedOutError
 from ottla.sql.context import Context
 from ottla.sql.database import quote_if_needed
 from ottla.sql.dialects.options import suggest
-from ottla.sql.model import Recopy, Relation, SourceTable
+from ottla.sql.model import Recopy, Relation, Selection, SourceTable
 from ottla.sql.pull import warn
 from ottla.sql.runtime import snapshot, worker
 from ottla.sql.runtime.catalog import Connector, Definition
@@ -71,6 +71,8 @@ def create(
     old = context.catalog.connector(new.name)
     if old is not None and if_exists == "refuse":
         raise SqlError(f"connector {old.name} already exists; use CREATE OR REPLACE, or DROP it first")
+    if old is not None and if_exists != "keep" and given.get("prefix") is None:
+        _check_prefix(old, new)
     if old is None:
         new = new if source is None else _with_sources(context, new, lookup, source)
         _store(context, new, endpoint)
@@ -140,7 +142,8 @@ def _continuing(old: Connector, new: Connector, source: str | None, *, may_diffe
         if (before := getattr(old.options, option)) != getattr(new.options, option):
             raise SqlError(f"connector {old.name} has {option} = {before}, and that cannot change; {instead}")
     recopies = {(table.schema, table.name): table.recopies for table in old.tables}
-    lost = recopies.keys() - {(table.schema, table.name) for table in new.tables}
+    new = new.with_joined(_still_selected(old, new))
+    lost = _loses_tables(old, new)
     is_elsewhere = (old.connection, old.location, old.options.table) != (None, new.location, new.options.table)
     is_elsewhere |= old.options.schema != new.options.schema
     loses_topics = not set(old.options.topics) <= set(new.options.topics)
@@ -149,8 +152,8 @@ def _continuing(old: Connector, new: Connector, source: str | None, *, may_diffe
             f"connector {old.name} is a {describe(old)}; choose another name, or replace it and keep its position: "
             + _REPLACE
         )
-    kept_options = {option for table in new.tables for option in _column_options(table)}
-    forgotten = [option for table in old.tables for option in _column_options(table) if option not in kept_options]
+    kept_options = set(_protective_options(new))
+    forgotten = [option for option in _protective_options(old) if option not in kept_options]
     if forgotten and not may_differ:  # a forgotten exclude would publish a secret
         raise SqlError(f"connector {old.name} has the option {forgotten[0]}; repeat it, or remove it with {_REPLACE}")
     tables = tuple(dataclasses.replace(it, recopies=recopies.get((it.schema, it.name), 0)) for it in new.tables)
@@ -158,9 +161,47 @@ def _continuing(old: Connector, new: Connector, source: str | None, *, may_diffe
     return dataclasses.replace(new, tables=tables, **kept)
 
 
-def _column_options(table: SourceTable) -> list[str]:
-    named = {"exclude": table.exclude, "rename": table.rename, "types": dict(table.types)}
-    return [f"{option} for {table.topic}.{name}" for option, names in named.items() for name in names]
+def _check_prefix(old: Connector, new: Connector) -> None:
+    """The default prefix depends on the URL, but another URL or a connection must not start all topics anew."""
+    if old.selection and new.selection and old.selection.prefix != new.selection.prefix:
+        raise SqlError(f"connector {old.name} has the prefix '{old.selection.prefix}'; repeat it, or set another")
+
+
+def _still_selected(old: Connector, new: Connector) -> list[SourceTable]:
+    """The old tables that only the patterns of the new definition select."""
+    if (chosen := new.selection) is None:
+        return []
+    named = {(table.schema, table.name) for table in new.tables}
+    others = [(it.schema, it.name) for it in old.tables if (it.schema, it.name) not in named]
+    return [selection.derive(chosen, *path) for path in others if selection.selects(chosen, *path)]
+
+
+def _loses_tables(old: Connector, new: Connector) -> bool:
+    """A pattern's table is also lost if it gets another topic, but not if the user has excluded it."""
+    before, after = old.selection or Selection(), new.selection or Selection()
+    if selection.ALL not in after.patterns and not set(before.patterns) <= set(after.patterns):
+        return True
+    kept = {(table.schema, table.name): table for table in new.tables}
+    for table in old.tables:
+        if (now := kept.get((table.schema, table.name))) is None:
+            if not table.joined or selection.selects(before, table.schema, table.name):
+                if not selection.is_excluded(after, table.schema, table.name):
+                    return True
+        elif now.topic != table.topic and (now.joined or table.joined):
+            return True
+    return False
+
+
+def _protective_options(connector: Connector) -> Iterator[str]:
+    """Those that running the same command again must repeat."""
+    chosen = connector.selection or Selection()
+    for table in chosen.rules if connector.selection else connector.tables:
+        name = selection.text((table.schema, table.name)) if table.schema else table.topic
+        for option, columns in {"exclude": table.exclude, "rename": table.rename, "types": dict(table.types)}.items():
+            yield from (f"{option} for {name}.{column}" for column in columns)
+    yield from (f"exclude_tables for {selection.text(pattern)}" for pattern in chosen.excluded)
+    if connector.options.publication is not None:
+        yield "publication"
 
 
 def _means_the_same(old: Connector, new: Connector, source: str | None) -> bool:
@@ -172,7 +213,10 @@ def _means_the_same(old: Connector, new: Connector, source: str | None) -> bool:
 def describe(connector: Connector) -> str:
     place = connector.location or f"connection {connector.connection}"
     if connector.kind == "source":
-        return f"source from {place} into {', '.join(table.topic for table in connector.tables)}"
+        chosen = connector.selection or Selection()
+        topics = [table.topic for table in connector.tables if not table.joined]
+        topics += [chosen.prefix + selection.text(pattern).replace(".", "_") for pattern in chosen.patterns]
+        return f"source from {place} into {', '.join(topics)}"
     table = f", table {'.'.join(connector.options.table)}" * bool(connector.options.table)
     schema = f", schema {connector.options.schema}" if connector.options.schema else ""
     names = connector.options.topics or [source.name for source in connector.sources]
@@ -220,7 +264,7 @@ def _change(context: Context, old: Connector | None, new: Connector | None) -> N
 def _check_conflicts(context: Context, new: Connector) -> None:
     if (query := context.catalog.get(new.name)) is not None and query.is_query:
         raise SqlError(f"a query is named {new.name}; choose another name for the connector")
-    for table in new.tables:
+    for table in new.with_joined(()).tables:  # the task leaves out a pattern's table whose topic is taken
         for other in context.catalog.writers_of_topic(table.topic):
             if other.id != new.id:
                 raise SqlError(f"{other.noun} {other.name} already writes topic {table.topic}; set a prefix")
@@ -250,8 +294,8 @@ def _revise(context: Context, old: Connector, new: Connector, endpoint: Endpoint
         if paused != old.paused:
             context.resume(old)
         return dataclasses.replace(old, paused=paused)
-    new = dataclasses.replace(new, revision=old.revision + 1, paused=paused)
-    if new.kind == "source":  # a sink's target may have files by now, and its task checks it
+    is_changed, new = new != old, dataclasses.replace(new, revision=old.revision + 1, paused=paused)
+    if new.kind == "source" and is_changed:  # a sink's target may have files by now, and its task checks it
         _check(context, new, endpoint)
     _change(context, old, new)
     worker.fence(context.link, old)
@@ -281,7 +325,7 @@ def resume(context: Context, old: Connector) -> None:
 def recopy(context: Context, old: Connector, table: str | None, *, deletes_topic: bool) -> Connector:
     if old.kind == "sink":
         return _recopy_sink(context, old, table, deletes_topic=deletes_topic)
-    if not any(it.schema for it in old.tables):
+    if not old.reads_database:
         raise SqlError(f"connector {old.name} is a {describe(old)}; a source of files cannot recopy")
     chosen = [it for it in old.tables if table in (None, it.name, f"{it.schema}.{it.name}", it.topic)]
     if not chosen:
@@ -358,7 +402,7 @@ def drop(context: Context, old: Connector, endpoint: Endpoint | None = None) -> 
     _change(context, old, None)
     worker.forget(context.link, old)
     context.endpoints.pop(old.id, None)
-    if endpoint is None and any(table.schema for table in old.tables):
+    if endpoint is None and old.reads_database:
         return (
             f"Dropped connector {old.name}. Its replication slot keeps all new WAL until you run this in its database: "
             + postgres.drop_statements(old)
@@ -423,7 +467,7 @@ def wait(
         raise TimedOutError(
             ErrorCode.TIMED_OUT, f"connector {connector.name} has not caught up: {cause}", retriable=True
         )
-    topics = [table.topic for table in connector.tables] + [dead_letter_topic(connector)]
+    topics = [table.topic for table in current.tables] + [dead_letter_topic(connector)]
     if existing := sorted(set(topics) & set(link.topics())):
         worker.wait_until_stable(link, existing, deadline + _REFRESH_SECONDS)
     context.warn_of_dead_letters([current])

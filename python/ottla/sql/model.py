@@ -162,6 +162,7 @@ class ConnectorOptions:
     maintain: bool | None = later(None)  # of a sink into a lake. By default it maintains the tables that are marked
     topics: tuple[str, ...] = later(())  # of a sink of many topics: its names and patterns, as they were given
     schema: str | None = later(None)  # of a sink into a database: where it has a table for each topic
+    publication: str | None = later(None)  # of a Postgres source: one that somebody else maintains
 
 
 @dataclasses.dataclass(frozen=True)
@@ -175,6 +176,23 @@ class SourceTable:
     types: tuple[Column, ...] = ()
     rename: Mapping[str, str] = dataclasses.field(default_factory=dict)
     recopies: int = 0  # how often RECOPY has named it
+    optional: tuple[str, ...] = later(())  # the columns that only a pattern names, so that the table may lack them
+    joined: bool = later(False)  # a pattern has selected it, and the task has added it to the definition
+
+    @property
+    def columns(self) -> set[str]:
+        """The columns that its options name."""
+        return {*self.exclude, *dict(self.types), *self.rename}
+
+
+@dataclasses.dataclass(frozen=True)
+class Selection:
+    """The patterns of a source. Each is a schema and a name, in the syntax of `fnmatch`."""
+
+    patterns: tuple[tuple[str, ...], ...] = ()
+    excluded: tuple[tuple[str, ...], ...] = ()
+    prefix: str = ""  # of the topics
+    rules: tuple[SourceTable, ...] = ()  # the column options, with a pattern as the schema and the name, and no topic
 
 
 @dataclasses.dataclass(frozen=True)

@@ -14,4 +14,4 @@ def slot_of(source: Connector) -> str:
 def drop_statements(source: Connector) -> str:
     """The SQL that removes what a source has created in its database."""
     slot = slot_of(source)
-    return f"SELECT pg_drop_replication_slot({literal(slot)}); DROP PUBLICATION {quote(slot)};"
+    return f"SELECT pg_drop_replication_slot({literal(slot)}); DROP PUBLICATION IF EXISTS {quote(slot)};"

@@ -5,13 +5,13 @@ from __future__ import annotations
 import math
 import operator
 from collections import deque
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 
 from ottla._common.clock import monotonic
-from ottla.connectors.postgres import enums, pgoutput, tables
+from ottla.connectors.postgres import enums, keyless, pgoutput, tables
 from ottla.connectors.postgres.pgoutput import DELETE, INSERT, KIND, NULL, UNCHANGED, UPDATE
-from ottla.connectors.postgres.position import Sweep
+from ottla.connectors.postgres.position import Gap, Position, Sweep
 from ottla.connectors.postgres.records import NEXT_VALUE, row_end
 from ottla.connectors.postgres.session import TICK_SECONDS
 from ottla.connectors.postgres.topics import STEP_SIZE_MAX, STEP_TABLES_MAX, Batch, Topic, Writer
@@ -32,12 +32,15 @@ class _Route(NamedTuple):
 
     batch: Batch
     places: list[int] | None  # of the batch's fields in a change; None if it has no others
-    key: Callable[[list[bytes]], Any]
+    key: Callable[[list[bytes]], Any] | None  # None for a table without one
     watch: enums.Watch | None  # None if no field has an enum
 
 
 class Changes:
-    """It moves the writer's position as it reads. So only its `commit` may store that, while it has rows."""
+    """It moves a cursor as it reads: the writer's position, or for a replay the gap of its tables.
+
+    So only its `commit` may store the position, while it has rows. `topics` may change; call `forget_routes` then.
+    """
 
     def __init__(
         self,
@@ -45,12 +48,13 @@ class Changes:
         stream: pgoutput.Stream,
         writer: Writer,
         inspector: tables.Inspector,
-        topics: Iterable[Topic],
+        topics: Mapping[str, Topic],
+        cursor: Position | Gap,
         on_tick: Callable[[], None],
     ) -> None:
         self._run, self._stream, self._writer, self._inspector = run, stream, writer, inspector
-        self._topics, self._on_tick = list(topics), on_tick
-        self._position = position = writer.position
+        self._topics, self._on_tick = topics.values(), on_tick
+        self._position = position = cursor
         self._messages: deque[bytes] = deque()
         self._relations: dict[int, pgoutput.Relation] = {}
         self._described: Topic | None = None  # by the last of those
@@ -133,7 +137,7 @@ class Changes:
         reached = self._position.lsn, self._position.count
         if has_news or reached != self._stored:
             self._writer.commit(self._batches)
-            self._stream.confirm(reached[0])
+            self._stream.confirm(reached[0], self._writer.position.kept)
             self._stepped = monotonic() - _STEP_SECONDS * (not self._row_count)
         for batch in self._batches:
             batch.rows.clear()
@@ -172,13 +176,16 @@ class Changes:
             return self._truncate(pgoutput.truncated(message))
         oid, old, new = pgoutput.change(message)
         if (route := self._routes[oid] if oid in self._routes else self._route(oid)) is not None:
-            if old and new:
-                if UNCHANGED in new:  # a NULL in the old row is a value that was not logged
-                    new = [was if it == UNCHANGED and was != NULL else it for was, it in zip(old, new)]
-                if route.key(old) != route.key(new):
+            if old and UNCHANGED in new:  # a NULL in the old row is a value that was not logged
+                new = [was if it == UNCHANGED and was != NULL else it for was, it in zip(old, new)]
+            if route.key is None:
+                self._add_to_stream(route, "update_old" if new else "delete", -1, old)
+                self._add_to_stream(route, "update_new" if old else "insert", 1, new)
+            else:
+                if old and new and route.key(old) != route.key(new):
                     self._add(route, DELETE, old)
                     kind = INSERT
-            self._add(route, kind, new or old)
+                self._add(route, kind, new or old)
         self._position.count += 1
         if self._is_full(*self._earlier):
             self.commit()  # only a transaction that fills a step by itself is split
@@ -190,10 +197,22 @@ class Changes:
         if route.watch is not None and self._transaction is not None:
             route.watch.look(values, self._transaction[2])
         kept = values if route.places is None else [values[at] for at in route.places]
-        row = NEXT_VALUE.join(kept) + self._ends[kind]
-        if not route.batch.rows:
-            self._batches.append(route.batch)
-        route.batch.rows.append(row)
+        self._append(route.batch, NEXT_VALUE.join(kept) + self._ends[kind])
+
+    def _add_to_stream(self, route: _Route, operation: str, diff: int, values: list[bytes]) -> None:
+        if values:
+            assert self._transaction is not None
+            if route.watch is not None:
+                route.watch.look(values, self._transaction[2])
+            state = route.batch.topic.state
+            row = NEXT_VALUE.join(values if route.places is None else [values[at] for at in route.places])
+            if keyless.is_copied(state, row):
+                self._append(route.batch, row + keyless.end(state, operation, diff, *self._transaction[:2]))
+
+    def _append(self, batch: Batch, row: bytes) -> None:
+        if not batch.rows:
+            self._batches.append(batch)
+        batch.rows.append(row)
         self._row_count += 1
         self._size += len(row)
 
@@ -231,8 +250,12 @@ class Changes:
 
     def _route(self, oid: int) -> _Route | None:
         relation, self._routes[oid] = self._relations[oid], None
-        if (topic := self._topic_of(relation)) is None:
-            return None
+        if (topic := self._topic_of(relation)) is not None and not topic.is_paused:
+            with topic.alone():
+                self._routes[oid] = self._new_route(topic, relation)
+        return self._routes[oid]
+
+    def _new_route(self, topic: Topic, relation: pgoutput.Relation) -> _Route | None:
         table = topic.table
         if (excluded := self._excluded(relation, topic)) is None:
             if topic.forgives:
@@ -245,6 +268,10 @@ class Changes:
         kept = {at: it for at, it in enumerate(relation.attributes) if at not in excluded and it.name not in left_out}
         key = [at for at, it in kept.items() if table.column_name(it.name) in topic.key and it.is_identity]
         identity_count = sum(it.is_identity for it in relation.attributes)
+        if topic.is_stream and relation.identity != "f":
+            if topic.forgives:
+                return None
+            raise Paused(f"{table.name} has had a change without REPLICA IDENTITY FULL, which lacks the old row")
         if len(key) != len(topic.key) or (relation.identity == "d" and identity_count != len(key)):
             if topic.forgives:
                 return None
@@ -259,25 +286,42 @@ class Changes:
                     raise Paused(problem)
             topic.state.facts.update(dict.fromkeys(new, tables.NEW))
             if self._excluded(relation, topic) != excluded:
-                return self._route(oid)
+                return self._new_route(topic, relation)
         found = {at: self._inspector.type(it.type, it.modifier) for at, it in kept.items()}
         fields = tuple(topic.field(kept[at].name, type) for at, type in found.items())
         watch = enums.watch({at: type.layout for at, type in found.items() if type}, table.labels, topic.state)
         places = None if len(kept) == len(relation.attributes) else list(kept)
-        self._routes[oid] = _Route(Batch(topic, fields), places, operator.itemgetter(*key), watch)
-        return self._routes[oid]
+        if topic.is_stream:
+            return _Route(Batch(topic, fields + keyless.FIELDS), places, None, watch)
+        return _Route(Batch(topic, fields), places, operator.itemgetter(*key), watch)
 
     def _truncate(self, oids: list[int]) -> None:
         assert self._transaction is not None
         lsn, time, xid = self._transaction
         self.commit()
         self._position.count += 1
-        topics = [topic for oid in oids if (topic := self._topic_of(self._relations[oid])) is not None]
+        self._described = None
+        found = (self._topic_of(self._relations[oid]) for oid in oids)
+        topics = [topic for topic in found if topic is not None and not topic.is_paused]
         for topic in topics:
-            topic.state.sweep = Sweep(topic.output.ends(), lsn, time)
+            with topic.alone():
+                self._empty(topic, lsn, time)
             now = self._inspector.tables([topic.table.given]).get(topic.output.topic)
             if now is not None and now.kind == "r" and (now.oid, now.writer) == (topic.table.oid, xid):
                 topic.state.facts[f"file {now.oid}"] = now.facts[f"file {now.oid}"]  # so it is not taken for a rewrite
         self.commit(has_news=True)
         for topic in topics:
-            self._writer.sweep(topic)
+            if not topic.is_paused:
+                with topic.alone():
+                    self._writer.sweep(topic)
+
+    def _empty(self, topic: Topic, lsn: int, time: int) -> None:
+        state = topic.state
+        if not topic.is_stream:
+            state.sweep = Sweep(topic.output.ends(), lsn, time)
+        elif state.generation:
+            batch = Batch(topic, topic.fields())
+            for row in keyless.begin_generation(state, len(batch.fields), lsn, time):
+                self._append(batch, row)
+            if state.copy is not None and state.copy.after is not None:  # the stream has all later rows
+                state.copy = None

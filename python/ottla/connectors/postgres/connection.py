@@ -64,6 +64,11 @@ def transaction(db: Connection, settings: Mapping[str, str], mode: str = "") -> 
         yield
 
 
+def is_race(error: Exception) -> bool:
+    """An object was just dropped or created. A source's next start sorts that out."""
+    return isinstance(error, psycopg.Error) and error.sqlstate in ("42704", "42710", "42P01", "23505")
+
+
 def is_transient(error: Exception) -> bool:
     """A lost connection, a deadlock, a busy slot, a full disk, a timeout, or a standby that may be promoted."""
     if not isinstance(error, psycopg.Error):

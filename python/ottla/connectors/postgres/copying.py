@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import pathlib
 import re
 import time
 from collections.abc import Callable, Iterator
 
 from ottla._common.clock import monotonic
+from ottla.connectors.postgres import keyless
 from ottla.connectors.postgres.pgoutput import NULL
 from ottla.connectors.postgres.position import WHOLE, Copy, Sweep
 from ottla.connectors.postgres.records import NEXT_VALUE, row_end
@@ -18,6 +20,7 @@ from ottla.sql.model import SECOND
 
 _SNAPSHOT_SECONDS_MAX = 300  # a snapshot holds back VACUUM, and the stream with its WAL
 _FIRST_STEP_ROWS = 100  # they show how large the rows are
+_PAGES = 2048  # of a table without a key, in one SELECT
 _ESCAPES = {b"N": NULL, b"b": b"\b", b"f": b"\f", b"n": b"\n", b"r": b"\r", b"t": b"\t", b"v": b"\v", b"\\": b"\\"}
 _BACKSLASH = b"\0\0"
 
@@ -35,8 +38,8 @@ def _unescaped(text: bytes) -> bytes:
 class Snapshot:
     """A transaction that sees exactly the commits before `lsn`. It needs a replication session of its own."""
 
-    def __init__(self, session: Session, name: str, on_wait: Callable[[], None]) -> None:
-        self._session, slot = session, f"{name}_{session.pid}"
+    def __init__(self, session: Session, name: str, directory: pathlib.Path, on_wait: Callable[[], None]) -> None:
+        self._session, self._directory, slot = session, directory, f"{name}_{session.pid}"
         session.execute("BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ")
         created = session.execute(f"CREATE_REPLICATION_SLOT {slot} TEMPORARY LOGICAL pgoutput USE_SNAPSHOT", on_wait)
         session.execute(f"DROP_REPLICATION_SLOT {slot}")
@@ -48,14 +51,12 @@ class Snapshot:
     def copy(self, topic: Topic, inspector: Inspector, writer: Writer, report: Callable[[str], None]) -> bool:
         """Continues the topic's copy. The stream must be at `lsn`. Returns False if the rest needs a new snapshot."""
         self._limit = _FIRST_STEP_ROWS
+        if topic.is_stream:
+            return self._copy_stream(topic, inspector, writer, report)
         while (copy := topic.state.copy) is not None:
-            table = topic.table
-            waiting = f"waiting for a lock on {table.name}"
-            self._session.execute(f"LOCK TABLE {table.only} IN ACCESS SHARE MODE", lambda: report(waiting))  # noqa: B023
-            now = inspector.tables([table.given]).get(table.given.topic)
-            if now is None or now.facts != topic.state.facts:  # a rewritten table looks empty in an older snapshot
+            if not self._lock(topic, inspector, report):
                 return False
-            topic.table = now
+            table = now = topic.table
             if copy.parts[0] == WHOLE and copy.after is None:
                 ends = topic.output.ends()
                 topic.state.sweep = Sweep(ends, self.lsn, self._time) if any(ends.values()) else None
@@ -64,8 +65,67 @@ class Snapshot:
                 writer.commit([self._advance(topic, copy, lines, is_last)])
                 of = f" of about {now.estimate:,}" * (now.estimate > copy.count and copy.parts[:1] == [WHOLE])
                 report(f"copying {table.name}: {copy.count:,}{of} rows")
-                if monotonic() > self._deadline:
+                if monotonic() > self._deadline or topic.is_paused:
                     return False
+        return True
+
+    def _lock(self, topic: Topic, inspector: Inspector, report: Callable[[str], None]) -> bool:
+        """Returns whether the table is still as the position describes it."""
+        table = topic.table
+        waiting = f"waiting for a lock on {table.name}"
+        self._session.execute(f"LOCK TABLE {table.only} IN ACCESS SHARE MODE", lambda: report(waiting))
+        now = inspector.tables([table.given]).get(table.given.topic)
+        if now is None or now.facts != topic.state.facts:  # a rewritten table looks empty in an older snapshot
+            return False
+        topic.table = now
+        return True
+
+    def _copy_stream(self, topic: Topic, inspector: Inspector, writer: Writer, report: Callable[[str], None]) -> bool:
+        """Without a key, it reads the whole table, and then writes the remaining rows in the order of their ranks."""
+        state, copy = topic.state, topic.state.copy
+        assert copy is not None
+        with keyless.spool(self._directory, copy.after) as spool:
+            if not self._read_pages(topic, inspector, spool, report):
+                return False
+            batch, is_open = Batch(topic, topic.fields()), True
+            if copy.after is None:
+                batch.rows, copy.count = keyless.begin_generation(state, len(batch.fields), self.lsn, self._time), 0
+            last = size = 0
+            for rank, row, diff in spool.sorted():
+                if size and rank != last and (len(batch.rows) >= writer.rows_max or size >= STEP_SIZE_MAX):
+                    copy.after, copy.count, copy.forgives = [str(last)], copy.count + len(batch.rows), False
+                    writer.commit([batch])
+                    if topic.is_paused:
+                        return False
+                    report(f"copying {topic.table.name}: {copy.count:,} rows")
+                    batch, size = Batch(topic, batch.fields), 0
+                    if is_open and monotonic() > self._deadline:
+                        self._session.execute("ROLLBACK")
+                        is_open = False
+                batch.rows.append(row + keyless.end(state, "copy", diff, self.lsn, self._time))
+                last, size = rank, size + len(batch.rows[-1])
+            state.copy = None
+            writer.commit([batch])
+        return is_open and monotonic() <= self._deadline
+
+    def _read_pages(
+        self, topic: Topic, inspector: Inspector, spool: keyless.Spool, report: Callable[[str], None]
+    ) -> bool:
+        """A row that the snapshot sees keeps its page, unless the table is rewritten."""
+        first, count = 0, None
+        while count is None or first < count:
+            if not self._lock(topic, inspector, report):
+                return False
+            table = topic.table
+            if count is None:
+                pages = f"SELECT pg_relation_size({table.oid}) / current_setting('block_size')::int"
+                count = int(self._session.execute(pages)[0])
+            columns = ", ".join(quote(it["name"]) for it in table.copied)
+            where = f"ctid >= '({first},0)' AND ctid < '({first + _PAGES},0)'"
+            for lines, _ in self._steps(f"SELECT {columns} FROM {table.only} WHERE {where}"):
+                spool.add(_unescaped(line[:-1].replace(b"\t", NEXT_VALUE)) for line in lines)
+            first += _PAGES
+            report(f"reading {table.name}: {min(first, count):,} of {count:,} pages")
         return True
 
     def _select(self, topic: Topic, copy: Copy) -> str:

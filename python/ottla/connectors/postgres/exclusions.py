@@ -12,6 +12,7 @@ import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from ottla.connectors import selection
 from ottla.connectors.postgres.pgoutput import Relation
 from ottla.connectors.postgres.position import ExcludedColumn, ExcludedTable, Position
 from ottla.connectors.postgres.session import TICK_SECONDS, Session
@@ -69,7 +70,8 @@ class Exclusions:
 
     def __init__(self, session: Session, connector: Connector, position: Position | None) -> None:
         self._session, self._connector = session, connector
-        self._names = {name for table in connector.tables for name in table.exclude}
+        rules = connector.selection.rules if connector.selection else connector.tables
+        self._names = {name for table in rules for name in table.exclude}
         self.known: dict[int, ExcludedTable] = {}
         for oid, table in position.excluded.items() if position else ():
             table.columns = {at: it for at, it in table.columns.items() if it.option[2] in self._named(*it.option[:2])}
@@ -81,6 +83,8 @@ class Exclusions:
 
     def _named(self, schema: str, name: str) -> Sequence[str]:
         """The columns that the options exclude from a table of this name."""
+        if self._connector.selection is not None:
+            return selection.derive(self._connector.selection, schema, name).exclude
         return next((it.exclude for it in self._connector.tables if (it.schema, it.name) == (schema, name)), ())
 
     def columns(self, oid: int) -> dict[int, ExcludedColumn]:

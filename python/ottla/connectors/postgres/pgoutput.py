@@ -16,6 +16,7 @@ import psycopg
 
 from ottla.connectors.endpoint import Unavailable
 from ottla.connectors.postgres.session import TICK_SECONDS, Session, lsn_text
+from ottla.sql.database import literal, quote
 
 BEGIN, COMMIT, RELATION, INSERT, UPDATE, DELETE, TRUNCATE = b"BCRIUDT"
 CHANGES = INSERT, UPDATE, DELETE, TRUNCATE
@@ -99,10 +100,10 @@ def change(message: bytes) -> tuple[int, list[bytes], list[bytes]]:
 class Stream:
     """The transactions that commit at or after an LSN, where 0 stands for the slot's. The slot keeps all later ones."""
 
-    def __init__(self, session: Session, slot: str, lsn: int) -> None:
-        self._session, self._confirmed = session, lsn
+    def __init__(self, session: Session, slot: str, publication: str, lsn: int) -> None:
+        self._session, self._written, self._confirmed = session, 0, 0
         self._lock = threading.Lock()
-        options = f"proto_version '1', publication_names '{slot}'"
+        options = f"proto_version '1', publication_names {literal(quote(publication))}"
         session.execute(f"START_REPLICATION SLOT {slot} LOGICAL {lsn_text(lsn)} ({options})")
 
     @contextlib.contextmanager
@@ -150,12 +151,18 @@ class Stream:
     def wait(self, seconds: float) -> None:
         self._session.wait(seconds)
 
-    def confirm(self, lsn: int) -> None:
-        """Lets the slot forget the transactions before this LSN."""
-        self._confirmed = lsn
+    def confirm(self, written: int, kept: int) -> None:
+        """Lets the slot forget the transactions before `kept`. The stream has been read up to `written`.
+
+        A server that shuts down waits until its client has confirmed all. But it takes the written LSN for that if the
+        confirmed one is 0, so a slot that is held back does not keep it waiting.
+        """
+        self._written, self._confirmed = written, min(written, kept)
         self.ask()
+        if kept < written:
+            self._confirmed = 0
 
     def ask(self) -> None:
         """Repeats what was confirmed, and asks for a keepalive."""
         with self._lock:
-            self._session.send(struct.pack(">cQQQq?", b"r", *[self._confirmed] * 3, 0, True))
+            self._session.send(struct.pack(">cQQQq?", b"r", self._written, self._confirmed, self._confirmed, 0, True))

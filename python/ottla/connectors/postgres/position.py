@@ -13,11 +13,22 @@ WHOLE = 0  # in `Copy.parts`, in place of a partition's oid
 
 
 @dataclasses.dataclass
+class Gap:
+    """A table lacks its changes from this place on. The first three fields are those of a `Position`."""
+
+    lsn: int
+    count: int
+    last: tuple[int, ...]
+    is_held: bool  # the slot keeps them for a replay. Otherwise a copy must replace them
+
+
+@dataclasses.dataclass
 class Copy:
     parts: list[int]  # what is still to be copied, in this order
     after: list[str] | None = None  # the last key that was copied of the first part
     count: int = 0  # the rows so far
     forgives: bool = False  # until its first step, changes that cannot be written are skipped, as it replaces them
+    gap: Gap | None = None  # that it fills
 
 
 @dataclasses.dataclass
@@ -38,6 +49,8 @@ class TableState:
     copy: Copy | None = None
     sweep: Sweep | None = None
     stale: str | None = None  # why it needs a RECOPY, with recopy = 'manual'
+    gap: Gap | None = None  # while it is paused
+    generation: int | None = None  # of a table without a key, as in keyless.py. It is 0 before the first copy
     partition_count: int = 0  # of the partitions that its keys are spread over. An earlier release has not noted it
     has_moved_keys: bool = False  # that release has continued with partitions that were added
 
@@ -71,6 +84,12 @@ class Position:
     last: tuple[int, ...] = (0, 0)  # the LSN and the time of the last commit with changes. They identify the history
     tables: dict[str, TableState] = dataclasses.field(default_factory=dict)  # by topic
     excluded: dict[int, ExcludedTable] = dataclasses.field(default_factory=dict)  # by oid
+    withheld: dict[int, str] = dataclasses.field(default_factory=dict)  # by oid: its name in exclude_tables
+
+    @property
+    def kept(self) -> int:
+        """The LSN from which the slot must keep all changes."""
+        return min([self.lsn, *(it.gap.lsn for it in self.tables.values() if it.gap and it.gap.is_held)])
 
 
 class Serializer:

@@ -73,7 +73,7 @@ class Encoder:
                 if end != last:
                     operation, lsn, time = (last := end).split()
                     headers = [("ottla.source.op", operation.encode()), ("ottla.source.lsn", lsn.encode())]
-                    timestamp, is_delete = int(time) // 1000, operation == "delete"
+                    timestamp, is_delete = int(time) // 1000, operation == "delete" and bool(self.relation.key)
                 key = (key_template % parts).encode() if parts and None not in parts else None
                 if None in parts or (None in members and not is_delete):
                     problem = self._problem(cells[at * width : (at + 1) * width], is_delete, identity)

@@ -1,16 +1,16 @@
-"""What a source needs of its database, and the publication and the replication slot that it keeps there."""
+"""What a source needs of its database, and the replication slot that it keeps there."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from ottla._common.clock import monotonic
 from ottla.connectors.endpoint import Unavailable
 from ottla.connectors.postgres.pgoutput import Stream
 from ottla.connectors.postgres.position import Position
+from ottla.connectors.postgres.publication import Publication
 from ottla.connectors.postgres.session import Session, lsn_number
-from ottla.connectors.postgres.tables import Table
 from ottla.sql.database import literal
 
 _VERSION_MIN = 14
@@ -24,7 +24,8 @@ SELECT quote_ident(current_user) AS user, quote_ident(current_database()) AS dat
     'max_wal_senders', 'max_slot_wal_keep_size', 'synchronous_standby_names')) AS settings,
   (SELECT count(*) FROM pg_replication_slots WHERE NOT starts_with(slot_name, {0})) AS max_replication_slots,
   (SELECT count(*) FROM pg_stat_replication WHERE application_name <> {0}) AS max_wal_senders,
-  EXISTS (SELECT FROM pg_publication WHERE pubname = {0}) AS has_publication
+  EXISTS (SELECT FROM pg_publication WHERE pubname = {0}) AS has_publication,
+  EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = {0}) AS has_slot
 FROM pg_roles WHERE rolname = current_user"""
 
 
@@ -36,7 +37,7 @@ class Server:
         [self._found] = session.rows(_SERVER.format(literal(name)))
         self.user, self.is_standby = self._found["user"], self._found["is_standby"]
 
-    def problems(self) -> Iterator[str]:
+    def problems(self, *, publishes: bool) -> Iterator[str]:
         found, settings, restart = self._found, self._found["settings"], "and restart the server"
         if self.version < _VERSION_MIN:
             yield f"the server is PostgreSQL {self.version}, but a source needs {_VERSION_MIN} or later"
@@ -44,12 +45,12 @@ class Server:
             yield "the server is a standby; connect to the primary"
         if settings["wal_level"] != "logical":
             yield f"wal_level is {settings['wal_level']}: ALTER SYSTEM SET wal_level = logical; {restart}"
-        for name in ("max_replication_slots", "max_wal_senders") * (not found["has_publication"]):
+        for name in () if found["has_slot"] else ("max_replication_slots", "max_wal_senders"):
             if int(settings[name]) < found[name] + 2:  # one for the changes, and one for a copy
                 yield f"a source needs two of the {name}: ALTER SYSTEM SET {name} = {found[name] + 10}; {restart}"
         if not found["may_replicate"]:
             yield f"{self.user} may not read the WAL: ALTER ROLE {self.user} REPLICATION;"
-        if not found["may_create"] and not found["has_publication"]:
+        if publishes and not found["may_create"] and not found["has_publication"]:
             yield f"{self.user} may not publish tables: GRANT CREATE ON DATABASE {found['database']} TO {self.user};"
 
     def warnings(self) -> Iterator[str]:
@@ -64,7 +65,7 @@ class Server:
 
 
 class Slot:
-    """The slot and the publication of one source. Both have this name, and so have all its sessions."""
+    """The replication slot of one source. All its sessions have the same name."""
 
     def __init__(self, session: Session, name: str) -> None:
         self._session, self.name = session, name
@@ -91,70 +92,40 @@ class Slot:
         )
         return found[0] if found else None
 
-    def publication(self) -> dict[str, Any] | None:
-        found = self._session.rows(
-            f"""SELECT oid::int8, pubinsert AND pubupdate AND pubdelete AND pubtruncate AND pubviaroot AS has_all,
-              (SELECT count(*) FROM pg_publication_rel WHERE prpubid = p.oid) AS count
-            FROM pg_publication AS p WHERE pubname = {literal(self.name)}"""
-        )
-        return found[0] if found else None
-
-    def gap(self, position: Position, system: str, connect: Callable[[], Session]) -> str | None:
+    def gap(
+        self, position: Position, system: str, publication: Publication, connect: Callable[[], Session]
+    ) -> str | None:
         """Why the changes after the position cannot be read. PostgreSQL would skip some such gaps silently."""
-        slot, publication = self.state(), self.publication()
+        slot = self.state()
         if system != position.system or (slot is not None and not slot["is_here"]):
             return "the database is not the one that it has read so far"
         if slot is None or slot["confirmed"] is None:
             return f"its replication slot {self.name} is missing, as after a failover"
         if slot["is_lost"]:
             return f"the database has removed WAL that the slot {self.name} needs; see max_slot_wal_keep_size"
-        if slot["confirmed"] > position.lsn:
+        if slot["confirmed"] > position.kept:
             return f"its replication slot {self.name} is ahead of the topics, as after a restore of the cluster"
         end = position.lsn + bool(position.count)
         if slot["now"] < end:
             return "the database is behind the topics, as after a restore or a failover"
-        if publication is None or publication["oid"] != position.publication:
-            return f"its publication {self.name} was dropped"
+        if publication.oid() != position.publication:
+            return f"its publication {publication.name} was dropped, or is not the one that it has read so far"
         expected = position.last if position.last[0] >= slot["confirmed"] else None
-        if slot["confirmed"] < end and self._last_commit(end, connect) != expected:
+        if slot["confirmed"] < end and self._last_commit(end, publication.name, connect) != expected:
             return "the database has other transactions than those that were copied, as after a restore or a failover"
         return None
 
-    def _last_commit(self, end: int, connect: Callable[[], Session]) -> tuple[int, ...] | None:
+    def _last_commit(self, end: int, publication: str, connect: Callable[[], Session]) -> tuple[int, ...] | None:
         """A restored database uses the same LSNs again, so only its transactions tell it from one that has crashed."""
         with connect() as session:
-            with Stream(session, self.name, 0).answering() as stream:
+            with Stream(session, self.name, publication, 0).answering() as stream:
                 found = stream.last_commit(end)
-            # This waits until the slot is free.
-            self._session.execute(f"SELECT pg_terminate_backend({session.pid}, {_EXIT_SECONDS * 1000})")
+            self.release(session)
         return found
 
-    def publish(self, tables: Sequence[Table]) -> bool:
-        """Makes the publication have all changes of these tables, and no others. Returns whether it had to."""
-        found, names = self.publication(), ", ".join(table.only for table in tables)
-        options = "publish = 'insert, update, delete, truncate', publish_via_partition_root = true"
-        if self._session.version >= 18:  # without it, the updates of a table with REPLICA IDENTITY FULL would fail
-            options += ", publish_generated_columns = stored"
-        if found is None:
-            self._run_ddl(f"CREATE PUBLICATION {self.name} FOR TABLE {names} WITH ({options})")
-        elif not found["has_all"] or found["count"] != len(tables) or not all(table.entry for table in tables):
-            alter = f"ALTER PUBLICATION {self.name} SET"
-            self._run_ddl(f"{alter} ({options}); " * (not found["has_all"]) + f"{alter} TABLE {names}")
-        else:
-            return False
-        return True
-
-    def refresh_partitions(self) -> None:
-        """The stream of version 14 may not notice an attached or detached partition until any publication changes."""
-        if self._session.version == 14:
-            self._run_ddl(f"CREATE PUBLICATION {self.name}_refresh; DROP PUBLICATION {self.name}_refresh")
-
-    def unpublish(self) -> None:
-        self._run_ddl(f"DROP PUBLICATION IF EXISTS {self.name}")
-
-    def _run_ddl(self, sql: str) -> None:
-        """The database's event triggers may rely on the usual search path."""
-        self._session.execute(f"SET LOCAL search_path TO DEFAULT; {sql}")
+    def release(self, reader: Session) -> None:
+        """Ends the session that reads the slot, and waits until the slot is free."""
+        self._session.execute(f"SELECT pg_terminate_backend({reader.pid}, {_EXIT_SECONDS * 1000})")
 
     def create(self, replication: Session, on_wait: Callable[[], None]) -> int:
         """Creates the slot anew, and returns its LSN. The publication must be older than the slot."""

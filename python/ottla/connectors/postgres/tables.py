@@ -15,9 +15,11 @@ from ottla.connectors.postgres.enums import Layout
 from ottla.connectors.postgres.exclusions import Exclusions
 from ottla.connectors.postgres.session import Session, is_later
 from ottla.sql.database import literal, quote
-from ottla.sql.model import INTERNAL_COLUMNS, SourceTable
+from ottla.sql.model import INTERNAL_COLUMNS, Column, SourceTable
 
 NEW = "new"  # the fact about a column or a partition that only the stream has shown so far
+STREAM_COLUMNS = Column("_op", "VARCHAR"), Column("_diff", "INTEGER"), Column("_generation", "BIGINT")
+"""The topic of a table without a key also has these."""
 
 _TYPE = """
 SELECT CASE WHEN typnamespace = 'pg_catalog'::regnamespace THEN typname ELSE '' END AS name, typtype AS kind,
@@ -40,9 +42,7 @@ SELECT place, c.oid::int8, c.relkind AS kind, c.reltuples::int8 AS estimate,
   (SELECT oid::int8 FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p') AS key_oid,
   (SELECT count(*) FROM pg_attribute WHERE attrelid = c.oid AND attisdropped) AS dropped_count,
   ARRAY(SELECT DISTINCT opcnamespace::regnamespace::text FROM pg_opclass WHERE oid = ANY (k.indclass)) AS schemas,
-  (SELECT p.xmin || ' ' || r.oid FROM pg_publication AS p JOIN pg_publication_rel AS r ON r.prpubid = p.oid
-   WHERE p.pubname = {publication} AND r.prrelid = c.oid
-     AND coalesce(to_json(r) ->> 'prqual', to_json(r) ->> 'prattrs') IS NULL) AS entry
+  {entry} AS entry
 FROM (VALUES {names}) AS given (place, schema, name)
 JOIN pg_namespace AS n ON n.nspname = given.schema
 JOIN pg_class AS c ON c.relnamespace = n.oid AND c.relname = given.name
@@ -132,6 +132,21 @@ class Table:
         return [part for part in self.parts if part["is_leaf"]]
 
     @property
+    def is_full(self) -> bool:
+        """Whether each change has the whole old row."""
+        return all(part["is_full"] for part in self.leaves)
+
+    @property
+    def is_publishable(self) -> bool:
+        """Whether it can be published without making the application's updates fail."""
+        has_virtual = any(it["generated"] == "v" for it in self.attributes)
+        has_key = self.key is not None and not self.is_deferrable
+        return (self.kind == "r" or (self.kind == "p" and has_key)) and all(
+            part["is_logged"] and (not has_virtual if part["is_full"] else has_key and part["has_identity"])
+            for part in self.parts
+        )
+
+    @property
     def copied(self) -> list[dict[str, Any]]:
         return [it for it in self.attributes if not it["generated"] and not it["is_excluded"]]
 
@@ -196,6 +211,24 @@ def name_of(table: SourceTable) -> str:
     return table.name if table.schema == "public" else f"{table.schema}.{table.name}"
 
 
+def entry_sql(publication: str, version: int, *, filtered: bool = False) -> str:
+    """The SQL for a text that changes if table `c` leaves the publication for a while. It is NULL if it is not there.
+
+    Unless `filtered`, an entry with a row filter or a column list does not count.
+    """
+    is_whole = "true" if filtered else "coalesce(to_json(r) ->> 'prqual', to_json(r) ->> 'prattrs') IS NULL"
+    ways = [
+        f"(SELECT r.oid::text FROM pg_publication_rel AS r WHERE prpubid = p.oid AND prrelid = c.oid AND {is_whole})",
+        "CASE WHEN puballtables THEN 'all' END",
+    ]
+    if version >= 15:
+        ways.append(
+            "(SELECT oid::text FROM pg_publication_namespace WHERE pnpubid = p.oid AND pnnspid = c.relnamespace)"
+        )
+    found = f"FROM pg_publication AS p WHERE pubname = {literal(publication)}"
+    return f"(SELECT p.xmin || ' ' || coalesce({', '.join(ways)}) {found})"
+
+
 class Inspector:
     """Describes tables and types through one session."""
 
@@ -237,7 +270,9 @@ class Inspector:
         tables = {}
         labels: dict[int, Sequence[enums.Label]] = {}
         self._types = {oid: it for oid, it in self._types.items() if it and it["kind"] != "c"}  # the others are fixed
-        rows = self._session.rows(_TABLES.format(names=names, publication=literal(self._publication)))
+        rows = self._session.rows(
+            _TABLES.format(names=names, entry=entry_sql(self._publication, self._session.version))
+        )
         self.exclusions.refresh(row["oid"] for row in rows)  # afterwards, so that it knows all those columns
         for row in rows:
             excluded, named = self.exclusions.columns(row["oid"]), given[row["place"]].exclude
@@ -257,8 +292,14 @@ def problems(table: Table, others: Sequence[Table], user: str, version: int) -> 
     if table.kind not in "rp":
         yield f"{name} is not a table, so it has no changes to follow"
         return
-    if table.key is None:  # once it is published, the application's own updates and deletes would fail
-        yield f"{name} has no primary key: {alter} ADD PRIMARY KEY (...);"
+    if table.key is None and table.kind == "p":  # a new partition does not inherit REPLICA IDENTITY FULL
+        yield (
+            f"{name} is partitioned and has no primary key, so updates of a new partition would fail if it were "
+            f"published. Copy its partitions one by one, or run: {alter} ADD PRIMARY KEY (...);"
+        )
+        return
+    if table.key is None and not table.is_full:  # once it is published, the application's updates would fail
+        yield f"{name} has no primary key. Add one, or have it copied as a stream of changes: {full_identity(table)}"
     if table.is_deferrable:
         yield f"the primary key of {name} is deferrable, so two rows may have the same key; make it NOT DEFERRABLE"
     for it in table.key_attributes:
@@ -267,15 +308,13 @@ def problems(table: Table, others: Sequence[Table], user: str, version: int) -> 
     for part in table.parts:
         if not part["is_logged"]:
             yield f"the changes of {part['sql']} are not in the WAL: ALTER TABLE {part['sql']} SET LOGGED;"
-        if not part["has_identity"]:
+        if not part["has_identity"] and table.key is not None:
             yield f"the changes of {part['sql']} lack its primary key: ALTER TABLE {part['sql']} REPLICA IDENTITY FULL;"
         if version >= 18 and part["is_full"] and any(it["generated"] == "v" for it in table.attributes):
             yield f"a virtual column would make updates fail: ALTER TABLE {part['sql']} REPLICA IDENTITY DEFAULT;"
     for other in others:
         if other is not table and any(part["oid"] == table.oid for part in other.parts):
             yield f"{name} is a part of {other.name}; copy only one of them"
-    if not table.is_owned and table.entry is None:
-        yield f"only the owner of {name} can publish it: {alter} OWNER TO {user}; or grant the owner's role to {user}"
     if not all(it["is_readable"] for it in table.copied):
         yield f"{user} may not read {name}: GRANT SELECT ON {table.sql} TO {user};"
     if table.has_policy:
@@ -286,13 +325,13 @@ def problems(table: Table, others: Sequence[Table], user: str, version: int) -> 
 def unknown_columns(table: Table, option: str, names: Sequence[str]) -> Iterator[str]:
     known = [it["name"] for it in table.attributes]
     for name in names:
-        if name not in known:
+        if name not in known and name not in table.given.optional:
             yield f"the option {option} names the column {name}, but {table.name} has {', '.join(known)}"
 
 
 def column_problems(table: Table, names: Sequence[str], value_format: str) -> Iterator[str]:
     """Why a topic could not have these columns, which are named as in the database."""
-    taken = set(INTERNAL_COLUMNS)
+    taken = {*INTERNAL_COLUMNS, *(column.name for column in STREAM_COLUMNS if table.key is None)}
     for name in names:
         column = table.column_name(name)
         is_valid = value_format != "avro" or re.fullmatch("[A-Za-z_][A-Za-z0-9_]*", column)

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-from collections.abc import Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
 
+import psycopg
+
 from ottla._client.transactions import RawRecord
+from ottla._common.error_codes import ErrorCode
 from ottla.connectors import output
-from ottla.connectors.postgres import partitions, tables
+from ottla.connectors.postgres import connection, keyless, partitions, tables
 from ottla.connectors.postgres.position import Position, Serializer, TableState
 from ottla.connectors.postgres.records import Encoder, Field
 from ottla.connectors.postgres.session import lsn_text
@@ -18,8 +21,9 @@ from ottla.connectors.run import Run
 from ottla.errors import Error
 from ottla.sql import database
 from ottla.sql.database import literal, quote_if_needed
-from ottla.sql.model import Column
+from ottla.sql.model import Column, Kind, SourceTable
 from ottla.sql.runtime.pipeline import Paused
+from ottla.sql.runtime.task import is_denied
 
 STEP_ROWS_MAX, STEP_SIZE_MAX, STEP_TABLES_MAX = 20_000, 16 << 20, 500
 
@@ -43,17 +47,35 @@ class Encoded(NamedTuple):
     dead_letters: list[RawRecord]
 
 
-class Topic:
-    """The topic of one table. `table` is its last description."""
+def recopy_statement(run: Run, table: SourceTable) -> str:
+    return f"RECOPY {quote_if_needed(run.connector.name)} {quote_if_needed(table.topic)}"
 
-    def __init__(self, run: Run, table: Table, state: TableState | None) -> None:
+
+def failure_of(error: Exception) -> str | None:
+    """Why one table must pause after this error in its own work. None if the error concerns the whole source."""
+    if isinstance(error, psycopg.Error):
+        is_passing = connection.is_transient(error) or connection.is_race(error)
+        return None if is_passing else f"PostgreSQL says: {error.diag.message_primary or error}"
+    is_refused = isinstance(error, Error) and (is_denied(error) or error.code == ErrorCode.POLICY_VIOLATION)
+    return str(error) if isinstance(error, Paused) or is_refused else None
+
+
+class Topic:
+    """The topic of one table. `table` is its last description. A table that continues after a pause gets a new one."""
+
+    def __init__(
+        self, run: Run, table: Table, state: TableState | None, on_failure: Callable[[Topic, str], None]
+    ) -> None:
         self.table, given = table, table.given
-        self.recopy = f"RECOPY {quote_if_needed(run.connector.name)} {quote_if_needed(given.topic)}"
+        self.recopy, self.is_paused, self._on_failure = recopy_statement(run, given), False, on_failure
         if state and state.recopies != given.recopies and not output.current(run.link, given.topic, state.owned):
             state = None
         owned = state.owned if state else None
-        self.output = output.Output(run, given.topic, "table", owned, f"{self.recopy} DELETE TOPIC")
-        self.state = state or TableState(self.output.owned, {}, recopies=-1, topic_id=self.output.id)
+        generation = state.generation if state else None if table.key else 0
+        self.is_stream = generation is not None
+        kind: Kind = "stream" if self.is_stream else "table"
+        self.output = output.Output(run, given.topic, kind, owned, f"{self.recopy} DELETE TOPIC")
+        self.state = state or TableState(self.output.owned, {}, -1, self.output.id, generation=generation)
         if self.state.topic_id != self.output.id:  # a mirror or a backup may have the position without its rows
             self.state.topic_id, self.state.facts["cluster"] = self.output.id, "former"
         if not self.state.partition_count:
@@ -64,9 +86,20 @@ class Topic:
         self._declared: Sequence[Field] | None = None
         self._encoder: Encoder | None = None
 
+    @contextlib.contextmanager
+    def alone(self) -> Iterator[None]:
+        """An error in this block pauses only this table. The block must not fail within a Kafka transaction."""
+        try:
+            yield
+        except Exception as error:
+            if (reason := failure_of(error)) is None:
+                raise
+            self._on_failure(self, reason)
+
     @property
     def key(self) -> tuple[str, ...]:
-        return tuple(self.table.column_name(it["name"]) for it in self.table.key_attributes)
+        key = [] if self.is_stream else self.table.key_attributes
+        return tuple(self.table.column_name(it["name"]) for it in key)
 
     @property
     def forgives(self) -> bool:
@@ -79,12 +112,13 @@ class Topic:
         return Field(name, Column(column, dict(self.table.given.types).get(name, known)), known)
 
     def fields(self) -> tuple[Field, ...]:
-        return tuple(self.field(it["name"], it["found"]) for it in self.table.copied)
+        own = tuple(self.field(it["name"], it["found"]) for it in self.table.copied)
+        return own + keyless.FIELDS if self.is_stream else own
 
     def declare(self, fields: Sequence[Field]) -> None:
         if fields == self._declared and self.output.relation is not None and self.output.relation.key == self.key:
             return
-        names = [field.name for field in fields]
+        names = [field.name for field in fields if field.name]
         if problem := next(tables.column_problems(self.table, names, self.output.owned.value_format), None):
             raise Paused(problem)
         self.output.declare([field.column for field in fields], self.key)
@@ -148,11 +182,17 @@ class Writer:
         The transaction begins only when all rows are records, so its time does not depend on the CPU.
         """
         batches = [it for it in batches if it.rows and (not it.topic.forgives or it.fields == it.topic.fields())]
-        outputs = [batch.topic.output for batch in batches]
+        output.Output.look_up(batch.topic.output for batch in batches)
         for batch in batches:
-            batch.topic.declare(batch.fields)
-        output.Output.look_up(outputs)
-        encoded = [batch.topic.encode(batch) for batch in batches]
+            if not batch.topic.is_paused:
+                with batch.topic.alone():
+                    batch.topic.declare(batch.fields)
+        ready = []
+        for batch in batches:
+            if not batch.topic.is_paused:
+                with batch.topic.alone():
+                    ready.append((batch.topic, batch.topic.encode(batch)))
+        encoded = [records for topic, records in ready if not topic.is_paused]
         position = self._serializer.to_json(self.position)
         count = sum(len(it.records) + len(it.dead_letters) for it in encoded)
         with self._run.steps.attempt(count), self._run.commit(position) as out:

@@ -25,7 +25,18 @@ from ottla._common.error_codes import ErrorCode
 from ottla._common.sync import run_blocking
 from ottla.errors import Error, FencedError, TimedOutError, UnknownTopicError
 from ottla.sql import database
-from ottla.sql.model import SECOND, Column, ConnectorOptions, Options, Recopy, Relation, Select, SourceTable, later
+from ottla.sql.model import (
+    SECOND,
+    Column,
+    ConnectorOptions,
+    Options,
+    Recopy,
+    Relation,
+    Select,
+    Selection,
+    SourceTable,
+    later,
+)
 from ottla.sql.planning.plan import Plan, plan_query
 from ottla.sql.runtime.watermarks import NEVER
 
@@ -157,10 +168,24 @@ class Connector(_Stored):
     revision: int = 0
     id: str = dataclasses.field(default_factory=lambda: secrets.token_hex(4))
     recopies: tuple[Recopy, ...] = later(())  # of a sink: the last one for each topic
+    selection: Selection | None = later(None)  # of a source whose options have patterns
 
     def __post_init__(self) -> None:
         if not re.fullmatch("[0-9a-z]{1,32}", self.id):  # it becomes a part of names in databases and folders
             raise ValueError(f"its id is {self.id!r:.80}")
+
+    def is_exactly(self, other: Job | None) -> bool:
+        """The tables that have joined do not count. Their task derives them from the patterns, and only lists them."""
+        if self.selection is None or not isinstance(other, Connector):
+            return super().is_exactly(other)
+        return _Stored.is_exactly(self.with_joined(()), other.with_joined(()))
+
+    def with_joined(self, tables: Sequence[SourceTable]) -> Connector:
+        return dataclasses.replace(self, tables=(*(it for it in self.tables if not it.joined), *tables))
+
+    @property
+    def reads_database(self) -> bool:
+        return self.selection is not None or any(table.schema for table in self.tables)
 
     def without_recopies(self) -> Connector:
         tables = tuple(dataclasses.replace(table, recopies=0) for table in self.tables)
