@@ -38,12 +38,12 @@ def test_a_type_widens_if_it_holds_every_value():
     wider = """SMALLINT > INTEGER; INTEGER > BIGINT; BIGINT > HUGEINT; UINTEGER > BIGINT; BIGINT > DECIMAL(19,0)
         INTEGER > DOUBLE; FLOAT > DOUBLE; DECIMAL(10,2) > DECIMAL(12,4); INTEGER[][] > BIGINT[][]
         MAP(VARCHAR, INTEGER) > MAP(VARCHAR, BIGINT); STRUCT(a STRUCT(b FLOAT))[] > STRUCT(z DATE, a STRUCT(b DOUBLE))[]
-        STRUCT(a STRUCT(b UUID)) > STRUCT(a STRUCT(b UUID, "c d" JSON))"""
+        STRUCT(a STRUCT(b UUID)) > STRUCT(a STRUCT(b UUID, "c d" JSON)); DATE > TIMESTAMP"""
     for old, new in (case.strip().split(" > ") for case in re.split("[;\n]", wider)):
         assert replacing.widens(old, new) and replacing.widens(old, old) and not replacing.widens(new, old), (old, new)
     others = """BIGINT > DOUBLE; INTEGER > FLOAT; INTEGER > UBIGINT; BIGINT > DECIMAL(20,2); HUGEINT > DECIMAL(38,0)
         DECIMAL(10,2) > DECIMAL(10,4); INTEGER > VARCHAR; INTEGER > INTEGER[]; INTEGER[2] > BIGINT[3]
-        MAP(INTEGER, DATE) > MAP(BIGINT, DATE); STRUCT(a DATE) > STRUCT(b DATE); DATE > TIMESTAMP"""
+        MAP(INTEGER, DATE) > MAP(BIGINT, DATE); STRUCT(a DATE) > STRUCT(b DATE); DATE > TIMESTAMP_NS"""
     for old, new in (case.strip().split(" > ") for case in re.split("[;\n]", others)):
         assert not replacing.widens(old, new), (old, new)
 

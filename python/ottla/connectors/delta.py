@@ -243,12 +243,8 @@ class _Delta:
         old = _schema(table)
         fields = [field.with_type(empty[field.name].type) if field.name in fit.changed else field for field in old]
         schema = pyarrow.schema([*fields, *list(empty.schema)[len(old) :]])
-
-        def widened(batch: Any) -> Any:
-            new = [pyarrow.nulls(len(batch), field.type) for field in list(schema)[len(old) :]]
-            return pyarrow.record_batch([*batch.columns, *new], names=schema.names).cast(schema)
-
-        batches = map(widened, pyarrow.RecordBatchReader.from_stream(table.scan()))
+        parts = (fit.widened(pyarrow.table(it)) for it in pyarrow.RecordBatchReader.from_stream(table.scan()))
+        batches = (batch for part in parts for batch in part.cast(schema).to_batches())
         _overwrite(table, pyarrow.RecordBatchReader.from_batches(schema, batches), _on_this_version())
         self._upkeep.note_step(is_urgent=True)
 

@@ -169,10 +169,43 @@ class _Iceberg:
                 step.check(_offsets(table))  # a catalog may have loaded it after another writer's first step
             with _transaction(table, iceberg_upkeep.without_bounds(data)) as transaction:
                 if fit.changed:
-                    _change_columns(transaction, fit, data)
+                    self._change_columns(table, transaction, fit, {OFFSETS: json.dumps(before)})
                 transaction.set_properties(offsets)
                 _append(transaction, table.io, data, offsets)
         self._upkeep.note_step()
+
+    def _change_columns(
+        self, table: Table, transaction: Transaction, fit: columns.Fit, offsets: dict[str, str]
+    ) -> None:
+        """Iceberg promotes few types. For the others, the column is replaced and all rows are written again."""
+        wanted = fit.empty().select(fit.changed).schema
+        try:
+            with transaction.update_schema() as update:
+                update.union_by_name(wanted)
+            return
+        except exceptions.ValidationError, exceptions.ResolveError:
+            if not fit.narrower:
+                raise
+        need = "column {} must change from {} to {}, which rewrites the table".format(*fit.narrower[-1])
+        self._upkeep.require_own(table.properties, need)
+        if obstacle := iceberg_upkeep.obstacle(table):
+            raise Paused(f"{need}, but that has {obstacle}. Rename the column in the table, and RESUME")
+        files, had = [task.file for task in table.scan().plan_files()], table.schema().as_arrow().names
+        with transaction.update_snapshot(offsets).delete() as deletion:
+            deletion.delete_by_predicate(AlwaysTrue())
+        with transaction.update_schema() as update:
+            for name in set(had) & set(fit.changed):
+                update.delete_column((name,))
+        with transaction.update_schema() as update:
+            update.union_by_name(wanted)
+        with transaction.update_schema() as update:
+            for name in reversed(had):
+                update.move_first((name,))
+        metadata = transaction.table_metadata
+        with transaction.update_snapshot(offsets).fast_append() as snapshot:
+            for rows in iceberg_upkeep.read(table, files):
+                data = fit.widened(rows).cast(metadata.schema().as_arrow())
+                snapshot.append_data_file(iceberg_upkeep.write_file(table.io, metadata, data))
 
     def reset(self) -> None:
         if (table := self._load()) is None:
@@ -256,18 +289,6 @@ def _append(transaction: Transaction, io: FileIO, data: Any, summary: dict[str, 
         raise Paused(f"column {nested[0]} has structs in a list or a map, so its Iceberg table cannot be partitioned")
     with transaction.update_snapshot(summary).merge_append() as snapshot:
         snapshot.append_data_file(iceberg_upkeep.write_file(io, metadata, data))
-
-
-def _change_columns(transaction: Transaction, fit: columns.Fit, data: Any) -> None:
-    try:
-        with transaction.update_schema() as update:
-            update.union_by_name(data.select(fit.changed).schema)
-    except (exceptions.ValidationError, exceptions.ResolveError) as error:
-        changes = ", ".join(f"{path} from {has} to {wants}" for path, has, wants in fit.narrower)
-        raise Paused(
-            f"Iceberg cannot change column {changes} ({error}). Rename it in the table and RESUME; the sink then adds "
-            "it with the new type"
-        ) from None
 
 
 class _FolderCatalog(NoopCatalog):

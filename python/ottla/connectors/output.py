@@ -15,7 +15,7 @@ from ottla._common.error_codes import ErrorCode
 from ottla._common.sync import run_blocking
 from ottla.connectors.run import Run
 from ottla.errors import Error, SqlError
-from ottla.sql import database
+from ottla.sql import database, widening
 from ottla.sql.database import quote_if_needed
 from ottla.sql.model import Column, Kind, Relation
 from ottla.sql.runtime import evolution
@@ -23,7 +23,6 @@ from ottla.sql.runtime.catalog import Catalog, Connector
 from ottla.sql.runtime.feed import ANY_TIMESTAMP, RECORD_SIZE_MAX, Link, TopicInfo, identity_of, topic_settings
 from ottla.sql.runtime.pipeline import Paused
 from ottla.sql.serialization import formats
-from ottla.sql.widening import widens
 
 ValueFormat = Literal["avro", "json"]
 
@@ -184,13 +183,12 @@ class Output:
                     f"column {name} of {self.topic} differs from the former column {known} only in case. Keep the old "
                     f"name with the option rename, or run {self._remedy}"
                 )
-            if name not in types or widens(types[name], type):
-                types[name] = type
-            elif not widens(type, types[name]):
+            if (wider := widening.common(types.get(name, type), type)) is None:
                 raise Paused(
                     f"column {name} of {self.topic} has changed from {types[name]} to {type}. Keep the old type with "
                     f"the option types, or run {self._remedy}"
                 )
+            types[name] = wider
         relation = dataclasses.replace(
             self.relation or Relation(self.topic, self._kind, self.topic, ()),
             kind=self._kind,

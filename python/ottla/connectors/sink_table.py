@@ -25,7 +25,7 @@ from ottla.sql.runtime.feed import Bounds, Link, identity_of, topic_settings
 from ottla.sql.runtime.pipeline import Paused
 from ottla.sql.serialization import formats
 from ottla.sql.serialization.discovery import discover, latest_schema
-from ottla.sql.widening import widens
+from ottla.sql.widening import follows_exactly
 
 _ALL_REFUSED_MIN = 10  # if a target refuses a whole step of this many rows, the target is at fault
 _LEFT_OUT_MAX = 20  # fields that a warning names
@@ -257,7 +257,7 @@ class Table:
         types = {name.lower(): type for name, type in new.columns}
         before = (*old.columns, *position.dropped)
         for name, type in before:
-            if not widens(type, types.get(name.lower(), type)):
+            if not follows_exactly(type, types.get(name.lower(), type)):
                 raise Paused(
                     f"column {name} of {old.name} has changed from {type} to {types[name.lower()]}. {self._remedy}"
                 )

@@ -23,6 +23,19 @@ def widens(old_type: str, new_type: str) -> bool:
     return all(_holds(old, new) for old, new in differences(old_type, new_type))
 
 
+def common(first: str, second: str) -> str | None:
+    """The narrowest type that holds every value of both, if one is that or both are exact numbers or lists of them."""
+    if widens(first, second) or widens(second, first):
+        return second if widens(first, second) else first
+    if first.endswith("[]") and second.endswith("[]"):
+        return (item := common(first[:-2], second[:-2])) and f"{item}[]"
+    if scale(first) is None or scale(second) is None:
+        return None
+    places = max(scale(first) or 0, scale(second) or 0)
+    decimals = (f"DECIMAL({precision},{places})" for precision in range(max(places, 1), 39))
+    return next((it for it in decimals if widens(first, it) and widens(second, it)), None)
+
+
 def follows(old_type: str, new_type: str) -> bool:
     """Whether a computed or an inferred type may change like this.
 
@@ -30,6 +43,12 @@ def follows(old_type: str, new_type: str) -> bool:
     decimal places within the 38 digits that a DECIMAL can have.
     """
     return all(_holds(old, new) or _is_promoted(old, new) for old, new in differences(old_type, new_type))
+
+
+def follows_exactly(old_type: str, new_type: str) -> bool:
+    """Like `follows`, but never to a type that rounds. A sum that gets more places may still overflow, which fails."""
+    pairs = differences(old_type, new_type)
+    return all(_holds(old, new) or (new != "DOUBLE" and _is_promoted(old, new)) for old, new in pairs)
 
 
 def keeps_text(old_type: str, new_type: str) -> bool:
@@ -66,7 +85,7 @@ def differences(old: str, new: str) -> Iterator[tuple[str, str]]:
 
 
 def _holds(old: str, new: str) -> bool:
-    if not old or (old, new) == ("FLOAT", "DOUBLE"):
+    if not old or (old, new) in (("FLOAT", "DOUBLE"), ("DATE", "TIMESTAMP")):
         return True
     before, after = scale(old), scale(new)
     if before is None:

@@ -19,7 +19,7 @@ from ottla.sql.model import Column
 from ottla.sql.rows import Rows
 from ottla.sql.runtime.pipeline import Paused
 from ottla.sql.serialization.json_values import shape
-from ottla.sql.widening import widens
+from ottla.sql.widening import follows_exactly, widens
 
 _REFUSED_MAX = 1000  # in one attempt. The sink then tries again without them
 _BAD_VALUE = (duckdb.ConversionException, duckdb.InvalidInputException, duckdb.OutOfRangeException)
@@ -115,7 +115,7 @@ class Fit:
             return has if tuple(parts) == old.parts else _nested(old.kind, parts)
         if widens(wants, has):
             return has
-        if not widens(has, wants):
+        if not follows_exactly(has, wants):
             raise Paused(f"column {path} of the table is {has}, which cannot hold {wants}. Choose another table")
         self.narrower.append((path, has, wants))
         return wants
@@ -131,6 +131,16 @@ class Fit:
         with database.for_types().cursor() as db:
             db.execute("SET TimeZone = 'UTC'")
             return db.sql(f"SELECT {items} LIMIT 0").to_arrow_table()
+
+    def widened(self, old: Any) -> Any:
+        """An Arrow table of the table's rows in these columns. Arrow's own casts would fail for an infinite date."""
+        casts = [f"{quote(name)}::{type} AS {quote(name)}" for name, type in self.columns if name in self.changed]
+        lacking = {name: pyarrow.nulls(len(old)) for name in self.changed if name not in old.column_names}
+        given = pyarrow.table({name: lacking[name] if name in lacking else old[name] for name in self.changed})
+        with database.for_types().cursor() as db:
+            db.execute("SET TimeZone = 'UTC'")
+            new = db.from_arrow(given.__arrow_c_stream__()).select(", ".join(casts)).to_arrow_table()
+        return pyarrow.table({name: (new if name in self.changed else old)[name] for name, _ in self.columns})
 
     def arrow(self, rows: Rows, *more: str) -> Any:
         """The rows in these columns, and then in the `more` columns as they are."""

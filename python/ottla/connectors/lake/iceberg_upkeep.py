@@ -111,6 +111,17 @@ def _field_id(field: Any) -> bytes:
     return bytes(id)
 
 
+def read(table: Table, files: Iterable[DataFile]) -> Iterator[Any]:
+    """The rows of these files, in Arrow tables of a bounded size."""
+    schema = table.schema().as_arrow()
+
+    def batches(file: DataFile) -> Iterator[Any]:
+        with table.io.new_input(file.file_path).open() as source:
+            yield from parquet.read(source, schema, _field_id)
+
+    return parquet.chunks(it for file in files for it in batches(file))
+
+
 def compact(table: Table, summary: Mapping[str, str]) -> bool:
     """Merges a bounded number of small files. Returns whether there were any."""
     if (parent := table.current_snapshot()) is None:
@@ -120,14 +131,7 @@ def compact(table: Table, summary: Mapping[str, str]) -> bool:
     small = upkeep.small_files(files, lambda it: it.file_size_in_bytes)[0][:_COMPACTED_MAX]
     sizes = itertools.accumulate(it.file_size_in_bytes for it in small)
     old = [it for it, size in zip(small, sizes) if size <= upkeep.REWRITE_SIZE_MAX]
-    schema = table.schema().as_arrow()
-
-    def read(file: DataFile) -> Iterator[Any]:
-        with table.io.new_input(file.file_path).open() as source:
-            yield from parquet.read(source, schema, _field_id)
-
-    rows = parquet.chunks(it for file in old for it in read(file))
-    new = [write_file(table.io, table.metadata, it) for it in rows]
+    new = [write_file(table.io, table.metadata, it) for it in read(table, old)]
     if len(new) >= len(old):  # rows that compress to nothing may fill the memory before they fill a file
         for file in new:
             table.io.delete(file.file_path)

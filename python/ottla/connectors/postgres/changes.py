@@ -288,6 +288,9 @@ class Changes:
             if self._excluded(relation, topic) != excluded:
                 return self._new_route(topic, relation)
         found = {at: self._inspector.type(it.type, it.modifier) for at, it in kept.items()}
+        if not topic.forgives and any(type and type.is_numeric for type in found.values()):
+            for batch in (it for it in self._batches if it.topic is topic):  # such a type depends on the former one
+                topic.declare(batch.fields)
         fields = tuple(topic.field(kept[at].name, type) for at, type in found.items())
         watch = enums.watch({at: type.layout for at, type in found.items() if type}, table.labels, topic.state)
         places = None if len(kept) == len(relation.attributes) else list(kept)

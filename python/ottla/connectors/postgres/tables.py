@@ -89,6 +89,7 @@ class Type(NamedTuple):
     natural: str  # DuckDB's
     sql: str  # PostgreSQL's name of it, or of the base of a domain
     layout: Layout | None = None
+    is_numeric: bool = False  # it is a numeric or lists them, but is read as text because of its precision
 
 
 @dataclasses.dataclass(frozen=True)
@@ -246,8 +247,9 @@ class Inspector:
             return self.type(found["base"], found["modifier"])
         element = found["element"] and self.type(found["element"], modifier)
         if element and not element.natural.endswith("[]"):
-            return Type(f"{element.natural}[]", found["sql"], self._layout(oid, found))
-        return Type(types.duckdb_type(found["name"], modifier), found["sql"], self._layout(oid, found))
+            return Type(f"{element.natural}[]", found["sql"], self._layout(oid, found), element.is_numeric)
+        natural = types.duckdb_type(found["name"], modifier)
+        return Type(natural, found["sql"], self._layout(oid, found), (found["name"], natural) == ("numeric", "VARCHAR"))
 
     def _layout(self, oid: int, found: dict[str, Any]) -> Layout | None:
         def layout_of(inner: int) -> Layout | None:

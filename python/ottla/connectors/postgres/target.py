@@ -19,7 +19,7 @@ from ottla.sql.model import SECOND, Column
 from ottla.sql.rows import Rows
 from ottla.sql.runtime.pipeline import Paused
 from ottla.sql.serialization import json_values
-from ottla.sql.widening import widens
+from ottla.sql.widening import follows_exactly, widens
 
 COMMIT = SECOND
 MERGES = True
@@ -179,7 +179,7 @@ class _Table:
                 changes.append(f"ALTER TABLE {table} ADD {quote(name)} {_postgres_type(type)}")
             elif not _holds(existing[name], type):
                 changes.append(f"ALTER TABLE {table} ALTER {quote(name)} TYPE {_postgres_type(type)}")
-                if comment != _OWN or not widens(_duckdb_type(existing[name]), type):
+                if comment != _OWN or not follows_exactly(_duckdb_type(existing[name]), type):
                     raise Paused(
                         f"column {name} of table {table} is {existing[name]}, which cannot hold every {type}; cast it "
                         f"in a query, or run: {changes[-1]}"

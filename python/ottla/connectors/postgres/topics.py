@@ -12,7 +12,7 @@ import psycopg
 from ottla._client.transactions import RawRecord
 from ottla._common.error_codes import ErrorCode
 from ottla.connectors import output
-from ottla.connectors.postgres import connection, keyless, partitions, tables
+from ottla.connectors.postgres import connection, keyless, partitions, tables, types
 from ottla.connectors.postgres.position import Position, Serializer, TableState
 from ottla.connectors.postgres.records import Encoder, Field
 from ottla.connectors.postgres.session import lsn_text
@@ -108,8 +108,11 @@ class Topic:
     def field(self, name: str, type: tables.Type | None) -> Field:
         """A column whose type was dropped since keeps the type that it has in the topic."""
         column, relation = self.table.column_name(name), self.output.relation
-        known = type.natural if type else dict(relation.columns if relation else ()).get(column, "VARCHAR")
-        return Field(name, Column(column, dict(self.table.given.types).get(name, known)), known)
+        declared = dict(relation.columns if relation else ()).get(column, "VARCHAR")
+        wanted = natural = type.natural if type else declared
+        if type and type.is_numeric:
+            wanted = types.decimal_after(declared, is_key=column in self.key) or natural
+        return Field(name, Column(column, dict(self.table.given.types).get(name, wanted)), natural)
 
     def fields(self) -> tuple[Field, ...]:
         own = tuple(self.field(it["name"], it["found"]) for it in self.table.copied)
@@ -136,6 +139,10 @@ class Topic:
         try:
             letters = self.output.dead_letters(rejected, skips=self.forgives)
         except output.BadRow as error:
+            for name, (column, type), natural in batch.fields:
+                is_chosen = natural.startswith("VARCHAR") and name not in dict(self.table.given.types)
+                if is_chosen and type != natural and rejected[0].problem.startswith(f"column {column} is "):
+                    raise Paused(f"{error}. To copy that column as text, run {self.recopy} DELETE TOPIC") from None
             raise Paused(
                 f"{error}. Fix that and run {self.recopy}, or set on_error = 'dead_letter' to skip such changes"
             ) from None

@@ -28,7 +28,8 @@ def declare(link: Link, catalog: Catalog, relation: Relation) -> None:
 
     It can be repeated, and it does not create the topic. Once it returns, all persistent queries read later records
     with the new types. Raises a SqlError, and changes nothing, if the columns do not extend the declared ones, or if
-    the subject or a query cannot follow.
+    the subject or a query cannot follow. Nobody is there to choose another format, so the Avro subjects of the topic
+    and of the queries' results also follow where Avro itself has no promotion.
     """
     new = Definition.from_json(Definition(relation.name, "", relation).to_json())  # as the catalog will return it
     formats.check(new.relation)
@@ -42,12 +43,12 @@ def declare(link: Link, catalog: Catalog, relation: Relation) -> None:
             return old
         if old is not None and (reason := replacing.unfit_for_readers(old.relation, wanted)):
             raise SqlError(f"{old.relation.kind} {old.name} cannot change, because {reason}")
-        formats.Codec(link, new.relation).check_subjects()
+        formats.Codec(link, new.relation).check_subjects(may_widen=True)
         return dataclasses.replace(new, relation=wanted, read_only=old is not None and old.read_only)
 
     catalog.refresh()
     if decide() is not catalog.get(new.name):
-        catalog.change(new.name, decide, functools.partial(followers, link, catalog))
+        catalog.change(new.name, decide, functools.partial(followers, link, catalog, may_widen=True))
 
 
 def widen_source(link: Link, catalog: Catalog, query: Definition, source: Relation) -> None:
@@ -63,7 +64,7 @@ def widen_source(link: Link, catalog: Catalog, query: Definition, source: Relati
     catalog.change(query.name, decide, functools.partial(followers, link, catalog))
 
 
-def followers(link: Link, catalog: Catalog, changed: Definition) -> list[Definition]:
+def followers(link: Link, catalog: Catalog, changed: Definition, *, may_widen: bool = False) -> list[Definition]:
     """The revisions that other queries need if this definition is stored. Raises a SqlError if one cannot follow."""
     revised = {changed.name.lower(): changed}
     visited = set(revised)
@@ -75,7 +76,7 @@ def followers(link: Link, catalog: Catalog, changed: Definition) -> list[Definit
         visited.add(name)
         sources, target = [*map(view, query.sources)], view(query.relation) if query.is_insert else query.relation
         if (sources, target) != ([*query.sources], query.relation):
-            revised[name] = _revision(link, query, sources, target)
+            revised[name] = _revision(link, query, sources, target, may_widen)
 
     def view(used: Relation) -> Relation:
         visit(used.name.lower())
@@ -97,7 +98,9 @@ def _widened(relation: Relation, wider: Relation) -> Relation:
     return dataclasses.replace(relation.read_like(wider), columns=tuple(columns))
 
 
-def _revision(link: Link, old: Definition, sources: Sequence[Relation], target: Relation) -> Definition:
+def _revision(
+    link: Link, old: Definition, sources: Sequence[Relation], target: Relation, may_widen: bool = False
+) -> Definition:
     try:
         new = dataclasses.replace(_restated(old, sources, target), revision=old.revision + 1)
         reason = replacing.unreadable(old.relation, new.relation, widening.follows)
@@ -105,7 +108,7 @@ def _revision(link: Link, old: Definition, sources: Sequence[Relation], target: 
         if reason := reason or _narrowed_insert(old, new):
             raise SqlError(reason)
         if new.relation != old.relation:
-            formats.Codec(link, new.relation).check_subjects()
+            formats.Codec(link, new.relation).check_subjects(may_widen=may_widen)
         return new
     except SqlError as error:
         pairs = zip((*old.sources, old.relation), (*sources, target))

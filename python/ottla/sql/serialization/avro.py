@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import itertools
 import json
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from ottla._serialization.schema import Schema
@@ -21,6 +22,11 @@ _PRIMITIVES = {
     **{"BOOLEAN": "boolean", "FLOAT": "float", "DOUBLE": "double", "BLOB": "bytes"},
 }
 _NUMBERS = ("int", "long", "float", "double")  # each is promoted to the later ones
+_WIDER = {
+    **dict.fromkeys(("int", "long"), ("decimal",)),
+    "decimal": ("decimal", "double"),
+    "date": ("local-timestamp-micros",),
+}
 _LOGICAL = {"DATE": ("int", "date"), "TIME": ("long", "time-micros"), "UUID": ("string", "uuid")}
 
 
@@ -67,6 +73,49 @@ def _type(name: str, type: str, dialect: Dialect) -> Any:
     if kind == "TUPLE":
         raise SqlError(f"Avro cannot hold {type}; name its parts, as in {{'a': 1, 'b': 2}}")
     return schema(name, parts, dialect) if kind == "STRUCT" else "string"
+
+
+def _leaves(type: Any, path: str = "") -> Iterator[tuple[str, tuple[str, int]]]:
+    """The kind and the scale of each single value in what `schema` has returned, by its path."""
+    if isinstance(type, list):
+        yield from _leaves(type[-1], path)
+    elif isinstance(type, str):
+        yield path, (type, 0)
+    elif "fields" in type:
+        for field in type["fields"]:
+            yield from _leaves(field["type"], f"{path}.{field['name']}")
+    elif inner := type.get("items") or type.get("values"):
+        yield from _leaves(inner, f"{path}.{type['type']}")
+    else:
+        yield path, (str(type.get("logicalType", type["type"])), type.get("scale", 0))
+
+
+def _conversions(old: Schema, new: Schema) -> list[tuple[tuple[str, int], tuple[str, int]]]:
+    """The changes between two of our own schemas that Avro's rules of resolution do not cover."""
+    if not (is_own(old.text) and is_own(new.text)):
+        return []
+    had, has = (dict(_leaves(json.loads(it.text))) for it in (old, new))
+    pairs = ((had[path], has[path]) for path in had.keys() & has.keys())
+    return [(before, after) for before, after in pairs if before != after and not {before[0], after[0]} <= {*_NUMBERS}]
+
+
+def is_widened(old: Schema, new: Schema) -> bool:
+    """Whether `new` has wider types that Avro cannot promote the old ones to, and no other such change."""
+    changes = _conversions(old, new)
+    return bool(changes) and all(
+        after[0] in _WIDER.get(before[0], ()) and (after[0] != "decimal" or before[1] <= after[1])
+        for before, after in changes
+    )
+
+
+def readable_together(versions: Sequence[Schema]) -> list[list[Schema]]:
+    """Splits the versions, with the newest first, wherever `is_widened`. Each part needs a `reader` of its own."""
+    parts = [[versions[0]]]
+    for newer, older in itertools.pairwise(versions):
+        if is_widened(older, newer):
+            parts.append([])
+        parts[-1].append(older)
+    return parts
 
 
 def reader(versions: Sequence[Schema], columns: Sequence[Column], last: int | None = None) -> Schema:

@@ -262,6 +262,8 @@ class _Decoded:
             names = cursor.table("_records").columns
             described = [what for what in self._printed if f"decoded_{what}_schema" in names]
             texts = self._printed | {what: _with_schema(what, self._printed[what]) for what in described}
+            if "decoded_value_text" in names and "value" in texts:
+                texts["value"] = """CASE WHEN "value" IS NOT NULL THEN coalesce(decoded_value_text, 'null') END"""
             items = ", ".join(f"{text} AS _{what}_json" for what, text in texts.items())
             records = cursor.sql(f"SELECT COLUMNS(lambda c: c NOT LIKE 'decoded%'), {items} FROM _records")
             payloads = [it._replace(wrapper="never") if it.what in described else it for it in payloads]

@@ -214,7 +214,7 @@ def _schema_of_record(what: str, versions: list[Schema], column: str | None) -> 
         schema = connect.for_decoder(connect.from_avro(version))
         schema = {"fields": [{"field": column, **schema}]} if column else schema
         text = json.dumps({"type": "struct", **schema}, separators=(",", ":"))
-        cases.append(f"WHEN unhex('00{version.id:08x}') THEN {literal(text)}")
+        cases.append(f"WHEN unhex('{_prefix(version).hex()}') THEN {literal(text)}")
     return f"CASE {quote(what)}[1:5] {' '.join(cases)} ELSE {literal(json.dumps(connect.UNKNOWN))} END"
 
 
@@ -232,6 +232,46 @@ class _WithSchemas:
     def __arrow_c_stream__(self, requested_schema: Any = None) -> Any:
         self._cursors.append(cursor := for_types().cursor())
         return cursor.from_arrow(self._records).select(f"*, {self._items}").__arrow_c_stream__()
+
+
+class _WithOlderValues:
+    """Records with `decoded_value_text`, the JSON of each value as the reader of its own version has decoded it.
+
+    older   the same records as other readers have decoded them, each with the first bytes of the values that it is for
+    """
+
+    def __init__(self, records: Any, older: list[tuple[set[bytes], Any]]) -> None:
+        self._records, self._older = records, older
+        self._cursors: list[Connection] = []  # a cursor has one open result
+
+    def __len__(self) -> int:
+        return len(self._records)
+
+    def __arrow_c_stream__(self, requested_schema: Any = None) -> Any:
+        self._cursors.append(cursor := for_types().cursor())
+        cursor.register("newest", self._records)
+        joins = texts = problems = ""
+        for at, (prefixes, records) in enumerate(self._older):
+            cursor.register(f"older{at}", records)
+            listed = ", ".join(f"unhex('{prefix.hex()}')" for prefix in prefixes)
+            joins += f" POSITIONAL JOIN older{at}"
+            texts += f"WHEN newest.value[1:5] IN ({listed}) THEN to_json(older{at}.decoded_value) "
+            problems += f"WHEN newest.value[1:5] IN ({listed}) THEN older{at}.problem "
+        return cursor.sql(
+            f"""SELECT newest.* REPLACE (CASE {problems} ELSE newest.problem END AS problem),
+              (CASE {texts} ELSE to_json(newest.decoded_value) END)::VARCHAR AS decoded_value_text
+            FROM newest {joins}"""
+        ).__arrow_c_stream__()
+
+
+def _prefix(version: Schema) -> bytes:
+    return bytes.fromhex(f"00{version.id:08x}")
+
+
+def _needs_exception(subject: Any, latest: Schema, wanted: Schema) -> bool:
+    """Avro cannot promote an integer to a decimal, for example. Only the default compatibility gives way to that."""
+    is_widened = latest.type == wanted.type == "AVRO" and avro.is_widened(latest, wanted)
+    return is_widened and bool(subject.check(wanted)) and subject.compatibility() == "BACKWARD"
 
 
 def check_key(connection: Any, relation: Relation) -> None:
@@ -262,6 +302,7 @@ class Codec:
         self._readers: dict[str, Any] = dict(self._serdes)
         self._latest: dict[str, Schema] = {}  # the versions that `_read` was made for
         self._connect_schemas: dict[str, str] = {}  # for Debezium's Avro: the SQL that gives a record's own schema
+        self._older: list[tuple[set[bytes], Topic[Any, Any]]] = []  # for the values that `_read` cannot convert
         self._followed = [what for what in ("key", "value") if is_typed(relation, what)]
 
     def prepare(self, records: Any) -> Any:
@@ -277,6 +318,11 @@ class Codec:
         if self._read is None:
             self._read = self._connection.topic(relation.topic, **self._readers)
         decoded = records.decoded(self._read)
+        if self._older:
+            with for_types().cursor() as db:
+                found = {it for (it,) in db.from_arrow(records).select('"value"[1:5]').distinct().fetchall()}
+            if older := [(prefixes, records.decoded(topic)) for prefixes, topic in self._older if prefixes & found]:
+                return _WithOlderValues(decoded, older)
         return _WithSchemas(decoded, dict(self._connect_schemas)) if self._connect_schemas else decoded
 
     def _reader(self, what: str, latest: Schema) -> Schema | str:
@@ -293,15 +339,25 @@ class Codec:
                 self._connect_schemas[what] = _schema_of_record(what, versions, fields[0].name if is_wrapped else None)
                 # Debezium makes up a default for a column that the database fills, so older records get none.
                 return avro.reader([*map(connect.without_logical_types, versions)], fields, -1)
-            return avro.reader(versions, fields, relation.version if what == "value" else 0)
+            if what == "key":
+                return avro.reader(versions, fields, 0)
+            versions, *parts = avro.readable_together(versions)
+            self._older = []
+            for part in parts:
+                serdes = self._readers | {"value": avro.reader(part, fields, relation.version)}
+                self._older.append(({*map(_prefix, part)}, self._connection.topic(relation.topic, **serdes)))
+            return avro.reader(versions, fields, relation.version)
         found = {name.lower(): type for name, type in schema_columns(self._connection, relation.topic, what)}
         types = [(type, found.get(name.lower())) for name, type in fields]
         if all(has == type for type, has in types):
             self._followed.remove(what)  # no later version can read these columns better
         return "registry"
 
-    def check_subjects(self) -> None:
-        """Raises SqlError if the registry's subjects would not let `send` write. It changes nothing."""
+    def check_subjects(self, *, may_widen: bool = False) -> None:
+        """Raises SqlError if the registry's subjects would not let `send` write. It changes nothing.
+
+        With `may_widen` it accepts a wider type in the value that Avro's rules do not know.
+        """
         relation = self._relation
         for what, format in (("key", relation.key_format), ("value", relation.value_format)):
             if not is_typed(relation, what):
@@ -318,7 +374,9 @@ class Codec:
                 reasons = [f"its format is {FORMATS[found.type]}, not {format}"]
             elif _is_own(found):
                 try:
-                    reasons = subject.check(_own_schema(relation, what, found))
+                    wanted = _own_schema(relation, what, found)
+                    is_excepted = may_widen and what == "value" and _needs_exception(subject, found, wanted)
+                    reasons = [] if is_excepted else subject.check(wanted)
                 except SqlError as error:
                     reasons = [error.reason]
             elif format != "json_sr" and not is_bare(relation, what):  # which may allow any field
@@ -357,7 +415,15 @@ class Codec:
     def _writer_serde(self, what: str) -> Schema | str:
         """A subject that someone else created keeps its schema. Any other gets the schema of the columns."""
         if is_typed(self._relation, what):
-            found = latest_schema(self._connection, f"{self._relation.topic}-{what}")
+            subject = self._connection.subject(f"{self._relation.topic}-{what}")
+            found = latest_schema(self._connection, subject.name)
             if found is None or _is_own(found):
-                return _own_schema(self._relation, what, found)
+                wanted = _own_schema(self._relation, what, found)
+                if found is not None and what == "value" and _needs_exception(subject, found, wanted):
+                    subject.set_compatibility("NONE")  # `check_subjects` has allowed this before the columns changed
+                    try:
+                        subject.register(wanted)
+                    finally:
+                        subject.set_compatibility("BACKWARD")
+                return wanted
         return self._serdes[what]

@@ -1,0 +1,104 @@
+"""A source of PostgreSQL: a column gets another type while queries and sinks read its topic."""
+
+import json
+from decimal import Decimal
+
+import pytest
+from readers import read_table
+from sourcing import ORDERS, QUIET, assert_equal, pause_reason, rows, started
+
+pytestmark = QUIET
+
+WIDER = [  # the old type with a value, the new type with a value, and the column's type in the end
+    ("int", "7", "bigint", f"{2**40}", "BIGINT"),
+    ("int", "-7", "numeric(8,2)", "0.25", "DECIMAL(12,2)"),
+    ("bigint", f"{2**63 - 1}", "numeric", "0.000000000000000001", "DECIMAL(38,18)"),
+    ("numeric(8,2)", "1.25", "numeric(12,4)", "1.2345", "DECIMAL(12,4)"),
+    ("numeric(8,2)", "1.25", "numeric(12,2)", "1234567890.25", "DECIMAL(12,2)"),
+    ("real", "0.5", "float8", "0.1", "DOUBLE"),
+    ("date", "2024-02-03", "timestamp", "2024-02-03 04:05:06.7", "TIMESTAMP"),
+    ("varchar(3)", "tea", "text", "coffee", "VARCHAR"),
+    ("int", "7", "price", "1.5", "DECIMAL(13,3)"),
+    ("int[]", "{7,NULL}", "numeric[]", "{1.5}", "DECIMAL(38,18)[]"),
+]
+NAMES = ", ".join(f"c{at}" for at in range(len(WIDER)))
+
+
+def insert(key, place):
+    return f"INSERT INTO orders VALUES ({key}, {', '.join(repr(it[place]) for it in WIDER)})"
+
+
+def values(found):
+    return sorted(tuple(row.values()) for row in found)
+
+
+@pytest.mark.parametrize("value_format", ["avro", pytest.param("json", marks=pytest.mark.long)])
+def test_a_wider_type_reaches_the_declaration_a_query_and_every_sink(kafka, db, tmp_path, value_format):
+    columns = ", ".join(f"c{at} {it[0]}" for at, it in enumerate(WIDER))
+    db(f"CREATE DOMAIN price AS numeric(6,3); CREATE TABLE orders (id int PRIMARY KEY, {columns}); {insert(1, 1)}")
+    source = started(kafka, db, value_format=value_format)
+    query = kafka.sql(
+        "CREATE TABLE total AS SELECT 1 AS one, sum(c1) AS a, sum(c2) AS b, max(c6) AS c FROM orders GROUP BY 1"
+    )
+    urls = [f"{system}+{tmp_path}/{system}" for system in ("delta", "iceberg", "parquet")]
+    sinks = [*(kafka.sink("orders", url) for url in urls), kafka.sink("orders", db.url, table="copy")]
+    sinks.append(kafka.sink("total", db.url))
+    for sink in sinks:
+        sink.wait()
+    db(insert(2, 1))
+    alters = ", ".join(f"ALTER c{at} TYPE {it[2]}" for at, it in enumerate(WIDER))
+    db(f"ALTER TABLE orders ALTER id TYPE numeric, {alters}")
+    db(insert(10**20, 3))
+    assert_equal(source, kafka, db)
+    assert kafka.sql("SELECT * FROM orders LIMIT 0").types == ["DECIMAL(38,0)", *(it[-1] for it in WIDER)]
+    for sink in sinks:
+        sink.wait()
+    wanted = sorted(db("SELECT * FROM orders"))
+    assert [values(read_table(url, ["id"])) for url in urls] == 3 * [wanted]
+    assert sorted(db("SELECT * FROM copy WHERE c9 NOTNULL")) == [
+        (*it[:-1], pytest.approx(jsonb(it[-1]))) for it in wanted
+    ]
+    assert db("SELECT a, b, c FROM total") == db("SELECT sum(c1), sum(c2), max(c6) FROM orders")
+    assert query.status().bad == 0
+    late = kafka.sink("orders", f"parquet+{tmp_path}/late", name="late")
+    late.wait()
+    assert values(read_table(f"parquet+{tmp_path}/late", ["id"])) == wanted, "a new reader can read the old records"
+    if value_format == "avro":
+        subject = kafka.subject("orders-value")
+        assert json.loads(subject.schema().text)["fields"][2]["type"][1]["scale"] == 2
+        assert subject.compatibility() == "BACKWARD"
+
+
+def jsonb(items):
+    return [it and float(it) for it in items]
+
+
+def test_old_records_keep_their_values_without_a_new_copy(kafka, db):
+    db("CREATE TABLE orders (id int PRIMARY KEY, n numeric(4,1), day date)")
+    db("INSERT INTO orders VALUES (1, 1.5, 'infinity')")
+    source = started(kafka, db, recopy="manual")
+    db("ALTER TABLE orders ALTER n TYPE numeric(8,3), ALTER day TYPE timestamp, ADD m int")
+    db("INSERT INTO orders VALUES (2, 1.125, '2024-02-03 04:05', 7)")
+    db("ALTER TABLE orders ALTER n TYPE numeric, ALTER m TYPE numeric; INSERT INTO orders VALUES (3, 1e-9, NULL, 0.5)")
+    assert_equal(source, kafka, db, "id, n, day::text, m")
+
+
+def test_a_numeric_that_a_decimal_cannot_hold_is_not_rounded(kafka, db):
+    db(ORDERS)
+    source = started(kafka, db)
+    db("ALTER TABLE orders ALTER n TYPE numeric; UPDATE orders SET n = n / 3.0 WHERE id = 1")
+    assert f"To copy that column as text, run RECOPY {db.name} orders DELETE TOPIC" in pause_reason(source)
+    assert rows(kafka, "SELECT n FROM orders WHERE id = 1") == [(Decimal(1),)]
+    source.recopy("orders", delete_topic=True)
+    assert_equal(source, kafka, db, "id, n::text")
+
+
+def test_it_respects_a_stricter_compatibility_and_the_bytes_of_a_key(kafka, db):
+    db(f"{ORDERS}; {ORDERS.replace('orders', 'items')}")
+    source = started(kafka, db, "orders", "items")
+    kafka.subject("orders-value").set_compatibility("FULL")
+    db("ALTER TABLE orders ALTER n TYPE numeric; ALTER TABLE items ALTER id TYPE numeric(12,2)")
+    pause_reason(source)
+    reasons = {table.name: table.reason for table in source.status().tables}
+    assert "do not fit the subject orders-value" in reasons["orders"] and "different bytes" in reasons["items"]
+    assert all("DELETE TOPIC" in reason for reason in reasons.values())
