@@ -11,7 +11,7 @@ import ottla
 import psycopg
 import pytest
 from harness.waiting import eventually
-from ottla.connectors.postgres import target
+from ottla.connectors.postgres import target, writing
 
 
 def reason_of(connector):
@@ -111,8 +111,9 @@ def test_new_and_wider_columns_reach_the_table_and_a_dropped_one_stays(kafka, db
         ("(id bigint PRIMARY KEY, at timestamp(0))", "cannot hold every TIMESTAMP"),
         ("(id bigint PRIMARY KEY, item varchar(5))", "cannot hold every VARCHAR"),
         ('(id bigint PRIMARY KEY, "N" bigint)', 'has a column "N", but the rows have "n"'),
+        ("(id bigint PRIMARY KEY, n bigint)", 'has no column price, at, item.*ADD "price" numeric'),
         ("(id bigint, n bigint PRIMARY KEY)", r'ADD UNIQUE \("id"\)'),
-        ("(id bigint PRIMARY KEY, n bigint REFERENCES t)", "foreign key.*DROP CONSTRAINT"),
+        ("(id bigint PRIMARY KEY, n bigint REFERENCES t)", "foreign key.*also for the application.*DROP CONSTRAINT"),
     ],
 )
 def test_a_table_that_would_alter_rows_is_refused_before_anything_changes(kafka, db, table, message):
@@ -160,7 +161,7 @@ def test_a_null_key_is_refused_because_an_upsert_would_not_find_it(kafka, db):
     db("CREATE TABLE t (item text UNIQUE, n bigint)")
     kafka.sql("CREATE STREAM s (item VARCHAR); CREATE TABLE t AS SELECT item, count(*) AS n FROM s GROUP BY item")
     kafka.sql("INSERT INTO s VALUES (NULL)")
-    assert "key_is_not_null" in reason_of(kafka.sink("t", db.url))
+    assert "its key has a NULL" in reason_of(kafka.sink("t", db.url))
 
 
 def test_row_security_cannot_hide_a_row_from_a_delete(kafka, db):
@@ -186,12 +187,12 @@ def test_a_change_of_the_table_in_the_middle_of_a_step_alters_and_loses_no_row(k
     def write(*arguments):
         monkeypatch.undo()
         db(change)
-        return target._Table._write(*arguments)
+        return writing.Writer.write(*arguments)
 
     kafka.sql("CREATE STREAM s (price DECIMAL(10, 2)); INSERT INTO s VALUES (1.5)")
     sink = kafka.sink("s", db.url)
     sink.wait()
-    monkeypatch.setattr(target._Table, "_write", write)
+    monkeypatch.setattr(writing.Writer, "write", write)
     kafka.sql("INSERT INTO s VALUES (2.25)")
     sink.wait()
     assert db("SELECT price FROM s") == [(1.5,), (2.25,)]
@@ -203,7 +204,7 @@ def test_a_sink_sees_the_tables_that_another_task_creates_while_it_waits(kafka, 
     db(f"ALTER DATABASE {name} SET default_transaction_isolation = '{isolation}'")
     kafka.sql("CREATE STREAM s (id BIGINT); INSERT INTO s VALUES (1)")
     with psycopg.connect(db.url) as other:
-        other.execute(target._LOCK, [['"public"."_ottla_offsets"']])
+        other.execute("""SELECT pg_advisory_xact_lock(hashtextextended('"public"."_ottla_offsets"', 0))""")
         sink = kafka.sink("s", db.url)
         eventually(lambda: db("SELECT 1 FROM pg_locks WHERE locktype = 'advisory' AND NOT granted"))
         other.execute("CREATE TABLE s (id bigint)")
@@ -266,7 +267,7 @@ def test_a_sink_that_is_created_again_continues_unless_the_topic_is_another(kafk
         kafka.sink("orders", db.url)
 
 
-@pytest.mark.parametrize("moment", ["_export", "_copy"])
+@pytest.mark.parametrize("moment", ["_export", "_store_offsets"])
 def test_a_zombie_neither_doubles_rows_nor_blocks_its_successor(kafka, other, db, monkeypatch, moment):
     """The zombie stalls before its transaction, or in it with the locks."""
     stalled, woken, ended, real = threading.Event(), threading.Event(), [], getattr(target._Table, moment)

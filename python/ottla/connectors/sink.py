@@ -232,7 +232,7 @@ class _Sink:
         """A table that is recovering holds the answer back. When it is open again, it has a goal of its own."""
         if self._request is None or self._has_goals() or self._is_recovering():
             return
-        self._each(list(self._tables.values()), Table.maintain)
+        self._each(list(self._tables.values()), self._maintain_table)
         if not self._is_recovering():
             self._run.answer(self._request)
             self._request = None
@@ -364,7 +364,14 @@ class _Sink:
         until = monotonic() + _CHECK_SECONDS
         for table in sorted((it for it in self._tables.values() if it.needs_upkeep), key=lambda it: it.maintained):
             if monotonic() < until:
-                self._each([table], Table.maintain)
+                self._each([table], self._maintain_table)
+
+    def _maintain_table(self, table: Table) -> None:
+        """A table whose target lacks rows stays open, because a later record may be what those wait for."""
+        table.maintain()
+        if table.topic not in self._failures:
+            state = "recovering" if table.missing else None
+            self._run.report_table(table.topic, state, table.missing or "", topic=table.topic)
 
     def _report(self) -> None:
         """The offsets of many topics would make each status large. `SHOW CONNECTORS` takes those from the group."""

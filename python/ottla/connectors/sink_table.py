@@ -94,6 +94,7 @@ class Table:
     goal       the offsets up to which it must write without delay, or None
     batches    the records that are read, and not yet written
     size       their bytes
+    missing    says which rows wait inside the target, if its user allows none to be missing
     seconds    how long its part of the last step took
     """
 
@@ -110,6 +111,7 @@ class Table:
         self.batches: list[Any] = []
         self.size, self.seconds, self.maintained = 0, _FIRST_STEP_SECONDS, -math.inf
         self.has_recovered = False
+        self.missing: str | None = None
 
         if self.found.id != position.topic_id != identity_of(self._link, self.topic, self.found.id):
             raise Paused(f"topic {self.topic} was deleted and created again. {self._remedy}")
@@ -360,10 +362,14 @@ class Table:
 
     @property
     def needs_upkeep(self) -> bool:
-        return hasattr(self._target, "maintain")
+        return hasattr(self._target, "maintain") or hasattr(self._target, "retry")
 
     def maintain(self) -> None:
         """The target decides by itself whether anything is due."""
         self.maintained = monotonic()
         if (maintain := getattr(self._target, "maintain", None)) is not None:
             self._warn("maintenance", maintain())
+        if self._destination.endpoint.function is None and (retry := getattr(self._target, "retry", None)):
+            text = retry()
+            self._warn("waiting", None if self._stops else text)
+            self.missing = text if self._stops else None

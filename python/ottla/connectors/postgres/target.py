@@ -1,306 +1,340 @@
-"""A table in PostgreSQL as a target. One transaction compares and sets the offsets, and writes the rows with COPY."""
+"""A table in PostgreSQL as a target. One transaction compares and sets the offsets, and writes the rows."""
 
 from __future__ import annotations
 
 import contextlib
-import pathlib
-import re
+import functools
+import json
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
 import psycopg
 
+from ottla._common.clock import monotonic
 from ottla.connectors.connections import target_table
 from ottla.connectors.endpoint import Endpoint, Unavailable
-from ottla.connectors.postgres import connection
+from ottla.connectors.postgres import moves
 from ottla.connectors.postgres.connection import is_transient as is_transient
-from ottla.connectors.target import Destination, Refused, Step, between
+from ottla.connectors.postgres.layout import OFFSETS, WAITING, Layout, Name, version_of
+from ottla.connectors.postgres.session import TICK_SECONDS, Session
+from ottla.connectors.postgres.target_types import text_of
+from ottla.connectors.postgres.waiting import Waiting
+from ottla.connectors.postgres.writing import Change, Search, Writer
+from ottla.connectors.target import Destination, Refused, Step
 from ottla.sql.database import literal, quote
 from ottla.sql.model import SECOND, Column
 from ottla.sql.rows import Rows
 from ottla.sql.runtime.pipeline import Paused
-from ottla.sql.serialization import json_values
-from ottla.sql.widening import follows_exactly, widens
 
 COMMIT = SECOND
 MERGES = True
 
-_OFFSETS = "_ottla_offsets"  # a table in the schema of each target
-_OWN = "Written by an Ottla sink."  # the comment of a table that we have created, and so may widen
 _SETTINGS = {
     "idle_in_transaction_session_timeout": "30s",
-    "lock_timeout": "30s",
+    "lock_timeout": "500ms",  # others wait behind us meanwhile. It is below deadlock_timeout, so that we give way
     "row_security": "off",
+    "jit": "off",
 }
-_NAME_SIZE_MAX = 63  # Postgres cuts a longer name
-_REFUSED_MAX = 10_000  # rows in a step
-_PIECE_SIZE = 1 << 20
-_TYPES = {  # the names are those of format_type(). Of several DuckDB types, the widest comes last
-    **dict.fromkeys(("TINYINT", "UTINYINT", "SMALLINT"), "smallint"),
-    **dict.fromkeys(("USMALLINT", "INTEGER"), "integer"),
-    **dict.fromkeys(("UINTEGER", "BIGINT"), "bigint"),
-    **dict.fromkeys(("HUGEINT", "UHUGEINT"), "numeric(38,0)"),
-    **dict.fromkeys(("TIMESTAMP_S", "TIMESTAMP_MS", "TIMESTAMP"), "timestamp without time zone"),
-    "UBIGINT": "numeric(20,0)",
-    "BOOLEAN": "boolean",
-    "FLOAT": "real",
-    "DOUBLE": "double precision",
-    "UUID": "uuid",
-    "JSON": "jsonb",
-    "BLOB": "bytea",
-    "DATE": "date",
-    "TIME": "time without time zone",
-    "TIMESTAMP WITH TIME ZONE": "timestamp with time zone",
-}
-_OID = """
-    SELECT max(pg_class.oid) FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
-    WHERE nspname = %s AND relname = %s"""
-_COLUMNS = """
-    SELECT attname, format_type(coalesce(nullif(typbasetype, 0), atttypid), greatest(atttypmod, typtypmod))
-    FROM pg_attribute JOIN pg_type ON pg_type.oid = atttypid WHERE attrelid = %s AND attnum > 0 AND NOT attisdropped"""
-_UNIQUE_KEYS = """
-    SELECT array(SELECT attname::text FROM pg_attribute
-                 WHERE attrelid = indrelid AND attnum = ANY(indkey[:indnkeyatts - 1]))
-    FROM pg_index WHERE indrelid = %s AND indisunique AND indimmediate AND indpred IS NULL AND indexprs IS NULL"""
+_DDL_TIMEOUT = "SET LOCAL lock_timeout = '100ms'"  # even readers queue behind a statement that waits for this lock
+_ATTEMPTS, _PAUSE_SECONDS = 3, 0.5  # for a transaction that does not get a lock
+_REFUSED_MAX, _SEARCH_SECONDS_MAX = 10_000, 60  # for one step
+_RETRY_SECONDS, _RETRY_COST_FACTOR = 1, 10  # waiting rows are tried after that time, and that many times their cost
+_COUNT = "/waiting/rows"  # after the topic, among the offsets. A version that knows no waiting rows pauses for it
 
-_FOREIGN_KEYS = """
-    SELECT conname, conrelid::regclass::text FROM pg_constraint WHERE contype = 'f' AND %s IN (conrelid, confrelid)"""
 _PUBLISHED = """
-    SELECT 1 FROM pg_publication_tables WHERE starts_with(pubname, 'ottla_') AND (schemaname, tablename) = (%s, %s)"""
-_LOCK = "SELECT pg_advisory_xact_lock(hashtextextended(name, 0)) FROM unnest(%s::text[]) AS name"
-_END_HOLDERS = """
-    SELECT pg_terminate_backend(pid) FROM pg_locks, unnest(%s::text[]) AS name
-    WHERE locktype = 'advisory' AND classid::bigint << 32 | objid::bigint = hashtextextended(name, 0)
+    SELECT FROM pg_publication_tables WHERE starts_with(pubname, 'ottla_') AND (schemaname, tablename) = ({}, {})"""
+_OLDEST_HOLDER = """
+    SELECT pid FROM pg_locks JOIN pg_stat_activity USING (pid)
+    WHERE relation = to_regclass({}) AND datname = current_database() AND granted ORDER BY xact_start LIMIT 1"""
+_HOLDERS = """
+    SELECT pid FROM pg_locks, unnest(ARRAY[{}]) AS name
+    WHERE locktype = 'advisory' AND granted AND objsubid = 1
+      AND classid::bigint << 32 | objid::bigint = hashtextextended(name, 0)
       AND database = (SELECT oid FROM pg_database WHERE datname = current_database())"""
-_REFUSALS = psycopg.DataError, psycopg.IntegrityError, psycopg.errors.ProgramLimitExceeded
+_NOT_POOLED = literal("ottla: this backend serves only a sink")  # the name of a shared advisory lock
+_IN_A_MESSAGE = "state = 'active' AND wait_event = 'ClientRead' AND query_start < now() - interval '30s'"
 
 
-def _is_nested(type: str) -> bool:
-    return bool(json_values.shape(type).parts)
+class _Altered(Unavailable):
+    """The table has changed since its layout was read."""
 
 
-def _postgres_type(type: str) -> str:
-    if _is_nested(type):
-        return "jsonb"
-    return (
-        "numeric({},{})".format(*json_values.digits(type)) if type.startswith("DECIMAL") else _TYPES.get(type, "text")
-    )
+class Database:
+    """The one connection of all tables of a task. It connects again if that was lost."""
+
+    def __init__(self, stack: contextlib.ExitStack, endpoint: Endpoint, check_stopped: Callable[[], None]) -> None:
+        self._stack, self._session = stack, Session(endpoint, None, check_stopped, settings=_SETTINGS)
+        stack.enter_context(self._session)
+
+    @property
+    def session(self) -> Session:
+        if self._session.is_closed:
+            self._stack.close()
+            self._stack.enter_context(self._session)
+        return self._session
 
 
-def _duckdb_type(existing: str) -> str:
-    """The widest DuckDB type whose values all fit a column of this Postgres type."""
-    if re.fullmatch(r"numeric\(\d+,\d+\)", existing):
-        return existing.replace("numeric", "DECIMAL")
-    return {name: type for type, name in _TYPES.items()}.get(existing, "VARCHAR")
-
-
-def _holds(existing: str, type: str) -> bool:
-    """Whether a column of this Postgres type takes every value of a DuckDB type as it is."""
-    wanted = _postgres_type(type)
-    if existing in (wanted, "text", "character varying") or (existing, wanted) == ("json", "jsonb"):
-        return True
-    if existing == "numeric":
-        return type.startswith("DECIMAL") or json_values.is_integer(type)
-    if existing in ("real", "double precision"):
-        return type == "FLOAT"
-    return _duckdb_type(existing) != "VARCHAR" and widens(type, _duckdb_type(existing))
-
-
-def _text(name: str, type: str) -> str:
-    """The SQL for a value in Postgres's text format. DuckDB's own text serves for most types."""
-    if _is_nested(type):
-        return json_values.write(type, quote(name), "json")
-    if type == "FLOAT":  # its own shortest text would be another number in a column of double precision
-        return f"{quote(name)}::DOUBLE"
-    return f"'\\x' || hex({quote(name)})" if type == "BLOB" else quote(name)
-
-
-def connect(endpoint: Endpoint, check_stopped: Callable[[], None]) -> connection.Connection:
-    return connection.connect(endpoint)
+@contextlib.contextmanager
+def connect(endpoint: Endpoint, check_stopped: Callable[[], None]) -> Iterator[Database]:
+    with contextlib.ExitStack() as stack:
+        yield Database(stack, endpoint, check_stopped)
 
 
 @contextlib.contextmanager
 def open_target(destination: Destination) -> Iterator[_Table]:
-    table = _Table(destination.connection, destination)
-    table.changes(destination.columns)
-    yield table
+    table = _Table(destination)
+    table.check()
+    with contextlib.closing(table):
+        yield table
+
+
+def reset_target(destination: Destination) -> None:
+    """Empties a table that we have created. It is not dropped, because its grants, indexes and views would go, too."""
+    with contextlib.closing(_Table(destination)) as table:
+        table.reset()
+
+
+def _locks(*names: str) -> str:
+    return f"SELECT {', '.join(f'pg_advisory_xact_lock(hashtextextended({literal(it)}, 0))' for it in names)}"
 
 
 class _Table:
-    def __init__(self, db: connection.Connection, destination: Destination) -> None:
-        self._db, self._key = db, destination.key
-        schema, self._name = target_table(destination.connector, destination.topic)
-        self._table, self._offsets = (f"{quote(schema)}.{quote(name)}" for name in (self._name, _OFFSETS))
-        self._schema = schema
-        self._columns: Sequence[Column] = ()  # that the table is known to hold
-        if self._name == _OFFSETS:
-            raise Paused(f"table {_OFFSETS} holds the offsets of sinks; choose another one")
-        if not destination.connector.options.table and db.execute(_PUBLISHED, [schema, self._name]).fetchone():
+    def __init__(self, destination: Destination) -> None:
+        self._destination, self._key = destination, destination.key
+        self._database: Database = destination.connection
+        self._table = table = Name(*target_table(destination.connector, destination.topic))
+        self._offsets = f"{table.beside(OFFSETS)} WHERE target = {table.regclass}"
+        self._select_offsets = f"(SELECT coalesce(json_object_agg(source, next_offset), '{{}}') FROM {self._offsets})"
+        self._columns: Sequence[Column] = destination.columns
+        self._layout: Layout | None = None  # if it is known to hold these columns
+        self._has_waiting, self._waiting_text, self._retry_at = False, "", 0.0
+        self._searched, self._search_began, self._refused_count = "", 0.0, 0  # of the last step with refused rows
+        self._reported: str | None = None
+        if table.name in (OFFSETS, WAITING):
+            raise Paused(f"table {table.name} holds the positions of sinks; choose another one")
+        if not destination.connector.options.table and self._session.rows(_PUBLISHED.format(*map(literal, table))):
             raise Paused(
-                f"a source reads table {self._table}, so this sink could overwrite it with its own older rows; choose "
+                f"a source reads table {table}, so this sink could overwrite it with its own older rows; choose "
                 "another target with the option table"
             )
 
-    def _oid(self, name: str) -> int | None:
-        """to_regclass() would answer from a cache, which misses a table that was created while we waited for _LOCK."""
-        [(oid,)] = self._db.execute(_OID, [self._schema, name])
-        return oid  # type: ignore[no-any-return]
+    @property
+    def _session(self) -> Session:
+        return self._database.session
+
+    def _report(self, text: str | None) -> None:
+        if text != self._reported:
+            self._reported = text
+            self._destination.report(text)
+
+    def close(self) -> None:
+        self._report(None)
+
+    def check(self) -> None:
+        """Raises Paused if the table could not hold the rows. It changes nothing."""
+        Layout.read(self._session, self._table).changes(self._columns, self._key)
 
     def offsets(self) -> dict[str, int]:
         """The offsets name their table by its oid, so they follow a renamed table and end with a dropped one."""
-        if self._oid(_OFFSETS) is None or (oid := self._oid(self._name)) is None:
-            return {}
-        return dict(self._db.execute(f"SELECT source, next_offset FROM {self._offsets} WHERE target::oid = {oid}"))
+        try:
+            return self._parse_offsets(self._session.execute(f"SELECT {self._select_offsets}")[0])
+        except psycopg.errors.UndefinedTable, psycopg.errors.InvalidSchemaName:
+            return self._parse_offsets("{}")
 
-    def changes(self, columns: Sequence[Column]) -> list[str]:
-        """The statements that make the table hold these columns. Raises Paused if only its owner can do that."""
-        table, oid = self._table, self._oid(self._name)
-        for name in (self._name, *(name for name, _ in columns)):
-            if len(name.encode()) > _NAME_SIZE_MAX:
-                raise Paused(f"Postgres would cut the name {name} after {_NAME_SIZE_MAX} bytes; rename it in a query")
-        if oid is None:
-            self._check_privilege()
-            items = [f"{quote(name)} {_postgres_type(type)}" for name, type in columns]
-            items += [f"PRIMARY KEY ({', '.join(map(quote, self._key))})"] * bool(self._key)
-            return [
-                f"CREATE TABLE {table} ({', '.join(items)})",
-                f"COMMENT ON TABLE {table} IS {literal(_OWN)}",
-                f"DELETE FROM {self._offsets} WHERE target::oid NOT IN (SELECT oid FROM pg_class)",
-            ]
-        self._check_constraints(oid)
-        existing: dict[str, str] = dict(self._db.execute(_COLUMNS, [oid]))
-        [(comment,)] = self._db.execute("SELECT obj_description(%s, 'pg_class')", [oid])
-        changes = []
-        for name, type in columns:
-            if name not in existing:
-                if twin := next((it for it in existing if it.lower() == name.lower()), None):
-                    raise Paused(
-                        f"table {table} has a column {quote(twin)}, but the rows have {quote(name)}; rename one"
-                    )
-                changes.append(f"ALTER TABLE {table} ADD {quote(name)} {_postgres_type(type)}")
-            elif not _holds(existing[name], type):
-                changes.append(f"ALTER TABLE {table} ALTER {quote(name)} TYPE {_postgres_type(type)}")
-                if comment != _OWN or not follows_exactly(_duckdb_type(existing[name]), type):
-                    raise Paused(
-                        f"column {name} of table {table} is {existing[name]}, which cannot hold every {type}; cast it "
-                        f"in a query, or run: {changes[-1]}"
-                    )
-        return changes
-
-    def _check_privilege(self) -> None:
-        found = "SELECT has_schema_privilege(oid, 'CREATE'), current_user FROM pg_namespace WHERE nspname = %s"
-        may_create, user = self._db.execute(found, [self._schema]).fetchone() or (None, "")
-        if not may_create:
-            remedy = (
-                f"GRANT CREATE ON SCHEMA {quote(self._schema)} TO {quote(user)}"
-                if user
-                else f"CREATE SCHEMA {quote(self._schema)}"
-            )
-            raise Paused(f"the sink cannot create its tables in schema {self._schema}; run: {remedy}")
-
-    def _check_constraints(self, oid: int) -> None:
-        if self._oid(_OFFSETS) is None:
-            self._check_privilege()
-        if self._db.execute("SELECT FROM pg_class WHERE oid = %s AND relpersistence = 'u'", [oid]).rowcount:
-            raise Paused(f"a crash would empty table {self._table}; run: ALTER TABLE {self._table} SET LOGGED")
-        for name, table in self._db.execute(_FOREIGN_KEYS, [oid]):
-            raise Paused(
-                f"table {self._table} is part of a foreign key, but sinks keep no order across tables; run: ALTER "
-                f"TABLE {table} DROP CONSTRAINT {quote(name)}"
-            )
-        if self._key and set(self._key) not in [set(key) for (key,) in self._db.execute(_UNIQUE_KEYS, [oid])]:
-            key = ", ".join(map(quote, self._key))
-            raise Paused(
-                f"table {self._table} needs a unique key for upserts; run: ALTER TABLE {self._table} ADD UNIQUE ({key})"
-            )
+    def _parse_offsets(self, text: str) -> dict[str, int]:
+        offsets: dict[str, int] = json.loads(text)
+        self._has_waiting = any(name.endswith(_COUNT) for name in offsets)
+        return {name: offset for name, offset in offsets.items() if not name.endswith(_COUNT)}
 
     def commit(self, rows: Rows, step: Step) -> None:
         columns = [*map(Column, rows.columns, rows.types)][: -2 if self._key else None]
-        file = self._export(rows, columns, 0, len(rows))  # before the transaction, which must never be idle for long
+        if columns != list(self._columns):
+            self._columns, self._layout = columns, None
+        began = monotonic()
         try:
-            with connection.transaction(self._db, _SETTINGS, "ISOLATION LEVEL READ COMMITTED"):
-                self._lock(columns, step)
-                self._write(file, columns)
-                step.check(self.offsets())  # only now does it have a lock that keeps others from changing the table
-                if self.changes(columns):
-                    raise Unavailable(f"table {self._table} was altered during this step")
-                self._db.cursor().executemany(
-                    f"INSERT INTO {self._offsets.replace('%', '%%')} VALUES (%s::regclass, %s, %s) "
-                    "ON CONFLICT (target, source) DO UPDATE SET next_offset = excluded.next_offset",
-                    [(self._table, *item) for item in step.ends.items()],
-                )
-        except _REFUSALS:
-            if reasons := self._refused(rows, columns, step):
-                raise Refused(reasons) from None
+            changes = self._export(rows)  # before the transaction, which must never be idle for long
+            self._with_locks(functools.partial(self._write_step, changes, step), self._partitions(step))
+        except Refused as refusal:
+            self._count_refused(refusal.reasons, step, began)
             raise
-        self._columns = columns
 
-    def _lock(self, columns: Sequence[Column], step: Step) -> None:
-        """Makes the table fit, and checks the offsets. No other writer can change these until the transaction ends."""
-        db, names = self._db, [f"{self._table} {name}" for name in sorted(step.ends)]
-        if not self._columns:  # a zombie that was stopped in the middle of a COPY would keep its locks forever
-            db.execute(_END_HOLDERS, [names])
-        db.execute(_LOCK, [names])
-        if columns != self._columns or self._oid(self._name) is None:
-            if self._oid(_OFFSETS) is None or self.changes(columns):
-                db.execute(_LOCK, [[self._offsets]])  # two tasks may want to create the same table
-                if self._oid(_OFFSETS) is None:
-                    db.execute(
-                        f"CREATE TABLE {self._offsets} "
-                        "(target regclass, source text, next_offset bigint NOT NULL, PRIMARY KEY (target, source))"
-                    )
-                for statement in self.changes(columns):
-                    db.execute(statement)
-        step.check(self.offsets())
+    def retry(self) -> str | None:
+        """Tries the waiting rows again, if that is due. Returns why some still wait."""
+        if self._has_waiting and (monotonic() >= self._retry_at or not self._waiting_text):
+            self._with_locks(lambda: self._write_carefully([], None))
+        return self._waiting_text if self._has_waiting else None
 
-    def _export(self, rows: Rows, columns: Sequence[Column], start: int, end: int) -> pathlib.Path:
-        file = pathlib.Path(rows._store.directory, "rows.csv")
-        items = [_text(*column) for column in columns] + ["_deleted"] * bool(self._key)
-        with rows._store.cursor() as db:  # without quotes, a line of \. would end the data
-            select = f"SELECT {', '.join(items)} FROM {between(rows, start, end)}"
-            db.execute(f"COPY ({select}) TO {literal(str(file))} (HEADER false, FORCE_QUOTE *, USE_TMP_FILE false)")
-        return file
+    def reset(self) -> None:
+        self._with_locks(self._reset, [f"{self._table} {name}" for name in self._destination.offset_names])
 
-    def _write(self, file: pathlib.Path, columns: Sequence[Column]) -> None:
-        db, table, names = self._db, self._table, ", ".join(quote(name) for name, _ in columns)
-        if not self._key:
-            return self._copy(f"{table} ({names})", file)
-        key = ", ".join(map(quote, self._key))
-        db.execute(  # ON CONFLICT never finds a key with a NULL, so each change of its row would add another
-            f"CREATE TEMP TABLE _ottla_rows AS SELECT {names}, false AS _deleted FROM {table} LIMIT 0;"
-            f"ALTER TABLE _ottla_rows ADD CONSTRAINT key_is_not_null CHECK (_deleted OR ({key}) IS NOT NULL)"
+    # --- Locks
+
+    def _partitions(self, step: Step) -> list[str]:
+        """The names of the advisory locks that keep others from writing the step's partitions."""
+        return [f"{self._table} {name}" for name in sorted(step.ends)]
+
+    def _with_locks(self, work: Callable[[], None], own_locks: Sequence[str] = ()) -> None:
+        """Repeats the work if it does not get a lock. In between, it has no lock and is in no queue."""
+        for attempt in range(1, _ATTEMPTS + 1):
+            try:
+                work()
+                return self._report(None)
+            except psycopg.errors.LockNotAvailable, psycopg.errors.DeadlockDetected:
+                self._end_zombies(own_locks)
+                holders = self._session.rows(_OLDEST_HOLDER.format(literal(str(self._table))))
+                text = f"waiting for a lock on table {self._table}"
+                text += "".join(f", which process {holder['pid']} uses" for holder in holders)
+                if attempt == _ATTEMPTS:
+                    raise Unavailable(f"it is {text}") from None
+                self._report(text)
+                for _ in range(round(_PAUSE_SECONDS / TICK_SECONDS)):
+                    self._session.wait(TICK_SECONDS)
+            except _Altered:
+                if attempt == _ATTEMPTS:
+                    raise
+
+    def _end_zombies(self, locks: Sequence[str]) -> None:
+        """Ends a former owner that was stopped in its transaction.
+
+        A pooled backend could commit and serve the application before the signal arrives. So it is left to its own
+        idle_in_transaction_session_timeout, unless it is stuck in the middle of a message, where that does not apply.
+        """
+        if locks:
+            with contextlib.suppress(psycopg.errors.InsufficientPrivilege):  # it is another user's
+                self._session.execute(
+                    f"""SELECT count(pg_terminate_backend(pid)) FROM (
+                      SELECT pid FROM pg_stat_activity WHERE pid IN ({_HOLDERS.format(", ".join(map(literal, locks)))})
+                        AND (pid IN ({_HOLDERS.format(_NOT_POOLED)}) OR {_IN_A_MESSAGE})) AS zombies"""
+                )
+
+    # --- Writing
+
+    def _export(self, rows: Rows) -> list[Change]:
+        values = ", ".join(f"{literal(name)}, ({text_of(name, type)})::VARCHAR || ''" for name, type in self._columns)
+        lacks_key = " OR ".join(f"{quote(name)} IS NULL" for name in self._key)
+        flags = f"_deleted, NOT _deleted AND ({lacks_key})" if self._key else "false, false"
+        with rows._store.cursor() as db:
+            found = db.execute(f"SELECT json_object({values}), {flags} FROM {rows._table}").fetchall()
+        if bad := [at for at, (_, _, is_bad) in enumerate(found) if is_bad]:
+            raise Refused(dict.fromkeys(bad, "its key has a NULL, so an upsert would never find its row"))
+        return [Change(data, is_deleted, at) for at, (data, is_deleted, _) in enumerate(found)]
+
+    def _write_step(self, changes: Sequence[Change], step: Step) -> None:
+        """The usual step needs one statement for its deletes and one for its other rows."""
+        layout = self._layout or self._fit()
+        try:
+            with self._transaction(layout, step) as session:
+                if self._has_waiting:
+                    raise _Altered("rows wait")
+                Writer(session, layout, [name for name, _ in self._columns], self._key).write(changes)
+        except (psycopg.Error, _Altered) as error:
+            if is_transient(error):
+                raise
+            self._write_carefully(changes, step)
+
+    def _write_carefully(self, changes: Sequence[Change], step: Step | None) -> None:
+        """Orders the rows by their unique values, lets blocked ones wait, and finds those that Postgres refuses."""
+        began, layout = monotonic(), self._fit()
+        if changes and not self._has_waiting:
+            self._report(f"looking for the rows that table {self._table} refuses")
+        with self._transaction(layout, step, is_careful=True) as session:
+            search = Search(session, has_key=bool(self._key), stops=self._destination.stops)
+            names = [name for name, _ in self._columns]
+            if not self._key:
+                return search.write(changes, Writer(session, layout, names, ()).upsert)
+            layout = self._current(layout)  # another task may have created the table of waiting rows
+            waiting = Waiting(session, layout, is_current=self._has_waiting)
+            writer = Writer(session, layout, [*dict.fromkeys([*names, *waiting.names])], self._key)
+            search.write(changes, writer.convert)
+            search.write([it for it in changes if it.is_deleted], writer.delete)
+            moves.write(
+                writer, [*(it for it in changes if not it.is_deleted), *waiting.without(writer, changes)], search
+            )
+            if search.waiting and WAITING not in layout.own_tables:
+                session.execute(_locks(str(self._table.beside(OFFSETS))))
+                for statement in Layout.read(session, self._table).creation(WAITING):
+                    session.execute(statement)
+            waiting.store(search.waiting)
+            if self._has_waiting:
+                session.execute(f"DELETE FROM {self._offsets} AND source LIKE '%{_COUNT}'")
+            if search.waiting:
+                session.execute(self._store_offsets({self._destination.topic + _COUNT: len(search.waiting)}))
+        self._has_waiting, self._waiting_text = bool(search.waiting), waiting.describe(search.waiting) or ""
+        self._retry_at = monotonic() + max(_RETRY_SECONDS, _RETRY_COST_FACTOR * (monotonic() - began))
+
+    def _current(self, layout: Layout) -> Layout:
+        if (now := Layout.read(self._session, self._table)).version != layout.version:
+            raise _Altered(f"table {self._table} was altered during this step")
+        return now
+
+    @contextlib.contextmanager
+    def _transaction(self, layout: Layout, step: Step | None, *, is_careful: bool = False) -> Iterator[Session]:
+        """Checks the offsets before the writes, and again after them: only their lock keeps the table as it is."""
+        session, locks = self._session, self._partitions(step) if step else []
+        begin = [_locks(*locks, str(self._table)) + "; SET CONSTRAINTS ALL IMMEDIATE" if is_careful else _locks(*locks)]
+        if not session.is_pooled:
+            begin.insert(0, f"SELECT pg_advisory_xact_lock_shared(hashtextextended({_NOT_POOLED}, 0))")
+        with session.transaction():
+            before = self._parse_offsets(session.execute("; ".join([*begin, f"SELECT {self._select_offsets}"]))[0])
+            if step is not None:
+                step.check(before)
+            yield session
+            version, after = session.execute(f"SELECT {version_of(self._table)}, {self._select_offsets}")
+            if version != layout.version:
+                self._layout = None
+                raise _Altered(f"table {self._table} was altered during this step")
+            if step is not None:
+                step.check(json.loads(after))
+                session.execute(self._store_offsets(step.ends))
+
+    def _store_offsets(self, offsets: Mapping[str, int]) -> str:
+        rows = ", ".join(f"({self._table.regclass}, {literal(name)}, {offset})" for name, offset in offsets.items())
+        return (
+            f"INSERT INTO {self._table.beside(OFFSETS)} VALUES {rows} "
+            "ON CONFLICT (target, source) DO UPDATE SET next_offset = excluded.next_offset"
         )
-        self._copy("_ottla_rows", file)
-        updates = ", ".join(f"{quote(name)} = excluded.{quote(name)}" for name, _ in columns if name not in self._key)
-        db.execute(
-            f"ANALYZE _ottla_rows ({key}, _deleted);"
-            f"DELETE FROM {table} WHERE ({key}) IN (SELECT {key} FROM _ottla_rows WHERE _deleted);"
-            f"INSERT INTO {table} ({names}) OVERRIDING SYSTEM VALUE SELECT {names} FROM _ottla_rows WHERE NOT _deleted "
-            f"ON CONFLICT ({key}) DO {f'UPDATE SET {updates}' if updates else 'NOTHING'};"
-            "DROP TABLE _ottla_rows"
-        )
 
-    def _copy(self, into: str, file: pathlib.Path) -> None:
-        with file.open("rb") as data, self._db.cursor().copy(f"COPY {into} FROM STDIN (FORMAT csv)") as copy:
-            while piece := data.read(_PIECE_SIZE):
-                copy.write(piece)
+    def _count_refused(self, reasons: Mapping[int, str], step: Step, began: float) -> None:
+        """The sink repeats the step without these rows, and it may then find more."""
+        if self._searched != step.id:
+            self._searched, self._search_began, self._refused_count = step.id, began, 0
+        if self._refused_count >= _REFUSED_MAX or began > self._search_began + _SEARCH_SECONDS_MAX:
+            self._searched = ""
+            raise Paused(
+                f"{self._refused_count} rows of one step are bad, and there are more: {reasons[min(reasons)]}. Fix "
+                "that, and RESUME. Without a fix, RESUME continues the search"
+            )
+        self._refused_count += len(reasons)
 
-    def _refused(self, rows: Rows, columns: Sequence[Column], step: Step) -> Mapping[int, str]:
-        """Finds the rows that Postgres refuses by halving, in a transaction that is rolled back."""
-        reasons: dict[int, str] = {}
-        ranges = [(0, len(rows))]
-        with self._db.transaction(force_rollback=True):
-            self._db.execute(connection.set_statements(_SETTINGS) + "SET TRANSACTION ISOLATION LEVEL READ COMMITTED")
-            self._lock(columns, step)
-            while ranges:
-                start, end = ranges.pop()
-                try:
-                    with self._db.transaction():
-                        self._write(self._export(rows, columns, start, end), columns)
-                except _REFUSALS as error:
-                    if end - start > 1:
-                        ranges += [((start + end) // 2, end), (start, (start + end) // 2)]
-                        continue
-                    reasons[start] = f"Postgres refuses it: {error.diag.message_primary}"
-                    if len(reasons) > _REFUSED_MAX:
-                        raise Paused(f"more than {_REFUSED_MAX} rows of one step are bad: {reasons[start]}") from None
-        return reasons
+    # --- DDL
+
+    def _fit(self) -> Layout:
+        """Makes the table hold the columns. Its locks block even readers, so it has a transaction of its own."""
+        session, self._layout = self._session, None
+        if (layout := Layout.read(session, self._table)).changes(self._columns, self._key):
+            with session.transaction():
+                session.execute(f"{_locks(str(self._table.beside(OFFSETS)))}; {_DDL_TIMEOUT}")  # against other tasks
+                altering = functools.partial(self._report, f"altering table {self._table}")
+                for statement in Layout.read(session, self._table).changes(self._columns, self._key):
+                    session.execute(statement, altering)
+                layout = Layout.read(session, self._table)
+        self._layout = layout
+        return layout
+
+    def _reset(self) -> None:
+        session, table, topic = self._session, self._table, self._destination.topic
+        if others := {name.split("/")[0] for name in self.offsets()} - {topic}:
+            raise Paused(f"table {table} has the rows of topic {min(others)}; choose another one")
+        with session.transaction():
+            session.execute(f"{_locks(str(table.beside(OFFSETS)))}; {_DDL_TIMEOUT}")
+            if (layout := Layout.read(session, table)).oid is None:
+                return
+            changes = layout.changes(self._columns, self._key, is_emptied=layout.is_own)
+            if layout.is_own:
+                changes.insert(0, f"TRUNCATE {table}")
+            elif session.rows(f"SELECT FROM {table} LIMIT 1"):
+                raise Paused(
+                    f"a sink empties only the tables that it has created. This deletes all rows of {table}, also those "
+                    f"that others have written: TRUNCATE {table}"
+                )
+            changes += [f"DELETE FROM {table.beside(it)} WHERE target = {table.regclass}" for it in layout.own_tables]
+            session.execute("; ".join(changes))
