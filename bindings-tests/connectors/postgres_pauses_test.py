@@ -104,7 +104,7 @@ def test_a_bad_row_in_a_copy_pauses_only_its_table(kafka, db, monkeypatch):
 def test_a_table_that_no_copy_may_restore_holds_the_slot_and_gets_each_change_once(kafka, db, monkeypatch, table):
     db(f"{ORDERS}; {LOGS}; {ITEMS}")
     options = {"recopy": "manual" if table == "items" else "auto"}
-    source = started(kafka, db, "orders", table, on_error="stop", **options)
+    source = started(kafka, db, "orders", table, **options)
     limit_steps(monkeypatch, 2)
     db(f"INSERT INTO {table} VALUES (10, 1), (11, 1), (12, 'NaN'), (13, 1); INSERT INTO orders VALUES (4, 0)")
     lsn = now(db)
@@ -174,6 +174,22 @@ def test_the_copy_of_a_table_without_a_key_is_exactly_once_under_crashes_and_wri
     crashes = crash_after_commits(monkeypatch, lambda it: (it["tables"]["logs"]["copy"] or {}).get("after"), write)
     assert_same_rows(started(kafka, db, "logs"), kafka, db)
     assert len(crashes) > 2 and rows(kafka, "SELECT count(DISTINCT _generation) FROM logs") == [(1,)]
+
+
+def test_a_table_without_a_key_that_is_dropped_holds_the_slot_only_if_it_has_lost_changes(kafka, db):
+    db(f"{ORDERS}; {LOGS}; {LOGS.replace('logs', 'events')}")
+    source = started(kafka, db, "*", prefix="")
+    db("INSERT INTO logs VALUES (1, 1); DROP TABLE logs")
+    source.wait()
+    assert changes(kafka, "logs") == [("insert", None)] and [*reported(source, "left_out")] == ["logs"]
+    source.pause()
+    db("INSERT INTO events VALUES (1, 1); DROP TABLE events")
+    source.resume()
+    assert "to accept their loss" in pause_reason(source)
+    db(f"{LOGS}; INSERT INTO logs VALUES (2, 2)")
+    source.recopy("events")
+    assert_same_rows(source, kafka, db)
+    assert [*reported(source, "left_out")] == ["events"]
 
 
 def test_the_partitions_of_a_table_without_a_key_are_copied_one_by_one(kafka, db):

@@ -146,6 +146,7 @@ def test_an_exclusion_that_matches_nothing_is_refused(kafka, db):
 def test_no_migration_lets_a_pattern_copy_what_was_excluded(kafka, db):
     db(f"{ORDERS}; {USERS}; CREATE TABLE secrets (id int PRIMARY KEY); ALTER TABLE users ADD token int DEFAULT 1234")
     source = started(kafka, db, "*", prefix="", exclude="users.password, *.token", exclude_tables="secrets")
+    db("ALTER TABLE users RENAME token TO key; UPDATE users SET key = 1")
     db("""ALTER TABLE orders ADD token int; UPDATE orders SET token = 1234;
         CREATE TABLE users_new (LIKE users INCLUDING ALL); INSERT INTO users_new SELECT * FROM users;
         ALTER TABLE secrets RENAME TO old; CREATE TABLE secrets (id int PRIMARY KEY)""")
@@ -183,7 +184,8 @@ def test_neither_a_pattern_nor_the_catalog_reaches_beyond_a_connection(kafka, db
 
 def test_the_sql_of_a_refusal_is_all_that_a_plain_role_needs_and_it_takes_nothing_from_the_application(kafka, db):
     user, app = f"{db.name}_reader", f"{db.name}_app"
-    db(f"""CREATE ROLE {user} LOGIN PASSWORD '{PASSWORD}'; CREATE ROLE {app}; GRANT CREATE ON SCHEMA public TO {app};
+    db(f"""CREATE ROLE {user} LOGIN PASSWORD '{PASSWORD}'; CREATE ROLE {app}; GRANT ALL ON SCHEMA public TO {app};
+        REVOKE USAGE ON SCHEMA public FROM PUBLIC;
         SET ROLE {app}; {ORDERS}; {PARTITIONED}; CREATE TABLE heirs () INHERITS (orders);
         ALTER TABLE orders ENABLE ROW LEVEL SECURITY""")
     url = db.server.url(db.name, user)

@@ -245,7 +245,8 @@ class Output:
 
         A skipped change leaves a stale row in a table, so a table stops by default.
         """
-        if (self._run.connector.options.on_error or ("stop" if self._kind == "table" else "dead_letter")) != "stop":
+        source = self._run.connector
+        if (source.options.on_error or ("stop" if source.reads_database else "dead_letter")) != "stop":
             return [self._dead_letter(row) for row in rejected]
         if rejected:
             key, problem = rejected[0].key, rejected[0].problem[:_REASON_SIZE_MAX]

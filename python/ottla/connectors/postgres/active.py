@@ -39,6 +39,11 @@ class ActiveTables:
         self._copying: set[str] = set()  # the tables that the status shows in that state
         self._reported: set[str] = set()  # and those that it shows in another
 
+    def changed(self, survey: Survey) -> set[str]:
+        """The topics whose tables are gone, or differ from their facts."""
+        facts = {it.given.topic: it.table.facts for it in survey.members if it.table}
+        return {name for name, topic in self.topics.items() if facts.get(name) != topic.state.facts}
+
     def update(self, survey: Survey) -> None:
         """Lets each table join, pause or continue. The stream must have no rows that are not committed."""
         states, reported = self._position.tables, self._reported
@@ -163,6 +168,8 @@ class ActiveTables:
             return self._report(member, "left_out", f"{reason} DELETE TOPIC")
         else:
             reason += f"Its changes {since} are skipped, and a new copy will replace them"
+        if member.is_gone and not member.given.joined:
+            reason += ". If it is gone for good, remove it from the source's tables with --replace"
         self._report(member, "paused", reason)
 
     def _gap(self, member: Member, state: TableState, *, is_caught_up: bool) -> Gap:
@@ -173,8 +180,9 @@ class ActiveTables:
         if state.copy and state.copy.gap and (state.copy.forgives or not self._needs_every_change(state)):
             return state.copy.gap
         is_replaced = state.recopies != member.given.recopies or (state.copy is not None and state.copy.forgives)
-        has_no_more = is_caught_up and member.is_gone and not self._members.exists(int(state.facts["table"]))
-        is_held = self._needs_every_change(state) and not is_replaced and not has_no_more
+        is_held = self._needs_every_change(state) and not is_replaced
+        if is_held and is_caught_up and member.is_gone:  # only a named table that was renamed has more changes to lose
+            is_held = not member.given.joined and self._members.exists(int(state.facts["table"]))
         return Gap(stored["lsn"], stored["count"], tuple(stored["last"]), is_held)
 
     def _needs_every_change(self, state: TableState) -> bool:

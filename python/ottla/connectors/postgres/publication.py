@@ -19,6 +19,7 @@ _LOCK_MS = 100  # the application's own DDL queues behind a statement that waits
 _OPERATIONS = "publish = 'insert, update, delete, truncate'"
 _DESCRIPTION = """
 SELECT oid::int8, pubinsert AND pubupdate AND pubdelete AND pubtruncate AS has_all, pubviaroot AS is_via_root,
+  to_json(p) ->> 'pubgencols' = 'n' AS lacks_generated,
   ARRAY(SELECT prrelid::int8 FROM pg_publication_rel WHERE prpubid = p.oid) AS members
 FROM pg_publication AS p WHERE pubname = {}"""
 
@@ -73,6 +74,8 @@ class Publication:
             return f"lacks inserts, updates, deletes or truncates{_ANOTHER}"
         if table.kind == "p" and not publication["is_via_root"]:
             return f"lacks publish_via_partition_root, which the partitioned table {table.name} needs{_ANOTHER}"
+        if publication["lacks_generated"] and table.entry is None and any(it["generated"] for it in table.attributes):
+            return f"lacks publish_generated_columns, so updates of {table.name} could fail if it joined{_ANOTHER}"
         if has_parent and publication["is_via_root"]:
             return f"sends the changes of {table.name} as those of its partitioned table{_ANOTHER}"
         if table.entry is None and table.oid in publication["members"]:
@@ -149,11 +152,6 @@ class Publication:
             for row in self._session.rows(names):
                 with contextlib.suppress(Busy):
                     self._alter(f"ALTER PUBLICATION {self.name} DROP TABLE ONLY {row['name']}")
-
-    def refresh_partitions(self) -> None:
-        """The stream of version 14 may not notice an attached or detached partition until any publication changes."""
-        if self._session.version == 14 and self.is_own:
-            self._run_ddl(f"CREATE PUBLICATION {self.name}_refresh; DROP PUBLICATION {self.name}_refresh")
 
     def drop_own(self) -> None:
         """It may have one from the time before it got the option publication."""

@@ -174,14 +174,17 @@ class _Source:
             self._slot.release(session)
 
     def _follow(self) -> None:
-        """Returns when a paused table is ready for a replay."""
+        """Returns when it needs a new stream, as when a paused table is ready for a replay."""
         run, active = self._run, self._active
         while True:
             if (request := run.request()) is not None:
                 self._changes.catch_up(self._slot.now())
             self._check_tables()
             while not active.ready and any(topic.state.copy for topic in active.topics.values()):
+                has_partitions = any(it.state.copy and it.table.kind == "p" for it in active.topics.values())
                 self._copy()
+                if has_partitions and self._server.version == 14:  # its stream may not notice an attached partition
+                    return
                 self._check_tables()
             if active.ready:
                 return
@@ -208,12 +211,12 @@ class _Source:
 
     def _check_tables(self) -> None:
         """Follows the DDL that sends nothing. The stream goes first, as its TRUNCATE may explain a new file."""
-        active, survey, self._has_unsafe = self._active, self._survey(), False
-        found = {it.given.topic: it.table for it in survey.members if it.has_topic}
-        if any(
-            (table := found.get(name)) is None or table.facts != it.state.facts for name, it in active.topics.items()
-        ):
-            self._changes.catch_up(self._slot.now())
+        active, self._has_unsafe = self._active, False
+        survey = self._survey()
+        caught_up: set[str] = set()
+        while changed := active.changed(survey) - caught_up:  # so a dropped table does not lose its last changes
+            caught_up |= changed
+            self._catch_up()
             survey = self._survey()
         if self._publication.oid() != self._position.publication:
             raise Unavailable(f"the publication {self._publication.name} was dropped")
@@ -264,8 +267,6 @@ class _Source:
     def _copy(self) -> None:
         """Copies what one snapshot allows. No key goes back in time, because the stream stops at that snapshot."""
         topics = self._active.topics
-        if any(topic.table.kind == "p" for topic in topics.values()):
-            self._publication.refresh_partitions()
         with self._connect(replicates=True) as session:
 
             def follow_meanwhile() -> None:

@@ -34,6 +34,7 @@ FROM pg_type AS t WHERE oid = {}"""
 _TABLES = """
 SELECT place, c.oid::int8, c.relkind AS kind, c.reltuples::int8 AS estimate,
   regexp_replace(c.oid::regclass::text, '^public[.]', '') AS sql,
+  CASE WHEN NOT has_schema_privilege(n.oid, 'USAGE') THEN quote_ident(nspname) END AS closed_schema,
   pg_has_role(c.relowner, 'USAGE') AS is_owned, row_security_active(c.oid) AS has_policy, parts, attributes,
   c.relkind <> 'p' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid) AS has_heirs,
   CASE WHEN NOT EXISTS (SELECT FROM pg_attribute AS a WHERE attrelid = c.oid AND a.xmin = c.xmin)
@@ -105,6 +106,7 @@ class Table:
     kind: str
     sql: str  # its name, quoted as needed
     estimate: int  # of its rows
+    closed_schema: str | None  # the name of its schema, if the user may not use that
     is_owned: bool
     has_policy: bool
     has_heirs: bool  # other tables inherit from it
@@ -317,6 +319,10 @@ def problems(table: Table, others: Sequence[Table], user: str, version: int) -> 
     for other in others:
         if other is not table and any(part["oid"] == table.oid for part in other.parts):
             yield f"{name} is a part of {other.name}; copy only one of them"
+    if not table.copied:
+        yield f"{name} has no column to copy"
+    if table.closed_schema:
+        yield f"{user} may not use schema {table.closed_schema}: GRANT USAGE ON SCHEMA {table.closed_schema} TO {user};"
     if not all(it["is_readable"] for it in table.copied):
         yield f"{user} may not read {name}: GRANT SELECT ON {table.sql} TO {user};"
     if table.has_policy:

@@ -27,6 +27,7 @@ from ottla.sql.runtime.task import is_denied
 
 STEP_ROWS_MAX, STEP_SIZE_MAX, STEP_TABLES_MAX = 20_000, 16 << 20, 500
 
+_RESUME = "Fix that, and RESUME the source"
 _SWEEP_MEMORY_MAX = 80 << 20  # it spills the rest
 
 
@@ -55,9 +56,10 @@ def failure_of(error: Exception) -> str | None:
     """Why one table must pause after this error in its own work. None if the error concerns the whole source."""
     if isinstance(error, psycopg.Error):
         is_passing = connection.is_transient(error) or connection.is_race(error)
-        return None if is_passing else f"PostgreSQL says: {error.diag.message_primary or error}"
-    is_refused = isinstance(error, Error) and (is_denied(error) or error.code == ErrorCode.POLICY_VIOLATION)
-    return str(error) if isinstance(error, Paused) or is_refused else None
+        return None if is_passing else f"PostgreSQL says: {error.diag.message_primary or error}. {_RESUME}"
+    if isinstance(error, Error) and (is_denied(error) or error.code == ErrorCode.POLICY_VIOLATION):
+        return f"{error}. {_RESUME}"
+    return str(error) if isinstance(error, Paused) else None
 
 
 class Topic:
@@ -88,7 +90,7 @@ class Topic:
 
     @contextlib.contextmanager
     def alone(self) -> Iterator[None]:
-        """An error in this block pauses only this table. The block must not fail within a Kafka transaction."""
+        """An error in this block pauses only this table. What it has not committed of that table is dropped."""
         try:
             yield
         except Exception as error:
