@@ -5,7 +5,7 @@ import json
 import pytest
 from harness.waiting import eventually
 from ottla.connectors.run import Run
-from sourcing import QUIET, assert_equal, pause_reason, rows, started
+from sourcing import QUIET, assert_equal, changes, rows, started
 
 pytestmark = QUIET
 
@@ -92,9 +92,8 @@ def test_a_change_whose_columns_cannot_be_told_apart_is_not_copied(kafka, db):
         "INSERT INTO users VALUES (1, 'ann', 'secret'); ALTER TABLE users DROP name;"
         "ALTER TABLE users RENAME password TO name; ALTER TABLE users ADD password text; UPDATE users SET password = ''"
     )
-    assert f"cannot tell which of its values are excluded; run RECOPY {db.name} users" in pause_reason(source)
-    source.recopy("users")
     assert_equal(source, kafka, db, "id", "users")
+    assert changes(kafka, "users") == [("copy", 1)] and "it had to copy users" in source.status().warning
     assert_no_secret(kafka)
 
 

@@ -221,7 +221,7 @@ def test_manual_recopy_only_warns(kafka, db):
     assert "because it was rewritten" in source.status().warning and len(changes(kafka)) == 3
     source.recopy("orders")
     source.wait()
-    assert source.status().warning is None and len(changes(kafka)) == 6
+    assert "rewritten" not in source.status().warning and len(changes(kafka)) == 6
 
 
 def test_a_new_partition_is_copied_alone_and_a_lost_one_is_swept(kafka, db):

@@ -436,7 +436,7 @@ def test_a_missing_large_value_pauses_it_even_if_only_a_partition_lacks_full_ide
 def test_excluded_and_generated_columns_are_left_out_without_harm(kafka, db):
     db("CREATE TABLE orders (secret text, id int PRIMARY KEY, twice int GENERATED ALWAYS AS (2 * id) STORED, n int)")
     db(f"INSERT INTO orders (secret, id, n) VALUES ({LARGE}, 1, 1)")
-    with pytest.warns(RuntimeWarning, match="generated columns of orders are left out: twice"):
+    with pytest.warns(RuntimeWarning, match="leaves out the generated columns orders.twice"):
         source = started(kafka, db, exclude="secret", value_format="json")
     db("UPDATE orders SET n = 2; ALTER TABLE orders REPLICA IDENTITY FULL; UPDATE orders SET n = 3")
     source.wait()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import collections
 import contextlib
 import itertools
 import logging
@@ -164,8 +165,19 @@ def complain(problem: object) -> None:
 
 
 class _Log(logging.Handler):
+    def __init__(self) -> None:
+        super().__init__()
+        self._shown: collections.deque[str] = collections.deque(maxlen=20)
+
+    def show_warning(self, message: Any, *_: Any, **__: Any) -> None:
+        self._shown.append(str(message))
+        complain(f"warning: {message}")
+
     def emit(self, record: logging.LogRecord) -> None:
-        complain(self.format(record))
+        if record.getMessage() in self._shown:  # a connector's task logs the warnings of its statement again
+            self._shown.remove(record.getMessage())
+        else:
+            complain(self.format(record))
 
 
 def _repeat_interrupt(unraisable: Any) -> None:
@@ -190,8 +202,8 @@ def run(
             signal.signal(number, lambda number, _: sys.exit(128 + number))
     sys.unraisablehook = _repeat_interrupt
     warnings.simplefilter("always", RuntimeWarning)
-    warnings.showwarning = lambda message, *_, **__: complain(f"warning: {message}")
-    logging.basicConfig(format="%(asctime)s " * is_service + "%(message)s", level=logging.WARNING, handlers=[_Log()])
+    warnings.showwarning = (log := _Log()).show_warning
+    logging.basicConfig(format="%(asctime)s " * is_service + "%(message)s", level=logging.WARNING, handlers=[log])
     logging.getLogger("ottla").setLevel(logging.INFO if is_service else logging.WARNING)
     try:
         metrics = _sql.module("sql.metrics")

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import dataclasses
 import functools
-import logging
 import math
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Literal, NamedTuple
@@ -38,8 +37,6 @@ _OVERHEAD_SIZE = 4096  # for the headers of a record and of its batch
 _CHECK_SECONDS = 2  # how old the proof may be that the topic exists. A record would create it with other settings
 _REASON_SIZE_MAX = 500  # characters
 _PARSED_MAX = 256  # statements
-
-_log = logging.getLogger("ottla.sql")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -248,13 +245,10 @@ class Output:
         source = self._run.connector
         if (source.options.on_error or ("stop" if source.reads_database else "dead_letter")) != "stop":
             return [self._dead_letter(row) for row in rejected]
-        if rejected:
+        if rejected and not skips:
             key, problem = rejected[0].key, rejected[0].problem[:_REASON_SIZE_MAX]
             row = "a row" if key is None else f"the row with key {key.decode():.200}"
-            text = f"{row} of {self.topic} is bad: {problem}"
-            if not skips:
-                raise BadRow(text)
-            _log.warning("%s. It is skipped, because a copy will replace it (changes skipped: %d)", text, len(rejected))
+            raise BadRow(f"{row} of {self.topic} is bad: {problem}")
         return []
 
     def _dead_letter(self, row: Rejected) -> RawRecord:

@@ -126,6 +126,8 @@ class ActiveTables:
         if is_anew or (state.gap and (topic.forgives or self._run.connector.options.recopy == "auto")):
             state.facts, state.recopies, state.stale = table.facts, table.given.recopies, None
             state.copy = Copy([WHOLE], forgives=True, gap=state.gap)
+            if state.gap and not is_anew:
+                topic.note("copied", f"its changes {_since(state.gap)} were skipped")
         elif state.gap:
             state.stale = f"it was paused, and lacks the changes {_since(state.gap)}"
         state.gap, self.topics[name] = None, topic

@@ -253,6 +253,8 @@ class Changes:
         if (topic := self._topic_of(relation)) is not None and not topic.is_paused:
             with topic.alone():
                 self._routes[oid] = self._new_route(topic, relation)
+                if self._routes[oid] is None:
+                    topic.note("skipped", "they do not fit its present definition")
         return self._routes[oid]
 
     def _new_route(self, topic: Topic, relation: pgoutput.Relation) -> _Route | None:
@@ -264,7 +266,7 @@ class Changes:
                 f"a change of {table.name} was made between migrations, so it cannot tell which of its values are "
                 f"excluded; run {topic.recopy}"
             )
-        left_out = {*table.given.exclude, *(it["name"] for it in table.attributes if it["generated"])}
+        left_out = {*table.given.exclude, *(it["name"] for it in table.attributes if not it["is_sent"])}
         kept = {at: it for at, it in enumerate(relation.attributes) if at not in excluded and it.name not in left_out}
         key = [at for at, it in kept.items() if table.column_name(it.name) in topic.key and it.is_identity]
         identity_count = sum(it.is_identity for it in relation.attributes)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from typing import Any
 
 from ottla.connectors import output, selection
@@ -105,7 +105,18 @@ class Members:
                 member.problems += self._secrets(survey, table, is_later=withheld is not None)
             if not (member.given.joined and member.problems):
                 member.problems += self._first_problems(table)
+        self._add_heirs(survey, found.values())
         return survey
+
+    def _add_heirs(self, survey: Survey, found: Iterable[Table]) -> None:
+        """A query of a table also shows the rows of its children, so the user may expect them in its topic."""
+        known = {(it.given.schema, it.given.name) for it in survey.members}
+        for table in found:
+            for schema, name in table.heirs:
+                if (schema, name) not in known and not selection.is_excluded(self._selection, schema, name):
+                    known.add((schema, name))
+                    problem = f"it inherits from {table.name}, whose topic lacks its rows; add it to the tables"
+                    survey.members.append(Member(SourceTable(schema, name, "", joined=True), None, [problem], False))
 
     def _select(self, survey: Survey, listing: list[dict[str, Any]], started: Collection[str]) -> None:
         """Adds the tables of the patterns. Those that have joined come first, so that they keep their topics."""

@@ -177,4 +177,4 @@ def _name(name: str) -> str:
 
 def _listed(table: Table) -> str:
     """Without ONLY, PostgreSQL would also publish the tables that inherit from it, which may have no identity."""
-    return f"ONLY {table.sql}" if table.has_heirs else table.sql
+    return f"ONLY {table.sql}" if table.heirs else table.sql

@@ -53,15 +53,20 @@ class Server:
         if publishes and not found["may_create"] and not found["has_publication"]:
             yield f"{self.user} may not publish tables: GRANT CREATE ON DATABASE {found['database']} TO {self.user};"
 
-    def warnings(self) -> Iterator[str]:
+    def warnings(self) -> dict[str, str | None]:
+        """By the name of a setting."""
         settings = self._found["settings"]
+        warnings: dict[str, str | None] = dict.fromkeys(("max_slot_wal_keep_size", "synchronous_standby_names"))
         if settings.get("max_slot_wal_keep_size") == "-1":
-            yield (
+            warnings["max_slot_wal_keep_size"] = (
                 "while it is stopped or paused, the database keeps all new WAL until its disk is full. To limit that: "
-                "ALTER SYSTEM SET max_slot_wal_keep_size = '20GB'; SELECT pg_reload_conf();"
+                "ALTER SYSTEM SET max_slot_wal_keep_size = '20GB'; SELECT pg_reload_conf()"
             )
         if "*" in settings["synchronous_standby_names"]:
-            yield "synchronous_standby_names has a *, so commits may wait for this source; name the standbys there"
+            warnings["synchronous_standby_names"] = (
+                "synchronous_standby_names has a *, so commits may wait for this source; name the standbys there"
+            )
+        return warnings
 
 
 class Slot:

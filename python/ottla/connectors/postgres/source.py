@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import contextlib
 import functools
-import logging
 import math
 import time
 from collections.abc import Iterator, Mapping, Sequence
@@ -15,7 +14,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from ottla._common.clock import monotonic
 from ottla.connectors import output
 from ottla.connectors.endpoint import Endpoint, Unavailable
-from ottla.connectors.postgres import connection, pgoutput, slot_of, tables
+from ottla.connectors.postgres import connection, notices, pgoutput, slot_of, tables
 from ottla.connectors.postgres.active import ActiveTables
 from ottla.connectors.postgres.changes import Changes
 from ottla.connectors.postgres.copying import Snapshot
@@ -24,7 +23,6 @@ from ottla.connectors.postgres.position import WHOLE, Copy, Gap, Position
 from ottla.connectors.postgres.publication import Publication
 from ottla.connectors.postgres.session import Session
 from ottla.connectors.postgres.slot import Server, Slot
-from ottla.connectors.postgres.tables import Table
 from ottla.connectors.postgres.topics import Topic, Writer, failure_of
 from ottla.connectors.run import Run
 from ottla.sql.database import quote_if_needed
@@ -34,8 +32,6 @@ from ottla.sql.runtime.pipeline import Paused
 
 _CHECK_SECONDS = 10  # between two looks at the database's catalog
 _REPORT_SECONDS = 1  # also between two looks for a published table that has lost its replica identity
-
-_log = logging.getLogger("ottla.sql")
 
 
 def check(link: Link, catalog: Catalog, connector: Connector, endpoint: Endpoint) -> list[str]:
@@ -50,7 +46,7 @@ def check(link: Link, catalog: Catalog, connector: Connector, endpoint: Endpoint
             with Session(endpoint, "ottla", link.check, replicates=True):
                 pass  # it raises if the pooler cannot pass it
     new = [it.table for it in survey.members if it.table and not it.problems and it.given.topic not in started]
-    return list(_warnings(server, new))
+    return [it for it in (server.warnings() | notices.of_tables(new)).values() if it]
 
 
 def follow(run: Run) -> None:
@@ -75,21 +71,6 @@ def _refuse(problems: Sequence[str]) -> None:
         raise Paused("\n  ".join(["the database is not ready:"] * (len(problems) > 1) + [*dict.fromkeys(problems)]))
 
 
-def _warnings(server: Server, new: list[Table]) -> Iterator[str]:
-    yield from server.warnings()
-    for table in new:
-        if table.has_heirs:
-            yield f"the rows of the tables that inherit from {table.name} are left out; list those tables, too"
-        generated = {it["name"] for it in table.attributes if it["generated"]}.difference(table.given.exclude)
-        if generated:
-            yield f"the generated columns of {table.name} are left out: {', '.join(sorted(generated))}"
-        if any(part["toast"] and not part["is_full"] for part in table.leaves):
-            yield (
-                f"it will pause if an update of {table.name} leaves a value of over 2 kB unchanged. To prevent that, "
-                f"at the cost of more WAL: {tables.full_identity(table)}"
-            )
-
-
 class _Source:
     def __init__(self, stack: contextlib.ExitStack, run: Run) -> None:
         self._run, name = run, slot_of(run.connector)
@@ -107,12 +88,6 @@ class _Source:
         position.excluded = self._inspector.exclusions.known
         survey = members.survey(position.tables, stored and stored.withheld)
         _refuse(members.refusals(survey) if stored is None else members.server_problems())
-        new = [
-            it.table for it in survey.members if it.table and not it.problems and it.given.topic not in position.tables
-        ]
-        if new and run.connector.connection is not None:  # nobody has called `check`
-            for warning in _warnings(self._server, new):
-                _log.warning("connector %s: %s", run.connector.name, warning)
         run.claim()  # any later owner ends this session, so a zombie cannot change the slot or the publication
         self._slot.end_others(run.sleep)
         self._publication.remove_unsafe()
@@ -208,6 +183,12 @@ class _Source:
         self._position.withheld = survey.withheld
         self._active.update(survey)
         self._run.warn("patterns", "; ".join([*survey.unmatched, *survey.warnings]))
+        self._warn(notices.of_tables([topic.table for topic in self._active.topics.values()]))
+        self._warn(Server(self._session, self._slot.name).warnings())
+
+    def _warn(self, warnings: Mapping[str, str | None]) -> None:
+        for key, text in warnings.items():
+            self._run.warn(key, text)
 
     def _check_tables(self) -> None:
         """Follows the DDL that sends nothing. The stream goes first, as its TRUNCATE may explain a new file."""
@@ -251,7 +232,7 @@ class _Source:
         if state.copy is not None and state.copy.parts[0] == WHOLE and state.copy.after is None:
             pass  # all its rows are still to be copied
         elif reason is not None and self._run.connector.options.recopy == "auto":
-            _log.warning("connector %s copies %s again, because %s", self._run.connector.name, table.name, reason)
+            topic.note("copied", reason)
             state.copy = Copy([WHOLE])
         else:
             state.stale = state.stale or reason
@@ -300,13 +281,8 @@ class _Source:
         self._has_unsafe |= self._publication.remove_unsafe()
         if (slot := self._slot.state()) is None:
             raise Unavailable(f"the replication slot {self._slot.name} is missing")
-        stale = [
-            f"{it.output.topic} may differ from its table, because {it.state.stale}; run {it.recopy}"
-            for it in topics
-            if it.state.stale
-        ]
         lag = max(0, slot["now"] - self._changes.lsn)
         if not lag and not any(it.state.copy or it.state.sweep for it in topics):
             self._run.steps.failure = None  # the step was committed after all, or its rows are no longer wanted
-        self._run.warn("stale", ". ".join(stale))
+        self._warn(notices.of_topics(topics, f"RECOPY {quote_if_needed(self._run.connector.name)}"))
         self._run.report(lag=lag, wal_size=slot["size"], **fields)

@@ -36,7 +36,11 @@ SELECT place, c.oid::int8, c.relkind AS kind, c.reltuples::int8 AS estimate,
   regexp_replace(c.oid::regclass::text, '^public[.]', '') AS sql,
   CASE WHEN NOT has_schema_privilege(n.oid, 'USAGE') THEN quote_ident(nspname) END AS closed_schema,
   pg_has_role(c.relowner, 'USAGE') AS is_owned, row_security_active(c.oid) AS has_policy, parts, attributes,
-  c.relkind <> 'p' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid) AS has_heirs,
+  ARRAY(WITH RECURSIVE heir (oid) AS (
+      SELECT inhrelid FROM pg_inherits WHERE inhparent = c.oid AND c.relkind <> 'p'
+      UNION SELECT inhrelid FROM heir JOIN pg_inherits ON inhparent = heir.oid)
+    SELECT json_build_array(nspname, relname) FROM heir JOIN pg_class AS h USING (oid)
+    JOIN pg_namespace ON pg_namespace.oid = h.relnamespace WHERE h.relpersistence <> 't') AS heirs,
   CASE WHEN NOT EXISTS (SELECT FROM pg_attribute AS a WHERE attrelid = c.oid AND a.xmin = c.xmin)
     THEN c.xmin::text::int8 END AS writer,
   NOT k.indimmediate AS is_deferrable, (k.indkey::int2[])[:k.indnkeyatts - 1] AS key,
@@ -67,6 +71,7 @@ LATERAL (
 LATERAL (
   SELECT coalesce(json_agg(attribute ORDER BY number), '[]') AS attributes FROM (
     SELECT attname AS name, attnum AS number, atttypid::int8 AS type, atttypmod AS modifier, attgenerated AS generated,
+      attgenerated = '' OR (attgenerated = 's' AND {sends_generated}) AS is_sent,
       attstorage <> 'p' AS is_toastable, has_column_privilege(c.oid, attnum, 'SELECT') AS is_readable,
       EXISTS (SELECT FROM pg_attribute WHERE attrelid = ANY (oids) AND attname = a.attname AND atthasmissing)
         AS is_filled
@@ -109,7 +114,7 @@ class Table:
     closed_schema: str | None  # the name of its schema, if the user may not use that
     is_owned: bool
     has_policy: bool
-    has_heirs: bool  # other tables inherit from it
+    heirs: list[list[str]]  # the schema and the name of each table that inherits from it
     writer: int | None  # the transaction that last changed its row in pg_class, unless that also changed a column
     is_deferrable: bool | None
     key: list[int] | None  # the numbers of the attributes
@@ -151,7 +156,7 @@ class Table:
 
     @property
     def copied(self) -> list[dict[str, Any]]:
-        return [it for it in self.attributes if not it["generated"] and not it["is_excluded"]]
+        return [it for it in self.attributes if it["is_sent"] and not it["is_excluded"]]
 
     @property
     def key_attributes(self) -> list[dict[str, Any]]:
@@ -268,15 +273,21 @@ class Inspector:
                 return Layout(kind, oid, (part,))
         return None
 
+    def _sends_generated(self) -> str:
+        """The SQL for whether the stream has stored generated columns. A publication that is yet to be made will."""
+        if self._session.version < 18:
+            return "false"
+        name = literal(self._publication)
+        return f"NOT EXISTS (SELECT FROM pg_publication WHERE pubname = {name} AND pubgencols <> 's')"
+
     def tables(self, given: Sequence[SourceTable]) -> dict[str, Table]:
         """Those that exist, by topic."""
         names = ", ".join(f"({at}, {literal(it.schema)}, {literal(it.name)})" for at, it in enumerate(given))
         tables = {}
         labels: dict[int, Sequence[enums.Label]] = {}
         self._types = {oid: it for oid, it in self._types.items() if it and it["kind"] != "c"}  # the others are fixed
-        rows = self._session.rows(
-            _TABLES.format(names=names, entry=entry_sql(self._publication, self._session.version))
-        )
+        entry = entry_sql(self._publication, self._session.version)
+        rows = self._session.rows(_TABLES.format(names=names, entry=entry, sends_generated=self._sends_generated()))
         self.exclusions.refresh(row["oid"] for row in rows)  # afterwards, so that it knows all those columns
         for row in rows:
             excluded, named = self.exclusions.columns(row["oid"]), given[row["place"]].exclude
@@ -308,7 +319,7 @@ def problems(table: Table, others: Sequence[Table], user: str, version: int) -> 
         yield f"the primary key of {name} is deferrable, so two rows may have the same key; make it NOT DEFERRABLE"
     for it in table.key_attributes:
         if it not in table.copied:
-            yield f"the key column {it['name']} of {name} is {'generated' if it['generated'] else 'excluded'}"
+            yield f"the key column {it['name']} of {name} is {'excluded' if it['is_sent'] else 'generated'}"
     for part in table.parts:
         if not part["is_logged"]:
             yield f"the changes of {part['sql']} are not in the WAL: ALTER TABLE {part['sql']} SET LOGGED;"

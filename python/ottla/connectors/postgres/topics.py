@@ -10,6 +10,7 @@ from typing import NamedTuple
 import psycopg
 
 from ottla._client.transactions import RawRecord
+from ottla._common.clock import monotonic
 from ottla._common.error_codes import ErrorCode
 from ottla.connectors import output
 from ottla.connectors.postgres import connection, keyless, partitions, tables, types
@@ -85,6 +86,7 @@ class Topic:
             self.state.partition_count = in_use or self.output.partition_count
             self.state.has_moved_keys = state is not None and in_use is None
         self.streamed: dict[int, set[int]] = {}  # for a partition that may need a copy: transactions of the stream
+        self.events: dict[str, tuple[float, str]] = {}  # for the status: when and why each kind last happened
         self._declared: Sequence[Field] | None = None
         self._encoder: Encoder | None = None
 
@@ -97,6 +99,9 @@ class Topic:
             if (reason := failure_of(error)) is None:
                 raise
             self._on_failure(self, reason)
+
+    def note(self, kind: str, reason: str) -> None:
+        self.events[kind] = monotonic(), reason
 
     @property
     def key(self) -> tuple[str, ...]:
@@ -148,6 +153,8 @@ class Topic:
             raise Paused(
                 f"{error}. Fix that and run {self.recopy}, or set on_error = 'dead_letter' to skip such changes"
             ) from None
+        if rejected and not letters:
+            self.note("skipped", rejected[0].problem)
         encode, key_hash = self.output.value_encoder(), partitions.key_hash
         try:
             records = [
