@@ -102,7 +102,9 @@ def test_workers_take_over_from_a_program_and_from_each_other(cluster, kafka, db
 def test_a_forgotten_option_neither_publishes_a_secret_nor_overwrites_the_source(kafka, db, processes):
     db("CREATE TABLE users (id int PRIMARY KEY, password int); CREATE TABLE admins () INHERITS (users)")
     db("INSERT INTO users VALUES (1, 1234)")
-    assert "is left out: it inherits from users" in processes.run("source", db.url, "users", "--once", "--exclude=password")
+    assert "is left out: it inherits from users" in processes.run(
+        "source", db.url, "users", "--once", "--exclude=password"
+    )
     assert "has the option exclude for users.password" in processes.run("source", db.url, "users", "--once", status=1)
     assert list(kafka.sql("FROM users")) == [(1,)]
     with pytest.raises(ottla.SqlError, match="a source reads table"):

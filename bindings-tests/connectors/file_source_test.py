@@ -4,12 +4,14 @@ import datetime
 import gzip
 import os
 from decimal import Decimal
+from unittest import mock
 
 import ottla
 import pyarrow
 import pyarrow.parquet
 import pytest
 from harness import s3
+from ottla._common.sync import run_blocking
 from ottla.connectors import output
 from ottla.connectors.endpoint import Unavailable
 from ottla.connectors.files import reading, source
@@ -69,7 +71,10 @@ def test_each_file_is_copied_once(kafka, folder):
     status = files.status()
     assert (status.lag, status.records_out) == (0, 3) and "such as 0.txt" in status.warning
     *_, last = kafka.topic("orders").read()
-    assert dict(last.headers) == {"ottla.file": b"more/c.csv.gz", "ottla.row": b"2"}
+    assert dict(last.headers) == {"ottla.file": b"more/c.csv.gz", "ottla.row": b"2", "ottla.stamp": mock.ANY}
+    (folder / "0.txt").unlink()
+    files.wait()
+    assert files.status().warning is None
 
 
 @pytest.mark.parametrize("format", ["csv", "jsonl", "parquet"])
@@ -92,6 +97,53 @@ def test_it_continues_in_the_middle_of_a_file(kafka, folder, monkeypatch, format
     put(folder, f"b.{format}", data(range(10)))
     copy(kafka, format, folder)
     assert rows(kafka) == [(it,) for it in (*range(10), 100)]
+
+
+def fail_over(kafka, files, keeps, origin):
+    """Replaces the topic by a mirror with two partitions, which has the records of these ids."""
+    files.pause()
+    records = [it for it in kafka.topic("orders", value="json").read() if it.value["id"] in keeps]
+    kafka.delete_topic("orders")
+    kafka.create_topic("orders", 2, settings={"ottla.origin.id": origin})
+    for it in sorted(records, key=lambda it: it.value["id"]):
+        kafka.topic("orders", value="json").send(it.value, headers=it.headers, partition=it.value["id"] % 2).result()
+
+
+def test_it_neither_skips_nor_repeats_rows_after_a_failover_to_a_partial_mirror(kafka, folder, monkeypatch):
+    def lines(*ids):
+        return "".join(f'{{"id":{it}}}\n' for it in ids)
+
+    def assert_rows(*ids):
+        files.resume()
+        files.wait()
+        assert sorted(rows(kafka)) == [(it,) for it in ids], "a row is lost or repeated"
+
+    monkeypatch.setattr(reading, "ROWS_MAX", 2)
+    put(folder, "c.jsonl", lines(0))
+    files = copy(kafka, "jsonl", folder)
+    origin = run_blocking(kafka._describe_topic("orders"))["topicId"]
+    (folder / "c.jsonl").unlink()
+    put(folder, "a.jsonl", lines(1, 2, 3))
+    files.wait()
+    put(folder, "c.jsonl", lines(4, 5, "[", 6))  # its name was used before
+    files.wait()
+    fail_over(kafka, files, {0, 1, 2, 3, 5}, origin)
+    assert_rows(*range(7))
+    assert "was mirrored or restored" in files.status().warning and len(dead_letters(kafka)) == 1
+
+    [state] = [it for it in kafka.topics() if it.startswith("_ottla_sql") and "files" in it]
+    files.pause()
+    position = [it for it in kafka.topic(state).read() if it.key_bytes == b"snapshot"][-1].value_bytes
+    put(folder, "b.jsonl", lines(7, 8, 9, 10))
+    assert_rows(*range(11))
+    fail_over(kafka, files, {*range(9), 10}, origin)
+    kafka.topic(state).send(position, key="snapshot", partition=0).result()  # now the topic is ahead of the position
+    assert_rows(*range(11))
+
+    fail_over(kafka, files, {*range(10)}, origin)
+    request = {"topics": [{"name": "orders", "partitions": [{"partitionIndex": 1, "offset": 2}]}], "timeoutMs": 5000}
+    kafka.admin.send_request("DeleteRecords", request, to="partition 1 of orders")
+    assert_rows(0, 2, *range(4, 11))  # what retention has deleted does not come back
 
 
 def test_a_changed_file_pauses_and_a_removed_one_is_forgotten(kafka, folder):

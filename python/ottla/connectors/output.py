@@ -5,9 +5,10 @@ from __future__ import annotations
 import dataclasses
 import functools
 import math
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, Literal, NamedTuple
 
+from ottla._client.consumer import Consumer
 from ottla._client.transactions import RawRecord, Transaction, send_raw
 from ottla._common.clock import monotonic
 from ottla._common.error_codes import ErrorCode
@@ -287,3 +288,17 @@ def current(link: Link, topic: str, owned: Owned | None = None) -> TopicInfo | N
         return None
     is_owned = owned is None or owned.topic_id == found.id or owned.topic_id == identity_of(link, topic, found.id)
     return found if is_owned else None
+
+
+def reading(
+    link: Link, topic: str, ends: dict[int, int]
+) -> Iterator[tuple[Consumer[Any, Any], dict[tuple[str, int], int]]]:
+    """Yields a consumer of the whole topic, and the ends by its partitions, until it has been polled up to those."""
+    left = {(topic, at): end for at, end in ends.items()}
+    with link.consumer(auto_ack=False) as consumer:
+        consumer.assign(left)
+        for partition in left:
+            consumer.seek(partition, "earliest")
+        while any(consumer.position(partition) < end for partition, end in left.items()):
+            link.check()
+            yield consumer, left

@@ -17,11 +17,12 @@ from ottla.connectors.endpoint import Endpoint, Unavailable
 from ottla.connectors.files import reading
 from ottla.connectors.files.folder import Folder
 from ottla.connectors.files.folder import is_transient as is_transient
+from ottla.connectors.files.written import File, Place, Written
 from ottla.connectors.run import Run
 from ottla.sql import database
 from ottla.sql.database import literal, quote, quote_if_needed
-from ottla.sql.model import INTERNAL_COLUMNS, Column
-from ottla.sql.runtime.catalog import Catalog, Connector, typed
+from ottla.sql.model import INTERNAL_COLUMNS, Column, later
+from ottla.sql.runtime.catalog import Catalog, Connector, as_json, typed
 from ottla.sql.runtime.feed import Link
 from ottla.sql.runtime.pipeline import Paused
 
@@ -42,6 +43,9 @@ class _Position:
     file: str  # the same for the present file, or nothing
     row: int  # the rows of that file that are written
     is_empty: bool = False  # the folder had no file at the last look
+    topic_id: str = later("")  # in the cluster where it last ran, if that has a copy of the owned topic
+    is_repairing: bool = later(False)  # the topic may already have some of the rows that are still to be read
+    unseen: tuple[str, ...] = later(())  # the columns that its options name, but that no file has had
 
 
 def check(link: Link, catalog: Catalog, connector: Connector, endpoint: Endpoint) -> list[str]:
@@ -92,12 +96,14 @@ class _Source:
         again = f"DROP CONNECTOR {name}; DROP STREAM {stream} DELETE TOPIC"
         self._output = output.Output(run, self._table.topic, "stream", position and position.owned, again)
         is_free = run.connector.options.value_format is None and self._output.relation is None
-        if position is None and is_free and run.endpoint.system != "parquet":  # in Avro, a long cannot become a decimal
+        if position is None and is_free and run.endpoint.system != "parquet":  # Avro promotes no long to a decimal
             self._output.owned = dataclasses.replace(self._output.owned, value_format="json")
-        position = position or _Position(self._output.owned, "", "", 0)
+        position = position or _Position(self._output.owned, "", "", 0, topic_id=self._output.id)
         self._done = dict(re.findall(f"(.{{{_NAME_SIZE}}})(.{{{_STAMP_SIZE}}})", position.done))
         self._file, self._row = position.file, position.row
-        self._is_empty = position.is_empty
+        self._is_empty, self._unseen = position.is_empty, position.unseen
+        self._topic_id, self._is_repairing = position.topic_id or position.owned.topic_id, position.is_repairing
+        self._written: Written | None = None
         self._columns: tuple[Column, ...] = ()  # of the table _rows, which has the rows of the next step
         self._count = self._size = 0
         self._seen: set[str] = set()  # the names of columns, in lower case
@@ -109,16 +115,23 @@ class _Source:
         while True:
             request = run.request()
             files, warnings = _list(self._folder, run.endpoint.system)
+            run.warn("folder", "; ".join(warnings))
             new = self._new(files)
+            if self._topic_id != self._output.id or self._is_repairing:
+                new = self._begin_repair(files, new)
             for at, name in enumerate(new):
                 self._progress = {"lag": len(new) - at, "progress": f"{name}, file {at + 1} of {len(new)}"}
                 self._copy(name, files[name])
             self._progress = {"lag": 0, "progress": None}
+            if self._written is not None:
+                self._written.close()
+                self._written, self._is_repairing = None, False
+            named = self._table.columns if self._seen else self._table.columns.intersection(self._unseen)
+            self._unseen = tuple(sorted(it for it in named if it.lower() not in self._seen))
             self._commit()
-            named = {*self._table.exclude, *self._table.rename, *dict(self._table.types)}
-            unseen = [it for it in sorted(named) if self._seen and it.lower() not in self._seen]
-            warnings += [f"its options name the column {name}, which no file has had" for name in unseen]
-            run.report(**self._progress, **({"warning": "; ".join(warnings)} if warnings else {}))
+            unseen = ", ".join(self._unseen)
+            run.warn("options", unseen and f"its options name the column {unseen}, which no file has had")
+            run.report(**self._progress)
             if request is not None:
                 run.answer(request)
             due = monotonic() + _LIST_SECONDS[self._folder.is_local]
@@ -156,6 +169,38 @@ class _Source:
             self._file, self._row = "", 0
         return [names[key] for key in sorted(names, key=lambda key: key != present) if key not in self._done]
 
+    def _begin_repair(self, files: dict[str, Any], new: list[str]) -> list[str]:
+        """Goes back to the first row that a mirrored or restored topic may lack, and returns the files to copy."""
+        topic, names = self._table.topic, {_hash(name, _NAME_SIZE): name for name in files}
+        warning = (
+            f"topic {topic} was mirrored or restored, so it writes the rows that the topic lacks. It cannot do that "
+            "for files that were removed"
+        )
+        self._run.warn("repair", warning)
+        if not files:  # a disk may not be mounted yet
+            return new
+        self._run.report(progress=f"comparing topic {topic} with the files")
+        order = [File(name, self._stamp(files[name])) for name in (*(names[key] for key in self._done), *new)]
+        self._written = Written(self._run, self._db, topic, order)
+        if self._topic_id == self._output.id:
+            return new
+        arrived, kept = self._written.bounds()
+        reached = Place(len(self._done), self._row)
+        if arrived < min(kept, reached):
+            first, last = order[arrived.file].name, order[min(kept.file, reached.file, len(order) - 1)].name
+            self._run.warn(
+                "repair",
+                f"{warning}, nor for those from {first} to {last}, as the topic has deleted old records. If it lacks "
+                "the rows of one, give that file a new name",
+            )
+        if (place := max(arrived, kept)) < reached:
+            name, stamp = order[place.file]
+            self._done = dict(list(self._done.items())[: place.file])
+            self._file, self._row = _hash(name, _NAME_SIZE) + stamp, place.row
+        self._topic_id, self._is_repairing = self._output.id, True
+        self._commit()
+        return self._new(files)
+
     def _copy(self, name: str, info: Any) -> None:
         key, stamp, system = _hash(name, _NAME_SIZE), self._stamp(info), self._folder.system
         batches = reading.batches(self._db, system, info.path, self._run.endpoint.system, self._row, self._wanted)
@@ -172,7 +217,7 @@ class _Source:
                     raise self._changed(name) if self._row else Unavailable(f"{name} is still being written")
                 if batch is None:
                     break
-                self._add(name, batch)
+                self._add(File(name, stamp), batch)
                 self._file, self._row = key + stamp, self._row + batch.rows
                 is_full = self._count >= reading.ROWS_MAX or self._size >= reading.SIZE_MAX
                 if is_full or monotonic() - self._committed > _STEP_SECONDS:
@@ -210,8 +255,8 @@ class _Source:
             wants[name] = reading.Want(new, fixed or type, fixed is not None)
         return wants
 
-    def _add(self, name: str, batch: reading.Batch) -> None:
-        db, relation = self._db, self._output.relation
+    def _add(self, file: File, batch: reading.Batch) -> None:
+        db, relation, name = self._db, self._output.relation, file.name
         if relation is None and not batch.columns:
             raise Paused(f"{name} has no values from which to infer columns; declare the stream, or remove the file")
         if not self._columns or not set(batch.columns) <= set(self._columns):
@@ -222,19 +267,28 @@ class _Source:
             db.execute(f"CREATE OR REPLACE TABLE _rows ({own}, {more})")
         number = f"_row + {self._row + 1}"
         original = "NULL" if self._table.exclude else output.ORIGINAL  # it may have the excluded columns
+        is_missing = "true"
+        if self._written is not None:
+            is_missing = self._written.lacks(file, f"read.{number}", self._row + 1, self._row + batch.rows)
         db.execute(
             f"""INSERT INTO _rows BY NAME SELECT * REPLACE ({number} AS _row, {original} AS {output.ORIGINAL},
-              'row ' || {number} || {literal(f" of {name}: ")} || _problem AS _problem), {literal(name)} AS _key
-            FROM ({batch.select}) ORDER BY _row"""
+              'row ' || {number} || {literal(f" of {name}: ")} || _problem AS _problem),
+              {literal(file.stamp + name)} AS _key
+            FROM ({batch.select}) AS read WHERE {is_missing} ORDER BY _row"""
         )
         self._count, self._size = self._count + batch.rows, self._size + batch.size
 
     def _commit(self) -> None:
         self._run.link.check()
         done = "".join(map("".join, self._done.items()))
-        position = dataclasses.asdict(_Position(self._output.owned, done, self._file, self._row, self._is_empty))
+        owned = self._output.owned
+        topic_id = "" if self._topic_id == owned.topic_id else self._topic_id
+        position = as_json(
+            _Position(owned, done, self._file, self._row, self._is_empty, topic_id, self._is_repairing, self._unseen)
+        )
         if position != self._run.position:
-            headers = output.headers("ottla", file="_key", row="_row::VARCHAR")
+            file, stamp = f"_key[{_STAMP_SIZE + 1}:]", f"_key[:{_STAMP_SIZE}]"
+            headers = output.headers("ottla", file=file, row="_row::VARCHAR", stamp=stamp)
             items = f"* EXCLUDE (_key), false AS _deleted, now() AS _timestamp, {headers} AS {output.HEADERS}"
             with self._run.commit(position) as out:
                 if self._count:

@@ -7,10 +7,9 @@ from __future__ import annotations
 
 import functools
 import struct
-from collections.abc import Callable, Iterator
-from typing import Any
+from collections.abc import Callable
 
-from ottla._client.consumer import Consumer
+from ottla.connectors import output
 from ottla.sql.runtime.feed import Link
 
 _FACTOR, _SEED, _MASK = 0x5BD1E995, 0x9747B28C, 0xFFFFFFFF
@@ -39,23 +38,9 @@ def count_in_use(link: Link, topic: str, ends: dict[int, int]) -> int | None:
     counts = list(range(1, len(ends) + 1))
     if len(counts) == 1:
         return 1
-    for consumer, _ in reading(link, topic, ends):
+    for consumer, _ in output.reading(link, topic, ends):
         for record in consumer.poll(0.1):
             hash, partition = key_hash(record.key_bytes or b""), record.partition
             if record.key_bytes is not None and not (counts := [it for it in counts if hash % it == partition]):
                 return None
     return counts[-1]
-
-
-def reading(
-    link: Link, topic: str, ends: dict[int, int]
-) -> Iterator[tuple[Consumer[Any, Any], dict[tuple[str, int], int]]]:
-    """Yields a consumer of the whole topic, and the ends by its partitions, until it has been polled up to those."""
-    left = {(topic, at): end for at, end in ends.items()}
-    with link.consumer(auto_ack=False) as consumer:
-        consumer.assign(left)
-        for partition in left:
-            consumer.seek(partition, "earliest")
-        while any(consumer.position(partition) < end for partition, end in left.items()):
-            link.check()
-            yield consumer, left

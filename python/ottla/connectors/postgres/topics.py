@@ -247,7 +247,7 @@ class Writer:
 
     def _read_keys(self, db: database.Connection, topic: Topic) -> None:
         db.execute('CREATE TABLE keys (key BLOB, partition INTEGER, "offset" BIGINT, is_live BOOLEAN)')
-        for consumer, ends in partitions.reading(self._run.link, topic.output.topic, topic.output.ends()):
+        for consumer, ends in output.reading(self._run.link, topic.output.topic, topic.output.ends()):
             for records in consumer.poll_arrow(0.1, ends=ends).topics.values():
                 db.register("records", records)
                 db.execute('INSERT INTO keys SELECT key, partition, "offset", value NOTNULL FROM records')
