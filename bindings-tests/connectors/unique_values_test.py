@@ -37,6 +37,9 @@ class Seats:
 
 
 REQUIRED = "ALTER TABLE t ALTER n SET NOT NULL, ALTER name SET NOT NULL"
+PARTITIONED = """
+DROP TABLE t; CREATE TABLE t (id int PRIMARY KEY, n int, name text, own serial) PARTITION BY RANGE (id);
+CREATE TABLE low PARTITION OF t (UNIQUE (n)) FOR VALUES FROM (0) TO (5); CREATE TABLE high PARTITION OF t DEFAULT"""
 
 
 @pytest.mark.parametrize(
@@ -48,6 +51,7 @@ REQUIRED = "ALTER TABLE t ALTER n SET NOT NULL, ALTER name SET NOT NULL"
         (f"{REQUIRED}, ADD CHECK (n < 99), ADD UNIQUE (n) DEFERRABLE", False),
         (f"{REQUIRED}, ADD CHECK (n < 99), ADD EXCLUDE USING gist (int4range(n, n + 1) WITH &&)", True),
         (f"{REQUIRED}, ADD twice int UNIQUE GENERATED ALWAYS AS (2 * n) STORED", True),
+        (PARTITIONED, False),
     ],
 )
 def test_values_move_along_chains_and_cycles_in_one_step(kafka, db, constraints, needs_deletes):
@@ -88,7 +92,7 @@ def test_a_real_duplicate_is_named_and_is_written_once_the_constraint_is_gone(ka
     seats.sink.wait()
     assert "lacks the last change of 1 row" in seats.sink.status().warning
     assert db("SELECT id FROM t ORDER BY id") == [(2,), (6,)]
-    db("ALTER TABLE t DROP CONSTRAINT t_n_key")
+    db(eventually(lambda: seats.sink.status().warning.partition("also for the application: ")[2]))
     eventually(lambda: seats.sink.status().warning is None)
     seats.assert_equal()
 

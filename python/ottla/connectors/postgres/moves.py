@@ -16,7 +16,8 @@ from ottla.connectors.postgres.writing import REFUSALS, Change, Search, Writer, 
 from ottla.sql.database import quote
 
 _CONSTRAINTS = """
-SELECT relname AS name,
+SELECT relname AS name, CASE WHEN conname IS NULL THEN format('DROP INDEX %s', indexrelid::regclass)
+    ELSE format('ALTER TABLE %s DROP CONSTRAINT %I', indrelid::regclass, conname) END AS removal,
   concat_ws(') AND (', 'true', pg_get_expr(indpred, indrelid), pg_get_partition_constraintdef(indrelid)) AS condition,
   ARRAY(SELECT json_build_array(pg_get_indexdef(indexrelid, at, false), coalesce(
      (SELECT format('OPERATOR(%s.%s)', oprnamespace::regnamespace, oprname) FROM pg_operator WHERE oid = conexclop[at]),
@@ -25,7 +26,7 @@ SELECT relname AS name,
      OR attnum IN (SELECT refobjsubid FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = indexrelid
        AND refobjid = indrelid))) AS columns
 FROM pg_index JOIN pg_class ON pg_class.oid = indexrelid
-LEFT JOIN pg_constraint ON conindid = indexrelid AND contype = 'x'
+LEFT JOIN pg_constraint ON conindid = indexrelid AND contype IN ('p', 'u', 'x')
 WHERE (indisunique OR indisexclusion) AND indisready
   AND (indrelid = {oid} OR NOT relispartition AND indrelid IN (SELECT relid FROM pg_partition_tree({oid})))"""
 _GENERATED = """
@@ -77,7 +78,10 @@ def _holders(
         for constraint, keys in zip(constraints, row["holders"]):
             for key in keys:
                 if key not in index:
-                    blocked[at] = f"the row with the key {key} has its value of {quote(constraint['name'])}"
+                    blocked[at] = (
+                        f"the row with the key {key} has its value of {quote(constraint['name'])}. If that is to stay, "
+                        f"this allows such duplicates, also for the application: {constraint['removal']}"
+                    )
                 elif index[key] != at:
                     holders[at].append(index[key])
     return holders, blocked

@@ -58,6 +58,7 @@ class Session:
     name           its application_name, by which a successor ends it. None leaves that to the URL
     replicates     if True, it is a replication connection. No pooler shares the backend of one
     is_dedicated   if True, it becomes one if it meets a pooler. It may then be ended by its name
+    settings       by default those of a source, which has no timeouts
     is_pooled      whether its backend may serve others between two transactions
     pid            of its backend, unless it is pooled
     """
@@ -70,7 +71,7 @@ class Session:
         *,
         replicates: bool = False,
         is_dedicated: bool = False,
-        settings: Mapping[str, str] = _SETTINGS,
+        settings: Mapping[str, str] | None = None,
     ) -> None:
         self._endpoint, self._name, self._check, self._settings = endpoint, name, check, settings
         self._replicates, self._is_dedicated = replicates, is_dedicated
@@ -81,7 +82,8 @@ class Session:
             if self.is_pooled and self._is_dedicated:
                 stack.close()
                 self._connect(stack, replicates=True)
-            settings = {name: "0" for name, since in _TIMEOUTS.items() if self.version >= since} | dict(self._settings)
+            no_timeouts = {name: "0" for name, since in _TIMEOUTS.items() if self.version >= since}
+            settings = dict(_SETTINGS | no_timeouts if self._settings is None else self._settings)
             settings["application_name"] = self._name or application_name(self._endpoint)
             if self.is_pooled:
                 self._local_settings = set_statements(settings)

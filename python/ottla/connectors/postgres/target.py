@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 import psycopg
 
 from ottla._common.clock import monotonic
+from ottla._display.render import count
 from ottla.connectors.connections import target_table
 from ottla.connectors.endpoint import Endpoint, Unavailable
 from ottla.connectors.postgres import moves
@@ -56,6 +57,10 @@ _IN_A_MESSAGE = "state = 'active' AND wait_event = 'ClientRead' AND query_start 
 
 class _Altered(Unavailable):
     """The table has changed since its layout was read."""
+
+
+class _RowsWait(Exception):
+    """The step must be written together with the waiting rows, because it may replace them."""
 
 
 class Database:
@@ -224,9 +229,9 @@ class _Table:
         try:
             with self._transaction(layout, step) as session:
                 if self._has_waiting:
-                    raise _Altered("rows wait")
+                    raise _RowsWait
                 Writer(session, layout, [name for name, _ in self._columns], self._key).write(changes)
-        except (psycopg.Error, _Altered) as error:
+        except (psycopg.Error, _Altered, _RowsWait) as error:
             if is_transient(error):
                 raise
             self._write_carefully(changes, step)
@@ -235,7 +240,7 @@ class _Table:
         """Orders the rows by their unique values, lets blocked ones wait, and finds those that Postgres refuses."""
         began, layout = monotonic(), self._fit()
         if changes and not self._has_waiting:
-            self._report(f"looking for the rows that table {self._table} refuses")
+            self._report(f"looking for the rows that Postgres refuses, among {count(len(changes), 'row')}")
         with self._transaction(layout, step, is_careful=True) as session:
             search = Search(session, has_key=bool(self._key), stops=self._destination.stops)
             names = [name for name, _ in self._columns]
@@ -270,7 +275,9 @@ class _Table:
     def _transaction(self, layout: Layout, step: Step | None, *, is_careful: bool = False) -> Iterator[Session]:
         """Checks the offsets before the writes, and again after them: only their lock keeps the table as it is."""
         session, locks = self._session, self._partitions(step) if step else []
-        begin = [_locks(*locks, str(self._table)) + "; SET CONSTRAINTS ALL IMMEDIATE" if is_careful else _locks(*locks)]
+        begin = [_locks(*locks)]
+        if is_careful:  # all tasks share the waiting rows, and a deferred error would not show which row is at fault
+            begin = [_locks(*locks, str(self._table)), "SET CONSTRAINTS ALL IMMEDIATE"]
         if not session.is_pooled:
             begin.insert(0, f"SELECT pg_advisory_xact_lock_shared(hashtextextended({_NOT_POOLED}, 0))")
         with session.transaction():

@@ -52,7 +52,7 @@ class Waiting:
     def store(self, reasons: Mapping[Change, str]) -> None:
         """Makes these the waiting rows. One that waits already is not written again."""
         if len(reasons) > _ROWS_MAX or sum(len(change.data) for change in reasons) > _SIZE_MAX:
-            raise Paused(f"too many rows wait: {self.describe(reasons)}, and RESUME")
+            raise Paused(f"too many rows wait: {self.describe(reasons)}")
         if gone := [id for change, id in self._ids.items() if change not in reasons]:
             ids = "SELECT json_array_elements_text($1::json)::bigint"
             self._session.execute(f"DELETE FROM {self._own} AND id = ANY (ARRAY({ids}))", parameters=[json.dumps(gone)])
@@ -69,6 +69,5 @@ class Waiting:
             return None
         return (
             f"table {self._layout.table} lacks the last change of {count(len(reasons), 'row')}, kept in {self._table}. "
-            f"The first waits because {next(iter(reasons.values()))}. That ends when the other row changes. If the "
-            "topic has such duplicates for good, correct them there, or drop the constraint for all of its writers"
+            f"The first waits for a change of another row: {next(iter(reasons.values()))}"
         )
