@@ -15,6 +15,7 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from ottla import _sql
 from ottla._commands.common import complain
+from ottla._common.redaction import secret_spans
 from ottla._display.render import count, printable
 from ottla.connection import Connection
 from ottla.connectors import Connector
@@ -262,7 +263,7 @@ class Shell:
 
 
 class _History:
-    """A file with a statement on each line, as a JSON string. Only its owner may read it."""
+    """A file with a statement on each line, as a JSON string. Only its owner may read it, and it has no password."""
 
     def __init__(self) -> None:
         home = os.environ.get("XDG_STATE_HOME") or os.path.expanduser("~/.local/state")
@@ -277,7 +278,7 @@ class _History:
                 self._path.write_bytes(b"".join(lines[-HISTORY_MAX:]))
 
     def add(self, text: str) -> None:
-        if self._path is None:
+        if self._path is None or secret_spans(text):
             return
         try:
             self._path.parent.mkdir(parents=True, exist_ok=True)
