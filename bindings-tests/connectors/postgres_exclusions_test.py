@@ -5,7 +5,7 @@ import json
 import pytest
 from harness.waiting import eventually
 from ottla.connectors.run import Run
-from sourcing import QUIET, assert_equal, changes, rows, started
+from sourcing import QUIET, assert_equal, changes, pause_reason, rows, started
 
 pytestmark = QUIET
 
@@ -83,6 +83,16 @@ def test_a_dead_letter_and_a_new_slot_do_not_reveal_it(kafka, db):
     assert_no_secret(kafka)
     started(kafka, db, "users", replace=True)
     assert rows(kafka, "SELECT old FROM users") == [("secret",)], "removing the option ends the exclusion"
+
+
+def test_it_follows_the_migrations_of_a_paused_table(kafka, db):
+    db(f"{USERS}; ALTER TABLE users ADD day date".format("users"))
+    source = started(kafka, db, "users", exclude="password")
+    db("UPDATE users SET day = '0044-03-15 BC'")
+    pause_reason(source)
+    db(f"{RENEW}; {WRITE}, day = NULL; {RENEW.replace('old', 'older')}".format("users"))
+    assert_equal(source, kafka, db, "id, name", "users")
+    assert_no_secret(kafka)
 
 
 def test_a_change_whose_columns_cannot_be_told_apart_is_not_copied(kafka, db):

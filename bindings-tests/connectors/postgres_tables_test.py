@@ -98,8 +98,10 @@ def test_a_table_that_loses_its_key_just_before_it_is_published_stays_out(kafka,
 
     seen = []
     monkeypatch.setattr(source_module.Publication, "add", racing)
-    source = started(kafka, db, "*")
+    source = kafka.source(db.url, "*")
+    eventually(lambda: len(seen) == 2)
     assert seen == [["orders"], ["orders"]], "a table without an identity was published"
+    source.wait()
     assert "users has no primary key" in reported(source, "left_out")["users"]
 
 

@@ -239,7 +239,7 @@ def _pattern(path: _Path) -> tuple[str, ...]:
 
 def _with_tables(source: Connector, given: Mapping[str, Any], database: str) -> Connector:
     paths = [*dict.fromkeys(map(_table_path, given.get("tables", ())))]
-    named = [path for path in paths if not _has_pattern(path)] if paths else [("", given["kafka_topic"])]
+    named: list[_Path] = [path for path in paths if not _has_pattern(path)] if paths else [("", given["kafka_topic"])]
     patterns = tuple(_pattern(path) for path in paths if _has_pattern(path))
     excluded = tuple(_pattern(_table_path(path)) for path in given.get("exclude_tables", ()))
     if excluded and not patterns:

@@ -224,8 +224,15 @@ class Changes:
         root, self._described = self._described, self._topic_of(relation)
         if self._described is not None:  # even if its changes are skipped, it may reveal an excluded column
             self._excluded(relation, self._described)
+        elif self._transaction is not None and self._is_skipped(relation.oid):
+            self._inspector.exclusions.places(relation, self._transaction[0], self._transaction[2], is_checked=True)
         if self._described is None and root is not None and root.table.kind == "p" and not root.forgives:
             self._note_partition(root, relation.oid)
+
+    def _is_skipped(self, oid: int) -> bool:
+        """Whether the table is paused, and no replay will see this part of the stream."""
+        states = self._writer.position.tables.values() if isinstance(self._position, Position) else ()
+        return any(it.gap and not it.gap.is_held and it.facts["table"] == str(oid) for it in states)
 
     def _note_partition(self, topic: Topic, oid: int) -> None:
         """The stream has all its changes from here on, so its copy can leave out the rows of these transactions."""
