@@ -3,6 +3,7 @@
 import json
 from decimal import Decimal
 
+import ottla
 import pytest
 from readers import read_table
 from sourcing import ORDERS, QUIET, assert_equal, pause_reason, rows, started
@@ -102,3 +103,37 @@ def test_it_respects_a_stricter_compatibility_and_the_bytes_of_a_key(kafka, db):
     reasons = {table.name: table.reason for table in source.status().tables}
     assert "do not fit the subject orders-value" in reasons["orders"] and "different bytes" in reasons["items"]
     assert all("DELETE TOPIC" in reason for reason in reasons.values())
+
+
+def test_one_command_rebuilds_the_queries_and_sinks_after_any_other_change(kafka, other, db, tmp_path):
+    db(ORDERS)
+    source = started(kafka, db)
+    kafka.sql("CREATE TABLE large AS SELECT id, n FROM orders WHERE id > 1")
+    kafka.sql("CREATE TABLE best AS SELECT 1 AS one, max(n) AS n FROM large GROUP BY 1")
+    kafka.sql("CREATE TABLE total AS SELECT 1 AS one, sum(n) AS n FROM orders GROUP BY 1")
+    url = f"delta+{tmp_path}"
+    sinks = [kafka.sink("orders", db.url, table="copy"), kafka.sink("large", url), kafka.sink("best", db.url)]
+    for sink in sinks:
+        sink.wait()
+    db("ALTER TABLE orders ALTER n TYPE text USING 'x' || n, DROP CONSTRAINT orders_pkey, ADD PRIMARY KEY (id, n)")
+    db("DELETE FROM orders WHERE id = 3")
+    remedy = f"RECOPY {db.name} orders DELETE TOPIC"
+    assert remedy in pause_reason(source)
+    other.sql(remedy)
+    source.wait()
+    db("INSERT INTO orders VALUES (2, 'y')")
+    source.wait()
+    for sink in sinks:
+        sink.wait()
+    assert sorted(db("SELECT * FROM copy")) == [(1, "x1"), (2, "x2"), (2, "y")]
+    assert values(read_table(url, ["id", "n"])) == [(2, "x2"), (2, "y")] and db("SELECT n FROM best") == [("y",)]
+    assert "query total cannot read its new sources" in source.status().warning
+
+
+def test_a_query_that_cannot_be_computed_again_keeps_its_result(kafka, db):
+    db(ORDERS)
+    source = started(kafka, db)
+    kafka.sql("CREATE STREAM clicks (id INT); CREATE STREAM seen AS SELECT id, n FROM clicks JOIN orders USING (id)")
+    with pytest.raises(ottla.SqlError, match="cannot be computed again because it has a stream; first run DROP STREAM"):
+        source.recopy(delete_topic=True)
+    assert_equal(source, kafka, db)

@@ -182,7 +182,7 @@ class Connector(Displayable):
         from its start.
 
         delete_topic   if True, a source first deletes the topic with its schemas, so that types and keys can change.
-                       The sinks that read the topic then rebuild their tables
+                       The queries and the sinks that depend on the topic then rebuild their tables
         """
         statements.recopy(self._context, self._current(), table, deletes_topic=delete_topic)
 

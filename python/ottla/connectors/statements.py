@@ -13,7 +13,7 @@ from typing import Any
 
 from ottla._common.clock import monotonic
 from ottla._common.error_codes import ErrorCode
-from ottla.connectors import options, postgres, selection, sink, sink_topics
+from ottla.connectors import options, postgres, recomputing, selection, sink, sink_topics
 from ottla.connectors.endpoint import Endpoint, explained
 from ottla.connectors.run import table_text
 from ottla.connectors.task import ConnectorTask
@@ -371,24 +371,31 @@ def _ask_to_recopy(context: Context, old: Connector, deleted: Mapping[str, str],
 
 
 def _delete_topics(context: Context, source: Connector, topics: list[str]) -> None:
-    """Deletes them with their declarations and their subjects. The sinks that read them rebuild their tables."""
-    catalog, link = context.catalog, context.link
+    """Deletes them with their declarations and their subjects. Their queries and sinks start from nothing."""
+    catalog, link, own = context.catalog, context.link, topics
+    queries = recomputing.readers(catalog, own)
+    recomputing.check(queries, own)
+    topics = [*own, *(query.relation.topic for query in queries)]
     sinks = [it for it in catalog.connectors() if not it.splits_topics and any(map(it.reads, topics))]
-    if users := [job for job in catalog.jobs() if job not in sinks and any(it.topic in topics for it in job.sources)]:
+    others = (job for job in catalog.connectors() if job not in sinks)
+    if users := [job for job in others if any(it.topic in topics for it in job.sources)]:
         names = " and ".join(f"{job.noun} {job.name}" for job in users)
         raise SqlError(f"the topic cannot be deleted while it is in use; first drop {names}")
-    context.pause(source)
+    for job in (source, *queries):
+        context.pause(job)
     ids = {topic: found.id for topic, found in link.describe_all().items()}
     for reader in sinks:
         deleted = {topic: ids.get(topic, "missing") for topic in filter(reader.reads, topics)}
         _ask_to_recopy(context, reader, deleted, paused=_is_paused_by_user(context, reader))
+    for definition in catalog.definitions():
+        if definition.relation.topic in topics and not definition.is_query:
+            catalog.change(definition.name, lambda: None)
+    for query in queries:
+        recomputing.mark(context, query)
     for topic in topics:
         link.delete_topic(topic, missing_ok=True)
         if latest_schema(link, f"{topic}-value") is not None:
             link.subject(f"{topic}-value").delete()
-        for definition in catalog.definitions():
-            if definition.relation.topic == topic:
-                catalog.change(definition.name, lambda: None)
 
 
 def drop(context: Context, old: Connector, endpoint: Endpoint | None = None) -> str:

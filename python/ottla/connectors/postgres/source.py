@@ -12,7 +12,7 @@ import time
 from collections.abc import Iterator, Mapping, Sequence
 
 from ottla._common.clock import monotonic
-from ottla.connectors import output
+from ottla.connectors import output, recomputing
 from ottla.connectors.endpoint import Endpoint, Unavailable
 from ottla.connectors.postgres import connection, notices, pgoutput, slot_of, tables
 from ottla.connectors.postgres.active import ActiveTables
@@ -225,6 +225,7 @@ class _Source:
         if self._inspector.exclusions.settle([topic.table.oid for topic in active.topics.values()], self._catch_up):
             self._changes.commit(has_news=True)
         active.report_copies()
+        self._run.warn("queries", "; ".join(recomputing.start(self._run.link, self._run.catalog, active.topics)))
 
     def _plan_copy(self, topic: Topic) -> None:
         table, state = topic.table, topic.state

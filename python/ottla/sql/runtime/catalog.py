@@ -128,6 +128,8 @@ class Definition(_Stored):
     paused: bool = False
     read_only: bool = False  # CREATE SOURCE
     revision: int = 0  # how often CREATE OR REPLACE has changed the query. It keeps its id
+    awaits_sources: bool = later(False)  # RECOPY has deleted a source of this query, and with it its state and result
+    restarts: int = later(0)  # how often it was computed again after that
     id: str = dataclasses.field(default_factory=lambda: secrets.token_hex(4))  # new for each CREATE
 
     @property

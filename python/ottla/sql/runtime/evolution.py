@@ -71,7 +71,7 @@ def followers(link: Link, catalog: Catalog, changed: Definition, *, may_widen: b
 
     def visit(name: str) -> None:
         query = catalog.get(name)
-        if name in visited or query is None or not query.is_query:
+        if name in visited or query is None or not query.is_query or query.awaits_sources:
             return
         visited.add(name)
         sources, target = [*map(view, query.sources)], view(query.relation) if query.is_insert else query.relation
@@ -153,6 +153,16 @@ def _restated(query: Definition, sources: Sequence[Relation], target: Relation) 
     return dataclasses.replace(query, relation=relation, select=select, sources=tuple(sources))
 
 
+def replanned(query: Definition, sources: Sequence[Relation]) -> Definition:
+    """A query without state or result, over sources with any types and keys. Raises SqlError if it cannot read them."""
+    if any(new.topic != old.topic for old, new in zip(query.sources, sources)):
+        raise SqlError("one of them has another topic now")
+    new = _restated(query, sources, query.relation)
+    new = dataclasses.replace(new, relation=dataclasses.replace(new.relation, key=new.plan().key))
+    formats.check(new.relation)
+    return new
+
+
 def _narrowed_insert(old: Definition, new: Definition) -> str | None:
     """An INSERT turns a row into a dead letter if a value does not fit its column."""
     if not new.is_insert:
@@ -172,19 +182,24 @@ def is_restated(own: Definition, other: Definition) -> bool:
     if (own.id, own.text, len(own.sources)) != (other.id, other.text, len(other.sources)):
         return False
     pairs = [*zip(own.sources, other.sources), *[(own.relation, other.relation)] * own.is_insert]
+    has_restarted = other.restarts > own.restarts and not own.is_insert
     for mine, theirs in pairs:
-        is_same = dataclasses.replace(mine.read_like(theirs), columns=theirs.columns) == theirs
+        key = theirs.key if has_restarted else mine.key
+        is_same = dataclasses.replace(mine.read_like(theirs), columns=theirs.columns, key=key) == theirs
         if not is_same or not dict(theirs.columns).keys() <= dict(mine.columns).keys():
             return False
     try:
         has_own_text = _restated(own, own.sources, own.relation) == own  # anybody may have stored the text
-        restated = _restated(own, other.sources, other.relation)
+        if has_restarted:
+            restated = dataclasses.replace(replanned(own, other.sources), restarts=other.restarts)
+        else:
+            restated = _restated(own, other.sources, other.relation)
     except SqlError, duckdb.Error:
         return False
     return has_own_text and dataclasses.replace(restated, revision=other.revision).is_exactly(other)
 
 
 def is_widened(own: Definition, other: Definition) -> bool:
-    """Whether `other` is a later revision that has only followed wider types."""
-    pairs = zip(own.sources, other.sources)
-    return other.revision > own.revision and all(_widened(a, b) == b for a, b in pairs) and is_restated(own, other)
+    """Whether `other` is a later revision that has only followed wider types, or sources that were copied anew."""
+    has_followed = other.restarts > own.restarts or all(_widened(a, b) == b for a, b in zip(own.sources, other.sources))
+    return other.revision > own.revision and has_followed and is_restated(own, other)

@@ -407,7 +407,7 @@ def prepare(connection: Connection, definition: Definition) -> None:
         if tasks > max(split.values(), default=1) or (tasks > 1 and plan.has_state and len(set(split.values())) > 1):
             have = ", ".join(f"{name} has {count}" for name, count in split.items())
             raise SqlError(f"tasks = {tasks} needs sources with equal numbers of partitions, at least {tasks}; {have}")
-        offsets = first_offsets(link, sources, definition.starts)
+        offsets = first_offsets(link, sources, {} if definition.restarts else definition.starts)
         origins = [
             snapshot.Entry(
                 0,
