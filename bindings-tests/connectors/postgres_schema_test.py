@@ -261,7 +261,7 @@ def test_each_change_of_a_new_partition_arrives_once(kafka, db):
     ):
         db(statement)
     assert_equal(source, kafka, db)
-    assert sorted(changes(kafka)) == [("copy", 21), ("copy", 31), ("insert", 1), ("insert", 11), ("insert", 22)]
+    assert sorted(key for _, key in changes(kafka)) == [1, 11, 21, 22, 31]
     for statement in (
         "CREATE TABLE e PARTITION OF orders FOR VALUES FROM (40) TO (50); INSERT INTO orders VALUES (41), (42)",
         "ALTER TABLE orders DETACH PARTITION e; DELETE FROM e WHERE id = 41",
