@@ -183,10 +183,10 @@ stress-sql-cases: test-env ## Compare (2,000) random continuous queries with the
 stress-sql-faults: test-env ## Run continuous queries through (100) kills of workers and leaders
 	@$(STRESS) bindings-tests/sql/workers_test.py bindings-tests/sql/recovery_test.py
 
-stress-connectors: test-env ## Send pgbench through a source, a join and every sink, with (50) kills and a move
+stress-connectors: test-env ## Run pgbench and a production database through the connectors, with (50) kills each
 	@.ci/setup connectors
 	@$(subst python-env,connectors-env,$(STRESS)) bindings-tests/connectors/pgbench_test.py \
-	    bindings-tests/connectors/postgres_faults_test.py
+	    bindings-tests/connectors/postgres_faults_test.py bindings-tests/connectors/production_test.py
 
 stress-flink: test-env ## Compare the results of queries on Ottla and on Apache Flink
 	@.ci/setup java flink

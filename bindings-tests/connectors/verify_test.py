@@ -198,6 +198,40 @@ def test_a_migration_during_the_comparison_is_no_difference(kafka, db, copied, m
     )
 
 
+def test_a_table_without_a_key_is_a_multiset(kafka, db, monkeypatch):
+    db("CREATE TABLE logs AS SELECT 'old' AS line, 0 AS n; ALTER TABLE logs REPLICA IDENTITY FULL")
+    source = started(kafka, db, "logs")
+    db("TRUNCATE logs; INSERT INTO logs SELECT 'a', i % 300 FROM generate_series(1, 900) i; INSERT INTO logs SELECT")
+    source.wait()
+    kafka.sink("logs", db.url, table="copy").wait()
+    write = "INSERT INTO logs VALUES ('a', 1); UPDATE logs SET line = line || 'b' WHERE n = 2"
+    between(monkeypatch, "read_database", lambda: db(write), after=True)
+    result = kafka.verify(db.url, db.url)
+    assert result and (result["logs"].rows, result["logs"].changing) == (901, 7), result
+
+    db("UPDATE copy SET line = NULL WHERE ctid = (SELECT min(ctid) FROM copy WHERE n = 7)")
+    db("INSERT INTO copy (line, n) VALUES ('a', 1)")
+    table = kafka.verify(db.url, db.url)["logs"]
+    assert sorted(found(table), key=str) == [("extra", "a", "1"), ("extra", None, "7"), ("missing", "a", "7")]
+    assert (table.missing, table.extra) == (1, 2)
+
+
+def test_a_table_that_is_paused_or_left_out_is_not_equal_and_stops_no_other(kafka, db, tmp_path):
+    db(f"{ORDERS}; CREATE TABLE prices (id int PRIMARY KEY, n numeric(3, 1)); CREATE TABLE logs (n int)")
+    db("CREATE TABLE unused (id int PRIMARY KEY); ALTER TABLE orders ADD secret int")
+    started(kafka, db, "*", prefix="", exclude="orders.secret")
+    url = f"iceberg+{tmp_path}"
+    kafka.sink("*", url, name="lake")
+    db("INSERT INTO prices VALUES (1, 'NaN'); DELETE FROM prices")
+    db("ALTER TABLE orders RENAME secret TO former; ALTER TABLE orders ADD secret int")
+    result = kafka.verify(db.url, url)
+    verdicts = {table.name: table.verdict for table in result.tables}
+    assert verdicts == {"logs": "undecided", "orders": "equal", "prices": "undecided", "unused": "equal"}, result
+    assert "table prices is paused" in result["prices"].notes[0] and "leaves it out" in result["logs"].notes[0]
+    assert "columns not compared, because the source excludes them by another name: former" in result["orders"].notes
+    assert result.verdict == "undecided" and kafka.verify(db.url, url, "public.orders", "unused")
+
+
 def test_connectors_that_do_not_run_leave_open_only_what_they_may_still_copy(kafka, db, copied):
     source, sink = copied
     for connector in copied:

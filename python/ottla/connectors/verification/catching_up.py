@@ -10,6 +10,7 @@ from ottla._common.clock import monotonic
 from ottla.connectors.postgres import slot_of
 from ottla.connectors.run import table_text
 from ottla.connectors.verification.comparison import Comparison, Tools
+from ottla.sql.database import quote
 from ottla.sql.runtime import snapshot, worker
 from ottla.sql.runtime.catalog import Connector
 from ottla.sql.runtime.pipeline import Paused
@@ -107,7 +108,8 @@ class CatchUp:
         if answer.has_caught_up or not answer.is_idle or is_copying:
             return answer.doubt
         if source.id not in self._changed:
-            self._changed[source.id] = self._tools.source.changed_tables(slot_of(source), slot_of(source))
+            publication = quote(source.options.publication or slot_of(source))
+            self._changed[source.id] = self._tools.source.changed_tables(slot_of(source), publication)
         changed = self._changed[source.id]
         return answer.doubt if changed is None or changed & comparison.table.files.keys() else ""
 

@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 from ottla._common.clock import monotonic
 from ottla.connectors.connections import target_table
 from ottla.connectors.endpoint import Endpoint, Unavailable
-from ottla.connectors.postgres.tables import name_of
+from ottla.connectors.postgres.tables import STREAM_COLUMNS, name_of
 from ottla.connectors.verification import targets, values
 from ottla.connectors.verification.database import Database, Table
 from ottla.connectors.verification.result import TableVerification, Verdict
@@ -26,7 +26,7 @@ from ottla.sql.serialization import formats
 from ottla.sql.serialization.decoding import Decoder
 
 _DELETED, _OFFSET = Column("_deleted", "BOOLEAN"), Column("_offset", "BIGINT")
-_CHANGE = Column("_diff", "INTEGER"), Column("_generation", "BIGINT")  # of a table without a key
+_CHANGE = STREAM_COLUMNS[1:]  # _diff and _generation, of a table without a key
 _POLL_SECONDS = 0.25
 _TICK_ROWS = 5000
 _NOT_COPIED = "the source does not copy them"
@@ -119,10 +119,11 @@ class Comparison:
             raise Paused(
                 f"{self.pair.endpoint.location} has no rows of it. Is that the URL of connection {connection}?"
             )
-        if not self._rows.find_suspects() and len(self._names) == len(self.table.types):
-            return
-        if self._describe() != self._described:
+        has_suspects, skips_columns = self._rows.find_suspects() > 0, len(self._names) < len(self.table.types)
+        if (has_suspects or skips_columns) and self._describe() != self._described:
             raise Unavailable("it or its sink was altered during the comparison")
+        if not has_suspects:
+            return
         if doubt:
             self._doubt = doubt
             return self._rows.doubt_all()
@@ -221,7 +222,7 @@ class Comparison:
                 why = _NOT_COPIED
             skipped.setdefault(why, []).append(name)
         known = {self.pair.table.rename.get(name, name) for name in self.table.types}
-        known |= set() if self._key else {"_op", *(name for name, _ in _CHANGE)}
+        known |= set() if self._key else {name for name, _ in STREAM_COLUMNS}
         if dropped := [name for name, _ in self._relation.columns if name not in known]:
             skipped["the table no longer has them"] = dropped
         return skipped

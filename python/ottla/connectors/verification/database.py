@@ -51,6 +51,8 @@ SELECT relkind = 'p',
   (SELECT json_object_agg(oid, relfilenode) FROM parts JOIN pg_class USING (oid))
 FROM root"""
 
+# A slot has only flushed WAL, and an asynchronous commit is flushed within 600 ms by default.
+_FLUSH = "SELECT pg_sleep(0.7) WHERE pg_current_wal_flush_lsn() < pg_current_wal_insert_lsn()"
 _CHANGED = """
 SELECT DISTINCT substr(data, 2, 4)
 FROM pg_logical_slot_peek_binary_changes(%s, NULL, NULL, 'proto_version', '1', 'publication_names', %s)
@@ -101,8 +103,7 @@ class Database:
     def changed_tables(self, slot: str, publications: str) -> set[str] | None:
         """The oids of the tables for which an idle slot has changes, or None if that is unknown. It consumes none."""
         try:
-            flushed = "SELECT current_setting('synchronous_commit') <> 'off' OR pg_sleep(1) IS NOT NULL"
-            self._query(flushed)  # a slot has only flushed WAL, and an asynchronous commit is flushed a little later
+            self._query(_FLUSH)
             found = self._query(_CHANGED, slot, publications, statement_timeout=_PEEK_TIMEOUT)
         except psycopg.Error:
             return None

@@ -122,10 +122,11 @@ class Rows:
             changed = "key IN (SELECT key FROM topic) AND kind <> 'duplicated'"
             return self._one(f"UPDATE suspects SET state = 'undecided' WHERE {changed}")
         self._db.execute(
-            """UPDATE suspects SET state = 'changing' FROM (
-                 SELECT hash, count(*) FILTER (a > 0) AS inserts, count(*) FILTER (a < 0) AS deletes
-                 FROM topic GROUP BY hash) AS changes
-               WHERE suspects.hash = changes.hash AND count <= if(kind = 'extra', inserts, deletes)"""
+            """CREATE TABLE changes AS
+                SELECT hash, if(a > 0, 'extra', 'missing') AS kind, count(*) AS total FROM topic GROUP BY ALL;
+            UPDATE suspects
+                SET state = if(count <= total, 'changing', state), count = if(count <= total, count, count - total)
+                FROM changes WHERE (suspects.hash, suspects.kind) = (changes.hash, changes.kind)"""
         )
         if self._one("SELECT count(*) FROM topic WHERE a = 0"):  # a new generation has begun
             self.doubt_all()
