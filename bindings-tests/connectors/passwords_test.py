@@ -5,8 +5,9 @@ import traceback
 
 import ottla
 import pytest
-from ottla._commands import connectors, sql
+from ottla._commands import program
 from ottla._common.redaction import redacted
+from processes import Processes
 
 URL = "postgresql://ann:Hunter2x@db/shop"
 WITH_PASSWORD = [
@@ -67,9 +68,9 @@ def test_an_error_of_sql_quotes_no_password(kafka):
 @pytest.mark.parametrize("url", [URL, "ann:my Hunter2x@db/shop", "host=db password=Hunter2x"])
 def test_a_command_echoes_no_password(url, monkeypatch, capsys):
     mistakes = [
-        ["sink", "orders", "jsonl+out", url],
-        ["sink", "orders", "jsonl+out", f"--url={url}"],
-        ["sink", "orders", "jsonl+out", "--password", "Hunter2x"],
+        ["verify", "--limit", url],
+        ["sql", "SELECT 1", f"--url={url}"],
+        ["sql", "SELECT 1", "--password", "Hunter2x"],
         ["source", "--metrics", url, "csv+in", "orders"],
         ["sql", "--dialect", url],
         ["sql", "--file", url],
@@ -77,9 +78,16 @@ def test_a_command_echoes_no_password(url, monkeypatch, capsys):
     for command, *words in mistakes:
         monkeypatch.setattr(sys, "argv", ["ottla", command, *words])
         with pytest.raises(SystemExit):
-            sys.exit(sql.main(words) if command == "sql" else connectors.main(command, words))
+            program.main()
         printed = capsys.readouterr().err
         assert "***" in printed and "Hunter2x" not in printed
+
+
+def test_a_command_with_swapped_arguments_says_where_the_url_belongs(cluster, tmp_path):
+    with Processes(cluster.bootstrap_servers, tmp_path) as processes:
+        printed = processes.run("sink", URL, "orders", status=1) + processes.run("source", "orders", URL, status=1)
+    assert "the URL of a sink comes" in printed and "the URL of a source comes first" in printed
+    assert "Hunter2x" not in printed
 
 
 @pytest.mark.parametrize(

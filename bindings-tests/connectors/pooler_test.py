@@ -56,6 +56,7 @@ def test_a_sink_writes_through_a_pooler_and_leaves_nothing(kafka, db, mode):
     assert db("SELECT id, to_char(day, 'MM-DD') FROM t ORDER BY id") == [(1, "01-02"), (2, "03-04")]
 
 
+@pytest.mark.long
 def test_a_killed_sink_leaves_nothing(cluster, kafka, db, tmp_path):
     db("CREATE TABLE t (id int PRIMARY KEY, n int)")
     kafka.sql("CREATE TABLE t (id INT PRIMARY KEY, n INT); INSERT INTO t VALUES (1, 1)")

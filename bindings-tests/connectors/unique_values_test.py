@@ -97,7 +97,7 @@ def test_a_real_duplicate_is_named_and_is_written_once_the_constraint_is_gone(ka
     seats.assert_equal()
 
 
-@pytest.mark.parametrize("tasks", [1, 2])
+@pytest.mark.parametrize("tasks", [pytest.param(1, marks=pytest.mark.long), 2])
 def test_the_table_ends_up_equal_however_the_partitions_are_interleaved(kafka, db, tasks):
     print("seed", seed := random.randrange(1 << 32))
     draw, truth, unsent = random.Random(seed), {}, ([], [])

@@ -161,7 +161,7 @@ class Layout:
             yield f"ALTER TABLE {table} {', '.join(actions)}"
 
     def _replace_key(self, key: Sequence[str]) -> Iterator[str]:
-        old = next((it for it in self.keys if it["is_primary"]), {"columns": []})
+        old: dict[str, Any] = next((it for it in self.keys if it["is_primary"]), {"columns": []})
         if set(old["columns"]) == set(key):
             return
         if old["columns"]:

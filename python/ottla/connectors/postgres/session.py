@@ -75,6 +75,7 @@ class Session:
     ) -> None:
         self._endpoint, self._name, self._check, self._settings = endpoint, name, check, settings
         self._replicates, self._is_dedicated = replicates, is_dedicated
+        self.version, self.pid, self.is_pooled = 0, 0, True
 
     def __enter__(self) -> Session:
         with contextlib.ExitStack() as stack:
