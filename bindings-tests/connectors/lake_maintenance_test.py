@@ -1,15 +1,24 @@
 """Which Delta and Iceberg tables a sink maintains, what a change costs, and which files are deleted."""
 
 import datetime
+import itertools
+import json
 import os
+import pathlib
+import random
+import re
+import shutil
+import time
 
 import deltalake
-import pyarrow
+import pyarrow.fs
 import pytest
 import readers
-from lakes_test import LAKES, Task, each, folder_of, ids, on_disk
+from lakes_test import ALL_TYPES, LAKES, Task, each, folder_of, ids, on_disk
 from ottla.connectors.endpoint import Unavailable
+from ottla.connectors.lake import delta_files, layout, parquet, upkeep
 from ottla.sql.runtime.pipeline import Paused
+from pyiceberg.table import Transaction
 
 pytestmark = pytest.mark.thorough
 
@@ -146,3 +155,350 @@ def test_the_table_of_somebody_else_is_not_reset(url):
     with pytest.raises(Paused, match="does not maintain"):
         Task(url, resets=True)
     assert ids(url) == [0]
+
+
+# --- What a change costs
+
+KEYS = {
+    "integer": "n",
+    "text": "'https://example.com/' || repeat('é', 80) || n",
+    "uuid": "md5(n::VARCHAR)::UUID",
+    "decimal": f"({10**36} + n)::DECIMAL(38,0)",
+    "time": "TIMESTAMPTZ '2020-01-01' + to_microseconds(n * 7)",
+}
+
+
+def rows_with(key, numbers, value=0):
+    columns = ", ".join(f"{it} AS k{at}" for at, it in enumerate(key))
+    return f"SELECT {columns}, n, hash(n) >> 1 AS noise, {value} AS v, false AS _deleted FROM {numbers} AS t(n)"
+
+
+@pytest.mark.parametrize("key", [*([it] for it in KEYS.values()), ["n % 3", "n"]], ids=[*KEYS, "composite"])
+@on_disk("delta")
+def test_a_change_reads_and_rewrites_only_the_files_near_its_keys(url, key, monkeypatch):
+    monkeypatch.setattr(layout, "FILE_SIZE", 16 << 10)
+    task = Task(url, key=tuple(f"k{at}" for at in range(len(key))), select="SELECT 1::BIGINT AS n")
+    task.write(rows_with(key, "range(30000)"))
+    before, reads, read = files(url, "part-*"), [], parquet.read
+    monkeypatch.setattr(parquet, "read", lambda *arguments: (reads.append(1), read(*arguments))[1])
+    task.write(rows_with(key, "(VALUES (1::BIGINT), (29998))", 1))
+    new = files(url, "part-*") - before
+    assert len(before) > 20 and len(reads) <= 8
+    assert len(new) <= 4 and sum(path.stat().st_size for path in new) < 50_000
+    assert readers.read(url, "count(*) AS n, sum(v) AS v") == [{"n": 30000, "v": 2}]
+
+
+@pytest.mark.parametrize(
+    "key",
+    [
+        [KEYS["uuid"]],
+        ["if(n < 50, NULL, n % 3)", "nullif(if(n < 50, n, n // 3), 20)"],
+        ["n % 2 = 0", "encode(n::VARCHAR)"],
+        ["if(n % 50 = 0, 'infinity', DATE '2020-01-01' + n::INT)", "n"],
+    ],
+    ids=["uuid", "null", "no bounds", "extreme"],
+)
+@on_disk("delta")
+def test_random_changes_and_compactions_keep_each_key_once(url, key, monkeypatch):
+    monkeypatch.setattr(layout, "FILE_SIZE", 1)
+    monkeypatch.setattr(delta_files, "_COLUMN_SIZE", 1000)
+    draw, expected = random.Random(1), {}
+    task = Task(url, key=tuple(f"k{at}" for at in range(len(key))), select="SELECT 1::BIGINT AS n")
+    for value in range(17):
+        numbers = draw.sample(range(1500), 3 if value % 4 else 400)
+        select = rows_with(key, f"(SELECT unnest({numbers}::BIGINT[]))", value)
+        task.write(select.replace("false AS", f"(n + {value}) % 4 = 0 AS"))
+        expected |= {n: value if (n + value) % 4 else None for n in numbers}
+        assert task.target.maintain() is None
+    found = [(row["n"], row["v"]) for row in readers.read(url, "n, v", "ORDER BY n")]
+    assert found == sorted(it for it in expected.items() if it[1] is not None)
+    assert any("-p1-" in path.name for path in files(url)), "nothing was compacted"
+
+
+@pytest.mark.parametrize("order", ["random", "rising", "rising by tenant"])
+def test_compaction_ends_and_leaves_few_files_to_search(order):
+    """A row is a byte here, and a file should have fifty."""
+    draw, tables, numbers, written = random.Random(1), {}, itertools.count(), 0
+
+    def add(keys, passes):
+        keys, count = sorted(keys), max(1, round(len(keys) / 50))
+        for part in (keys[len(keys) * at // count : len(keys) * (at + 1) // count] for at in range(count)):
+            low, high = (tuple(map(bound, zip(*part))) for bound in (min, max))
+            tables[layout.File(str(next(numbers)), len(part), len(part), low, high, passes)] = part
+
+    def new_key():
+        number = draw.random() if order == "random" else next(numbers)
+        return (draw.randrange(20), number) if "tenant" in order else (number,)
+
+    for step in range(1, 2001):
+        add([new_key() for _ in range(10)], 0)
+        while step % 8 == 0 and (groups := list(layout.groups(list(tables), 50, len(new_key())))):
+            for group in groups:
+                written += sum(it.size for it in group)
+                add([key for it in group for key in tables.pop(it)], min(it.passes for it in group) + 1)
+    keys = [key for part in tables.values() for key in part][::100]
+    assert max(sum(it.low <= key <= it.high for it in tables) for key in keys) <= 20
+    assert len(tables) < 2 * 20_000 / 50 and written < 10 * 20_000
+    assert max(it.passes for it in tables) < 15
+
+
+@on_disk("delta")
+def test_the_bounds_of_its_files_hide_no_row_from_a_reader(url):
+    values = {
+        "i": str(2**62 + 1),
+        "d": f"{10**30}.01::DECIMAL(38,2)",
+        "s": f"'{'z' * 70}'",
+        "t": "TIMESTAMP '1969-12-31 23:59:59.999001'",
+        "z": "TIMESTAMPTZ '0001-01-02 00:00:00.000999'",
+        "day": "DATE '9999-12-31'",
+    }
+    items = ", ".join(f"{value} AS {name}" for name, value in values.items())
+    Task(url, key=("id",)).write(f"SELECT 1 AS id, {items}, false AS _deleted")
+    table = table_of(url)
+    [row], [bounds] = table.to_pyarrow_table(engine="datafusion").to_pylist(), pyarrow.table(table.get_add_actions()).to_pylist()
+    assert delta_files.version_of(bounds["path"]) == 1
+    for name in values:
+        assert bounds["min"][name] <= row[name] <= bounds["max"][name]
+
+
+@on_disk("delta")
+def test_an_update_keeps_the_columns_that_the_topic_lacks(url):
+    (task := Task(url, key=("id",))).write("SELECT unnest([1, 2]) AS id, 0 AS v, 'n' || id AS note, false AS _deleted")
+    task.write(f"{change(2, 5)} UNION ALL {change(3, 6)}")
+    assert [tuple(it.values()) for it in readers.read_table(url, ["id"])] == [(1, 0, "n1"), (2, 5, "n2"), (3, 6, None)]
+
+
+@on_disk("delta")
+def test_an_older_table_is_cut_into_small_files_when_it_opts_in(url):
+    task = Task(url, "SELECT 1::BIGINT AS n", key=("k0",), maintain=False)
+    task.write(rows_with([KEYS["uuid"]], "range(30000)"))
+    assert live_count(url) == 1
+    task = Task(url, "SELECT 1::BIGINT AS n", key=("k0",), number=1, maintain=True)
+    task.write(rows_with([KEYS["uuid"]], "range(29999, 30001)", 1))
+    assert task.target.maintain() is None
+    assert max(pyarrow.table(table_of(url).get_add_actions())["size_bytes"].to_pylist()) < 2 * layout.FILE_SIZE
+    assert readers.read(url, "count(*) AS n, sum(v) AS v") == [{"n": 30001, "v": 2}]
+
+
+@on_disk("delta")
+def test_a_table_with_a_constraint_is_merged_by_the_library(url):
+    (task := Task(url, key=("id",))).write(change(1))
+    table_of(url).alter.add_constraint({"small": "v < 5"})
+    with pytest.raises(Exception, match="(?i)valid"):
+        task.write(change(1, 5))
+    assert "so a change may read and rewrite large files" in task.target.maintain()
+
+
+# --- Compaction and vacuum
+
+
+@pytest.mark.parametrize("key", [(), ("id",)])
+@each(*LAKES)
+def test_compaction_keeps_rows_and_offsets_and_time_travel(url, key):
+    task, rest = Task(url, key=key), ", false AS _deleted" if key else ""
+    for id in range(17):
+        more = f", {2**40} AS n, [{{a: 1, b: 2}}] AS s" if id > 8 else ", 1 AS n, if(id > 4, [{a: 1}], NULL) AS s"
+        task.write(f"SELECT {id} AS id{more if id else ''}{rest}")
+    rows, before = readers.read(url, rest="ORDER BY id"), set() if "s3" in url or "catalog" in url else files(url, "*.parquet")
+    assert task.target.maintain() is None
+    assert live_count(url) <= 2
+    assert readers.read(url, rest="ORDER BY id") == rows
+    assert Task(url, key=key, number=17).stored == {"orders/T/0": 170}
+    assert all(path.exists() for path in before)
+    task.write(f"SELECT 17 AS id{rest}")
+    assert ids(url) == list(range(18))
+
+
+@on_disk("iceberg")
+def test_an_iceberg_compaction_is_a_replacement_with_exact_values(url, monkeypatch):
+    monkeypatch.setattr(upkeep, "_SMALL_COUNT", 2)
+    task = Task(url, ALL_TYPES)
+    task.write(ALL_TYPES)
+    task.write(ALL_TYPES)
+    with task.target._load().update_schema() as update:
+        update.rename_column("int", "renamed")
+    rows = readers.read(url, "COLUMNS(*)::VARCHAR", "ORDER BY id")
+    assert task.target.maintain() is None
+    assert readers.read(url, "COLUMNS(*)::VARCHAR", "ORDER BY id") == rows
+    summary = task.target._load().current_snapshot().summary
+    assert (summary.operation.value, summary["total-data-files"], summary["total-records"]) == ("replace", "1", "6")
+
+
+def write_versions(url, count=3):
+    task = Task(url, key=("id",))
+    for value in range(count):
+        task.write(change(1, value))
+    return task
+
+
+@each(*LAKES)
+def test_files_are_deleted_only_after_the_retention(url):
+    def count(pattern):
+        system, root = pyarrow.fs.LocalFileSystem(), url.partition("+")[2]
+        if "s3:" in url or "catalog:" in url:
+            system = pyarrow.fs.S3FileSystem(endpoint_override=os.environ["AWS_ENDPOINT_URL"], region="us-east-1")
+            root = (root if "s3:" in url else table_of(url).location()).removeprefix("s3://")
+        return sum(bool(re.search(pattern, it.base_name)) for it in system.get_file_info(pyarrow.fs.FileSelector(root, recursive=True)))
+
+    data, history = r"(?<!checkpoint)\.parquet$", r"^(\d+\.json|snap-.*)$"
+    write_versions(url, 21)
+    assert maintain(url, key=("id",)) is None
+    assert count(data) >= 21 and count(history) >= 22
+    keep_nothing(url)
+    assert maintain(url, key=("id",)) is None
+    assert count(data) == 1 and count(history) <= 5
+    assert readers.read_table(url, ["id"]) == [{"id": 1, "v": 20}]
+    assert Task(url, number=21).stored == {"orders/T/0": 210}
+
+
+def orphans(url):
+    names = ["part-00000-1-c000.parquet"] if url.startswith("delta") else ["data/1.parquet", "metadata/1-m0.avro"]
+    return {folder_of(url) / name for name in names}
+
+
+@pytest.mark.parametrize("days, retention, is_deleted", [(0, 0, False), (1, 0, True), (6, 7, False), (8, 7, True)])
+@on_disk(*LAKES)
+def test_a_file_that_no_commit_names_is_deleted_when_no_writer_can_need_it(url, days, retention, is_deleted):
+    write_versions(url, 1)
+    foreign = {folder_of(url) / "notes.txt", folder_of(url) / "inner/part-00000-1-c000.parquet"}
+    for path in orphans(url) | foreign:
+        path.parent.mkdir(exist_ok=True)
+        path.write_text("PAR1")
+    if not retention:
+        keep_nothing(url)
+    age(url, days)
+    assert maintain(url) is None
+    assert (orphans(url) | foreign) - files(url) == (orphans(url) if is_deleted else set())
+    assert ids(url) == [1]
+
+
+@on_disk(*LAKES)
+def test_the_vacuum_of_a_zombie_spares_the_step_of_its_successor(url, monkeypatch):
+    task = write_versions(url, 1)
+    keep_nothing(url)
+    owner, name = (deltalake.DeltaTable, "create_write_transaction") if "delta+" in url else (Transaction, "commit_transaction")
+
+    def commit(*arguments, real=getattr(owner, name), **options):
+        monkeypatch.undo()
+        time.sleep(0.01)
+        assert maintain(url, key=("id",)) is None
+        return real(*arguments, **options)
+
+    monkeypatch.setattr(owner, name, commit)
+    task.write(change(1, 7))
+    assert readers.read_table(url, ["id"]) == [{"id": 1, "v": 7}]
+
+
+@on_disk(*LAKES)
+def test_the_compaction_of_a_zombie_cannot_undo_a_step(url, monkeypatch):
+    monkeypatch.setattr(upkeep, "_SMALL_COUNT", 4)
+    task, chunks = Task(url, key=("id",)), parquet.chunks
+    for id in range(4):
+        task.write(change(id))
+
+    def overtake(tables):
+        monkeypatch.setattr(parquet, "chunks", chunks)
+        task.write(change(1, 7))
+        return chunks(tables)
+
+    monkeypatch.setattr(parquet, "chunks", overtake)
+    assert maintain(url, key=("id",)) is None
+    assert [it["v"] for it in readers.read_table(url, ["id"])] == [0, 7, 0, 0]
+    assert Task(url).stored == {"orders/T/0": 50}
+
+
+@on_disk("delta")
+def test_a_vacuum_is_bounded_and_the_next_run_continues_it(url, monkeypatch):
+    monkeypatch.setattr(upkeep, "_DELETES_MAX", 2)
+    monkeypatch.setattr(upkeep, "_TURN_SECONDS", 0)
+    write_versions(url, 6)
+    keep_nothing(url)
+    assert [(maintain(url), len(files(url, "part-*")))[1] for _ in range(3)] == [4, 2, 1]
+
+
+@on_disk("delta")
+def test_a_restore_is_not_forgotten_when_the_log_is_cleaned(url):
+    write_versions(url)
+    table_of(url).restore(1)
+    keep_nothing(url)
+    table_of(url).create_checkpoint()
+    assert maintain(url, key=("id",)) is None
+    assert not files(url, f"{4:020}.json")
+    assert Task(url, number=3).stored == {"orders/T/0": 10}
+
+
+@on_disk("iceberg")
+def test_iceberg_keeps_recent_snapshots_a_few_older_ones_and_tags(url):
+    def edit(change_snapshot):
+        path = pathlib.Path(table_of(url).metadata_location)
+        metadata = json.loads(path.read_text())
+        for snapshot in metadata["snapshots"]:
+            change_snapshot(snapshot)
+        path.write_text(json.dumps(metadata))
+
+    write_versions(url, 9)
+    alter(url, {"ottla.recent-snapshots": "2"})
+    table = table_of(url)
+    table.manage_snapshots().create_tag(table.snapshots()[0].snapshot_id, "first").commit()
+    midnight, days = time.time() // 86_400 * 86_400, [20, 19, 9, 3, 3, 3, 1, 1, 1]
+    edit(lambda it: it.update({"timestamp-ms": int(midnight - days[it["sequence-number"] - 1] * 86_400) * 1000}))
+    age(url, 8)
+    assert maintain(url) is None
+    table = table_of(url)
+    assert [it.sequence_number for it in table.snapshots()] == [1, 3, 6, 8, 9]
+    assert [len(table.scan(snapshot_id=it.snapshot_id).to_arrow()) for it in table.snapshots()] == [1, 3, 6, 8, 9]
+    assert len(files(url, "snap-*")) == 5
+    table.manage_snapshots().set_current_snapshot(table.snapshots()[2].snapshot_id).commit()
+    assert (task := Task(url, key=("id",), number=9)).stored == {"orders/T/0": 60}
+    task.write(change(1, 6))
+    assert (len(ids(url)), len(table_of(url).snapshots())) == (7, 6)
+
+
+@on_disk("iceberg")
+def test_the_offsets_of_a_rollback_outlast_the_snapshots_of_others(url):
+    (task := Task(url)).write("SELECT unnest([1, 2]) AS id")
+    task.write("SELECT 3 AS id")
+    table = table_of(url)
+    table.manage_snapshots().rollback_to_snapshot(table.snapshots()[0].snapshot_id).commit()
+    table.delete("id = 1")
+    keep_nothing(url)
+    assert maintain(url) is None
+    assert (ids(url), Task(url, number=2).stored) == ([2], {"orders/T/0": 10})
+
+
+@on_disk("iceberg")
+def test_the_offsets_outlast_an_expiry_by_another_program(url):
+    Task(url).write("SELECT unnest([1, 2]) AS id")
+    (table := table_of(url)).delete("id = 1")
+    table.maintenance.expire_snapshots().older_than(datetime.datetime.now(datetime.UTC)).commit()
+    assert len(table.snapshots()) == 1 and Task(url).stored == {"orders/T/0": 10}
+
+
+@pytest.mark.parametrize("url", ["iceberg", "iceberg+catalog"], indirect=True)
+def test_an_iceberg_table_that_shares_its_folder_is_not_vacuumed(url, tmp_path):
+    task = write_versions(url, 1)
+    if "catalog" in url:
+        task.target._catalog.rename_table("sales.orders", "sales.old")
+        write_versions(url, 1)
+    else:
+        shutil.copytree(folder_of(url), folder_of(url := f"{url}2"))
+    keep_nothing(url)
+    age(f"+{tmp_path}", 8)
+    before = files(f"+{tmp_path}")
+    assert re.search("of another table, such as a renamed one|it is a copy", maintain(url))
+    assert files(f"+{tmp_path}") == before
+
+
+# --- In a sink
+
+
+@on_disk("delta")
+def test_a_failure_of_the_maintenance_is_a_warning_until_it_works_again(url):
+    task = write_versions(url, 1)
+    alter(url, {DELTA_RETENTION[0]: "30 days"})
+    assert "has failed, and will be tried again: its property delta.deletedFile" in task.target.maintain()
+    alter(url, {DELTA_RETENTION[0]: "interval 30 days"})
+    for value in range(8):
+        assert task.target.maintain()
+        task.write(change(1, value))
+    assert task.target.maintain() is None

@@ -41,6 +41,19 @@ _COLUMN_SIZE = 2 << 10  # the least bytes of a file per column, because each col
 _GROUP_FILES_MAX = 1000
 
 
+class _Last:
+    """Stands for NULL, which Arrow sorts after all values."""
+
+    def __lt__(self, other: object) -> bool:
+        return False
+
+    def __gt__(self, other: object) -> bool:
+        return other is not self
+
+
+_LAST = _Last()
+
+
 def version_of(path: str) -> int | None:
     """The only version that can add this file, if a sink has written it."""
     return int(found[1]) if (found := _NAME.fullmatch(path)) else None
@@ -88,18 +101,17 @@ class SortedFiles:
         self._schema = pyarrow.schema(table.schema().to_arrow())
         fields = {_name_of(field): field for field in self._schema}
         self._key = pyarrow.schema([fields[name.lower()] for name in key])
-        self._order = [field.name for field in self._key if _has_bounds(field.type)]
+        actions = pyarrow.table(table.get_add_actions(flatten=True))
+        known = set(actions.column_names)
+        self._order = [it.name for it in self._key if _has_bounds(it.type) and f"min.{it.name}" in known]
         self._described = {*self._order, *self._schema.names[: statistics_count(table)]}
-        self._files = list(self._list(pyarrow.table(table.get_add_actions(flatten=True))))
+        self._files = list(self._list(actions))
         least = max(layout.FILE_SIZE, sum(it.size for it in self._files) // layout.FILES_MAX)
         wanted = int(table.metadata().configuration.get("delta.targetFileSize", least))
         self._file_size = max(wanted, _COLUMN_SIZE * len(self._schema))
 
     def _list(self, actions: Any) -> Iterator[File]:
-        if not len(actions):
-            return
-        known = set(actions.column_names)
-        names = list(itertools.takewhile(lambda name: f"min.{name}" in known, self._order))
+        names = self._order
         parts = [[_comparable(actions[f"{it}.{name}"]) for it in ("min", "max", "null_count")] for name in names]
         # Other writers round and cut their bounds in many ways, so only those of integers are exact.
         integers = len(list(itertools.takewhile(lambda name: types.is_integer(self._key.field(name).type), names)))
@@ -153,16 +165,12 @@ class SortedFiles:
         """The files that may have a key of these sorted rows, each with the slice of the rows that its bounds allow."""
         if not self._files:
             return
-        values = [_comparable(rows[name]) for name in self._order]
-
-        def place(search: Any, bound: tuple[Any, ...]) -> int:
-            def key(at: int) -> list[tuple[bool, Any]]:
-                return [(column[at] is None, column[at]) for column in values[: len(bound)]]  # NULL sorts last
-
-            return int(search(range(len(rows)), [(False, it) for it in bound], key=key))
-
+        values = ([_LAST if it is None else it for it in _comparable(rows[name])] for name in self._order)
+        keys, rest = list(zip(*values)), [_LAST for _ in self._order]
         for file in self._files:
-            if (start := place(bisect.bisect_left, file.low)) < (end := place(bisect.bisect_right, file.high)):
+            if not file.low:
+                yield file, 0, len(rows)
+            elif (start := bisect.bisect_left(keys, file.low)) < (end := bisect.bisect(keys, (*file.high, *rest))):
                 yield file, start, end
 
     def _matches(self, old: Any, rows: Any, start: int, end: int) -> tuple[Any, Any]:
