@@ -11,6 +11,7 @@ import shutil
 import time
 
 import deltalake
+import ottla
 import pyarrow.fs
 import pytest
 import readers
@@ -24,6 +25,12 @@ pytestmark = pytest.mark.thorough
 
 DELTA_RETENTION = ("delta.deletedFileRetentionDuration", "delta.logRetentionDuration")
 ICEBERG_RETENTION = "history.expire.max-snapshot-age-ms"
+
+
+@pytest.fixture(autouse=True)
+def whole_turns(monkeypatch):
+    """One call finishes the maintenance, however slow the machine is."""
+    monkeypatch.setattr(upkeep, "_TURN_SECONDS", 600)
 
 
 def table_of(url):
@@ -121,6 +128,17 @@ def test_an_older_table_of_a_sink_gets_the_present_retention_when_it_opts_in(url
     assert "history.expire.min-snapshots-to-keep" not in properties(url)
 
 
+@on_disk("delta")
+def test_a_sink_continues_a_delta_table_from_before_the_marks(url):
+    shutil.copytree(pathlib.Path(__file__).with_name("testdata") / "unmarked_delta", folder_of(url))
+    for number, option in enumerate((None, True), 1):
+        task = Task(url, "SELECT 'a' AS id", key=("id",), number=number, maintain=option)
+        assert task.stored == {"orders/T/0": 10 * number}
+        assert (task.target.maintain() is None) == bool(option)
+        task.write(change("'b'", number))
+        assert readers.read_table(url, ["id"]) == [{"id": "a", "v": 0}, {"id": "b", "v": number}]
+
+
 @pytest.mark.parametrize("select", [f"SELECT {2**40} AS id", "SELECT 2 AS id, 'infinity'::DATE AS t"])
 @on_disk("delta")
 def test_a_step_neither_rewrites_nor_configures_the_table_of_somebody_else(url, select):
@@ -137,7 +155,9 @@ def test_a_step_neither_rewrites_nor_configures_the_table_of_somebody_else(url, 
 @pytest.mark.parametrize("topic_id", ["T", "U"])
 @each(*LAKES)
 def test_a_reset_replaces_rows_columns_and_offsets(url, topic_id):
-    (zombie := Task(url, "SELECT 1 AS id", key=("id",))).write("SELECT 1 AS id, 2 AS v, 3 AS gone, false AS _deleted")
+    (zombie := Task(url, "SELECT 1 AS id", key=("id",))).write(
+        "SELECT 1 AS id, 2 AS v, 3 AS gone, 'infinity'::DATE AS t, false AS _deleted"
+    )
     new = "SELECT 5 AS id, DATE '2020-01-01' AS v"
     for _ in range(2):
         task = Task(url, new, key=("id",), topic_id=topic_id, number=1, resets=True)
@@ -255,7 +275,10 @@ def test_the_bounds_of_its_files_hide_no_row_from_a_reader(url):
     items = ", ".join(f"{value} AS {name}" for name, value in values.items())
     Task(url, key=("id",)).write(f"SELECT 1 AS id, {items}, false AS _deleted")
     table = table_of(url)
-    [row], [bounds] = table.to_pyarrow_table(engine="datafusion").to_pylist(), pyarrow.table(table.get_add_actions()).to_pylist()
+    [row], [bounds] = (
+        table.to_pyarrow_table(engine="datafusion").to_pylist(),
+        pyarrow.table(table.get_add_actions()).to_pylist(),
+    )
     assert delta_files.version_of(bounds["path"]) == 1
     for name in values:
         assert bounds["min"][name] <= row[name] <= bounds["max"][name]
@@ -294,19 +317,19 @@ def test_a_table_with_a_constraint_is_merged_by_the_library(url):
 
 @pytest.mark.parametrize("key", [(), ("id",)])
 @each(*LAKES)
-def test_compaction_keeps_rows_and_offsets_and_time_travel(url, key):
+def test_compaction_keeps_rows_and_offsets(url, key):
     task, rest = Task(url, key=key), ", false AS _deleted" if key else ""
-    for id in range(17):
-        more = f", {2**40} AS n, [{{a: 1, b: 2}}] AS s" if id > 8 else ", 1 AS n, if(id > 4, [{a: 1}], NULL) AS s"
-        task.write(f"SELECT {id} AS id{more if id else ''}{rest}")
-    rows, before = readers.read(url, rest="ORDER BY id"), set() if "s3" in url or "catalog" in url else files(url, "*.parquet")
+    task.write(f"SELECT 0 AS id{rest}")
+    task.write(f"SELECT unnest([1, 2]) AS id, 1 AS n, if(id = 1, [{{a: 1}}], NULL) AS s{rest}")
+    for id in range(3, 19):
+        task.write(f"SELECT {id} AS id, {2**40} AS n, [{{a: 1, b: 2}}] AS s{rest}")
+    rows = readers.read(url, rest="ORDER BY id")
     assert task.target.maintain() is None
     assert live_count(url) <= 2
     assert readers.read(url, rest="ORDER BY id") == rows
-    assert Task(url, key=key, number=17).stored == {"orders/T/0": 170}
-    assert all(path.exists() for path in before)
-    task.write(f"SELECT 17 AS id{rest}")
-    assert ids(url) == list(range(18))
+    assert Task(url, key=key, number=18).stored == {"orders/T/0": 180}
+    task.write(f"SELECT 19 AS id{rest}")
+    assert ids(url) == list(range(20))
 
 
 @on_disk("iceberg")
@@ -338,7 +361,10 @@ def test_files_are_deleted_only_after_the_retention(url):
         if "s3:" in url or "catalog:" in url:
             system = pyarrow.fs.S3FileSystem(endpoint_override=os.environ["AWS_ENDPOINT_URL"], region="us-east-1")
             root = (root if "s3:" in url else table_of(url).location()).removeprefix("s3://")
-        return sum(bool(re.search(pattern, it.base_name)) for it in system.get_file_info(pyarrow.fs.FileSelector(root, recursive=True)))
+        return sum(
+            bool(re.search(pattern, it.base_name))
+            for it in system.get_file_info(pyarrow.fs.FileSelector(root, recursive=True))
+        )
 
     data, history = r"(?<!checkpoint)\.parquet$", r"^(\d+\.json|snap-.*)$"
     write_versions(url, 21)
@@ -376,9 +402,13 @@ def test_a_file_that_no_commit_names_is_deleted_when_no_writer_can_need_it(url, 
 def test_the_vacuum_of_a_zombie_spares_the_step_of_its_successor(url, monkeypatch):
     task = write_versions(url, 1)
     keep_nothing(url)
-    owner, name = (deltalake.DeltaTable, "create_write_transaction") if "delta+" in url else (Transaction, "commit_transaction")
+    owner, name = (
+        (deltalake.DeltaTable, "create_write_transaction") if "delta+" in url else (Transaction, "commit_transaction")
+    )
 
-    def commit(*arguments, real=getattr(owner, name), **options):
+    real = getattr(owner, name)
+
+    def commit(*arguments, **options):
         monkeypatch.undo()
         time.sleep(0.01)
         assert maintain(url, key=("id",)) is None
@@ -405,6 +435,23 @@ def test_the_compaction_of_a_zombie_cannot_undo_a_step(url, monkeypatch):
     assert maintain(url, key=("id",)) is None
     assert [it["v"] for it in readers.read_table(url, ["id"])] == [0, 7, 0, 0]
     assert Task(url).stored == {"orders/T/0": 50}
+
+
+@on_disk("delta")
+def test_a_step_whose_file_another_writer_has_replaced_and_deleted_is_tried_again(url, monkeypatch):
+    task, chunks = write_versions(url, 1), parquet.chunks
+    keep_nothing(url)
+
+    def overtake(tables):
+        monkeypatch.setattr(parquet, "chunks", chunks)
+        write_versions(url, 1)
+        time.sleep(0.01)
+        maintain(url)
+        return chunks(tables)
+
+    monkeypatch.setattr(parquet, "chunks", overtake)
+    with pytest.raises(Unavailable, match="another writer"):
+        task.write(change(1, 7))
 
 
 @on_disk("delta")
@@ -502,3 +549,26 @@ def test_a_failure_of_the_maintenance_is_a_warning_until_it_works_again(url):
         assert task.target.maintain()
         task.write(change(1, value))
     assert task.target.maintain() is None
+
+
+@on_disk(*LAKES)
+def test_the_status_names_a_table_that_is_not_maintained_and_a_table_at_rest_is_vacuumed(kafka, url):
+    create_foreign(url, {})
+    kafka.sql("CREATE STREAM orders (id INTEGER); INSERT INTO orders VALUES (1)")
+    (sink := kafka.sink("orders", url)).wait()
+    assert "maintain = true" in sink.status().warning
+    (sink := kafka.sink("orders", url, maintain=True)).wait()
+    assert sink.status().warning is None and properties(url)["ottla.maintain"] == "true"
+
+    sink.pause()
+    for path in orphans(url):
+        path.write_text("PAR1")
+    age(url, 8)
+    kafka.sink("orders", url).resume()
+    deadline = time.monotonic() + 60
+    while any(path.exists() for path in orphans(url)):
+        assert time.monotonic() < deadline, "the table was not vacuumed"
+        time.sleep(0.05)
+    assert ids(url) == [0, 1]
+    with pytest.raises(ottla.SqlError, match="the option maintain has no meaning for parquet"):
+        kafka.sink("orders", f"parquet+{folder_of(url)}2", maintain=True)

@@ -288,8 +288,11 @@ def test_a_hint_that_a_crash_has_left_behind_is_repaired(url):
         ("{a: 1, b: NULL::INT}", "{a: 1, b: 2}"),
     ],
 )
+@pytest.mark.parametrize("obstacle", [None, "constraints"], ids=["in sorted files", "by deltalake"])
 @on_disk("delta")
-def test_a_merge_finds_each_key(url, first, second):
+def test_a_merge_finds_each_key(url, first, second, obstacle, monkeypatch):
+    monkeypatch.setattr("ottla.connectors.lake.delta_files.obstacle", lambda table: obstacle)
+
     def select(*rows):
         values = f"(VALUES {', '.join(map(str, rows))}) AS t(n, v, _deleted)"
         return f'SELECT [{first}, {second}][n] AS "the.Key`", 7 AS k, v, _deleted FROM {values}'

@@ -21,15 +21,23 @@ LABELS = {
     "peak_mb": "peak memory, MB",
     "idle_percent": "CPU, % of a core",
     "busy_percent": "CPU while all are busy, % of a core",
+    "table_mb": "size of the table at first, MB",
+    "commit_kb": "written per commit, KB",
+    "retained_mb": "size on disk within the retention, MB",
+    "vacuumed_mb": "size on disk after the retention, MB",
+    "first_step_ms": "CPU per step in the first tenth, ms",
+    "last_step_ms": "CPU per step in the last tenth, ms",
 }
 CHANGES = ["copy", "inserts", "updates", "small"]
 FORMATS = ["avro", "json"]
 APPENDING = ["parquet", "jsonl", "delta", "iceberg", "postgres", "function"]
+LAKES = ["delta", "iceberg"]
 MERGING = ["delta", "postgres"]
 APPENDS = [[f"{format}-{target}" for target in APPENDING] for format in FORMATS]
 SECTIONS = [
     ("The source", None, [[name] for name in (*CHANGES, "paced", "idle-source", "first-row", "transaction", "tables")]),
     ("Sinks", None, [*APPENDS, [f"merge-{target}" for target in MERGING], ["idle-sink"]]),
+    ("Small commits to a lake", None, [[f"commits-{target}" for target in LAKES]]),
 ]
 TARGETS = [
     Target("CPU per change with warm-up, times that of Debezium", CHANGES, ["ratio_cold_us"], 1),

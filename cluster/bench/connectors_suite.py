@@ -19,7 +19,7 @@ import duckdb
 import measure
 import ottla
 import peers
-from connectors_report import APPENDING, FORMATS, MERGING, SOURCES
+from connectors_report import APPENDING, FORMATS, LAKES, MERGING, SOURCES
 from harness.debezium import JSON_CONVERTER, Debezium
 from harness.postgres import PASSWORD, Postgres
 from ottla.sql.runtime.catalog import Catalog
@@ -29,12 +29,13 @@ from sql_suite import LONG_SECONDS, Node
 from targets import attempt
 
 sys.path.append(str(peers.ROOT / "bindings-tests" / "connectors"))
+import lake_commits  # noqa: E402
 import readers  # noqa: E402
 
 REPORT = connectors_report.REPORT
 HAS_PEERS = False
 COMPARES_BUILDS = False
-SIZES = {"rows": [400_000], "transaction": [1_000_000], "records": [2_000_000], "tables": [200]}
+SIZES = {"rows": [400_000], "transaction": [1_000_000], "records": [2_000_000], "commits": [1000], "tables": [200]}
 # The options of connect-standalone.sh and kafka-run-class.sh.
 CONNECT_JVM = (
     "-Xms256M -Xmx2G -server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 "
@@ -83,6 +84,8 @@ def run(bench):
             for target in MERGING:
                 attempt(bench, merge, count // 2, sinks, target, count // 2, name=f"merge-{target}")
         attempt(bench, idle_sink, None, bench, sinks)
+        for count, target in itertools.product(bench.sizes["commits"], LAKES):
+            attempt(bench, commits, count, node.folder / f"{target}{count}", target, count, name=f"commits-{target}")
 
 
 # --- Sources
@@ -363,6 +366,13 @@ def merge(note, sinks, target, count):
     """`ottla sink --once` merges a table in Avro into its target. Each of its random keys has two records, one in each
     half of the topic."""
     sinks.measure(note, target, "avro", count, count // 2)
+
+
+def commits(note, folder, target, count):
+    """A table has a thousand times as many rows, and each commit updates a random one. A step is the target's commit
+    and its maintenance. At the end, the retention is made to pass, and new runs vacuum the table."""
+    note(**lake_commits.measure(target, folder, count * 1000, count))
+    shutil.rmtree(folder)
 
 
 def idle_sink(note, bench, sinks):

@@ -31,7 +31,7 @@ def measure(system, folder, row_count, commit_count, changed_count=1, key="n"):
         return Task(url, f"SELECT * EXCLUDE (_deleted) FROM ({select('range(0)', 0)})", key=("id",), number=number)
 
     def maintain(task):
-        if warning := getattr(task.target, "maintain", lambda: None)():
+        if warning := task.target.maintain():
             raise BenchError(warning)
 
     task = open_task(0)

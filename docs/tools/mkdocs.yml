@@ -207,6 +207,7 @@ nav:
       - internals/schema-registry.md
       - internals/sql.md
       - internals/connectors.md
+      - internals/lake-maintenance.md
       - internals/mirror.md
       - internals/archive-format.md
       - internals/log-format.md

@@ -8,7 +8,9 @@ import connectors_report
 import peers
 import pytest
 
-WITHOUT_DEBEZIUM = pytest.param("transaction|avro-(function|delta)|json-jsonl|merge-postgres", marks=pytest.mark.slow)
+WITHOUT_DEBEZIUM = pytest.param(
+    "transaction|avro-(function|delta)|json-jsonl|merge-postgres|commits-delta", marks=pytest.mark.slow
+)
 ALL = pytest.param(".", marks=[pytest.mark.slow, pytest.mark.long])
 
 
@@ -21,7 +23,7 @@ def test_the_targets_of_connectors_get_their_figures(tmp_path, only):
         tmp_path,
         "--only",
         only,
-        "--sizes=rows=1000 transaction=100 records=100 tables=3",
+        "--sizes=rows=1000 transaction=100 records=100 commits=2 tables=3",
     ]
     done = subprocess.run(command, capture_output=True, text=True, timeout=900)
     assert done.returncode == 0, done.stdout + done.stderr

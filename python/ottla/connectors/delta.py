@@ -33,6 +33,7 @@ _HISTORY_MAX = 1000  # commits of others since the last step, among which a REST
 _STEP = "ottla.step"  # in the information of a commit
 _EXPIRY = "delta.setTransactionRetentionDuration"
 _STATISTICS = "delta.dataSkippingStatsColumns"
+_CONFLICT = "another writer has changed the table during this step"
 _ANY_TOPIC = "ottla"  # an application transaction of each sink, which outlasts the commits that name its topic
 _NO_OFFSETS = -1  # in place of an offset or a fingerprint, because an application transaction cannot be removed
 
@@ -64,7 +65,7 @@ def _conflicts() -> Iterator[None]:
         yield
     except CommitFailedError as error:
         if str(error).endswith("transaction: 0") or "oncurrent" in str(error):  # 0 is the number of retries
-            raise Unavailable("another writer has changed the table during this step") from error
+            raise Unavailable(_CONFLICT) from error
         raise
 
 
@@ -182,7 +183,9 @@ class _Delta:
             step.check(self._offsets(table))  # those changes may have loaded a newer version
             version = table.version()
             if (files := self._sorted_files(table)) is not None:
-                self._commit_files(table, files.merge(data, names), offsets)
+                with self._reading(version):
+                    actions = files.merge(data, names)
+                self._commit_files(table, actions, offsets)
             elif step.key:
                 _merge(table, data, step.key, names, self._with_offsets(offsets))
                 if table.version() == version:  # a merge that changes no row commits nothing
@@ -191,6 +194,16 @@ class _Delta:
                 write_deltalake(table, data, mode="append", **self._with_offsets(offsets))
         self._known = (table.metadata().id, version + 1), offsets
         self._upkeep.note_step(is_urgent=data.nbytes > upkeep.REWRITE_SIZE_MAX)
+
+    @contextlib.contextmanager
+    def _reading(self, version: int) -> Iterator[None]:
+        """With a short retention, another writer may replace a file of this version and delete it at once."""
+        try:
+            yield
+        except FileNotFoundError as error:
+            if (table := self._load()) is None or table.version() != version:
+                raise Unavailable(_CONFLICT) from error
+            raise
 
     def _sorted_files(self, table: DeltaTable) -> delta_files.SortedFiles | None:
         """None if deltalake writes the table's files."""

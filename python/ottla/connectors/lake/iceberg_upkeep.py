@@ -3,7 +3,8 @@
 pyiceberg can only remove snapshots from the metadata. It deletes no data file or manifest, and has no compaction.
 """
 
-# mypy: disable-error-code="import-not-found,import-untyped", allow-subclassing-any
+# mypy knows the fields of pyiceberg's models only by their names in JSON, such as snapshot-id.
+# mypy: disable-error-code="import-not-found,import-untyped,call-arg", allow-subclassing-any
 
 from __future__ import annotations
 
