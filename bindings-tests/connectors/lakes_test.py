@@ -330,15 +330,10 @@ def test_columns_are_added_and_widened(url, key):
 
 
 @on_disk(*LAKES)
-def test_a_change_of_the_scale_rewrites_delta_and_pauses_iceberg(url):
+def test_a_change_of_the_scale_rewrites_the_table(url):
     (task := Task(url)).write("SELECT 1 AS id")
-    if url.startswith("iceberg"):
-        with pytest.raises(Paused, match=r"cannot change column id from INTEGER to DECIMAL\(12,2\).*Rename it"):
-            task.write("SELECT 2.25::DECIMAL(12,2) AS id")
-        with task.target._load().update_schema() as update:
-            update.rename_column("id", "id_before")
     task.write("SELECT 2.25::DECIMAL(12,2) AS id")
-    assert sorted(row.get("id_before") or row["id"] for row in readers.read(url)) == [1, 2.25]
+    assert ids(url) == [1, 2.25]
 
 
 @on_disk(*LAKES)
