@@ -108,7 +108,7 @@ class Run:
     def report_table(self, name: str, state: str | None, reason: str = "", *, topic: str = "") -> None:
         """Shows that a table has one of TABLE_STATES, until the run ends or this is called with None."""
         assert state is None or state in TABLE_STATES
-        table = state and [name, state, self.endpoint.scrub(reason)[:_TEXT_SIZE_MAX], topic]
+        table = state and [name, state, reason and self.endpoint.scrub(reason)[:_TEXT_SIZE_MAX], topic]
         if self._set_notice(self._tables, name, table) and table and state != "copying":
             _log.warning("connector %s: %s", self.connector.name, table_text(*table[:3]))
 

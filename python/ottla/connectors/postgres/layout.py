@@ -114,17 +114,17 @@ class Layout:
             return [*changes, *self._create(columns, key)]
         self._check_constraints()
         if is_emptied and self.is_own:
-            return [*changes, *self._alter(columns, is_emptied), *self._replace_key(key)]
+            return [*changes, *self._alter(columns, key, is_emptied), *self._replace_key(key)]
         if key and not any(set(it["columns"]) == set(key) for it in self.keys):
             raise Paused(
                 f"table {self.table} needs a unique key for upserts. This adds one for all its writers, and locks the "
                 f"table meanwhile: ALTER TABLE {self.table} ADD UNIQUE ({', '.join(map(quote, key))})"
             )
-        return [*changes, *self._alter(columns, is_emptied=False)]
+        return [*changes, *self._alter(columns, key, is_emptied=False)]
 
     def _create(self, columns: Sequence[Column], key: Sequence[str]) -> Iterator[str]:
         self._check_privilege()
-        items = [f"{quote(name)} {postgres_type(type)}" for name, type in columns]
+        items = [f"{quote(name)} {postgres_type(type, is_key=name in key)}" for name, type in columns]
         if key:
             items.append(f"PRIMARY KEY ({', '.join(map(quote, key))})")
         yield f"CREATE TABLE {self.table} ({', '.join(items)})"
@@ -132,7 +132,7 @@ class Layout:
         for name in self.own_tables:
             yield f"DELETE FROM {self.table.beside(name)} WHERE NOT EXISTS (SELECT FROM pg_class WHERE oid = target)"
 
-    def _alter(self, columns: Sequence[Column], is_emptied: bool) -> Iterator[str]:
+    def _alter(self, columns: Sequence[Column], key: Sequence[str], is_emptied: bool) -> Iterator[str]:
         """It is one statement, so that Postgres rewrites the table at most once."""
         table, added, actions = self.table, [], []
         for name, type in columns:
@@ -142,9 +142,9 @@ class Layout:
                         f"table {table} has a column {quote(twin)}, but the rows have {quote(name)}; rename one"
                     )
                 added.append(name)
-                actions.append(f"ADD {quote(name)} {postgres_type(type)}")
+                actions.append(f"ADD {quote(name)} {postgres_type(type, is_key=name in key)}")
             elif not holds(existing := self.columns[name]["type"], type):
-                action = f"ALTER {quote(name)} TYPE {postgres_type(type)}"
+                action = f"ALTER {quote(name)} TYPE {postgres_type(type, is_key=name in key)}"
                 if not is_emptied and not (self.is_own and follows_exactly(duckdb_type(existing), type)):
                     raise Paused(
                         f"column {name} of table {table} is {existing}, which cannot hold every {type}; cast it in a "

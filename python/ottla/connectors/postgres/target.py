@@ -17,7 +17,7 @@ from ottla.connectors.postgres import moves
 from ottla.connectors.postgres.connection import is_transient as is_transient
 from ottla.connectors.postgres.layout import OFFSETS, WAITING, Layout, Name, version_of
 from ottla.connectors.postgres.session import TICK_SECONDS, Session
-from ottla.connectors.postgres.target_types import text_of
+from ottla.connectors.postgres.target_types import has_json, repeated_key, text_of
 from ottla.connectors.postgres.waiting import Waiting
 from ottla.connectors.postgres.writing import Change, Search, Writer
 from ottla.connectors.target import Destination, Refused, Step
@@ -226,6 +226,8 @@ class _Table:
     def _write_step(self, changes: Sequence[Change], step: Step) -> None:
         """The usual step needs one statement for its deletes and one for its other rows."""
         layout = self._layout or self._fit()
+        if self._lost_in_jsonb(changes, layout):  # the column may have been altered since
+            return self._write_carefully(changes, step)
         try:
             with self._transaction(layout, step) as session:
                 if self._has_waiting:
@@ -236,9 +238,25 @@ class _Table:
                 raise
             self._write_carefully(changes, step)
 
+    def _lost_in_jsonb(self, changes: Sequence[Change], layout: Layout) -> dict[int, str]:
+        """The rows of which a column of the type jsonb would drop a member, with the reasons."""
+        names = [name for name, type in self._columns if has_json(type) and layout.columns[name]["type"] == "jsonb"]
+        reasons = {}
+        for at, change in enumerate(changes if names else ()):
+            texts = json.loads(change.data)
+            for name in names:
+                if (key := repeated_key(texts[name] or "null")) is not None:
+                    reasons[at] = (
+                        f"its {name} has the key {key[:100]!r} twice, and jsonb would drop one. To keep both: "
+                        f"ALTER TABLE {self._table} ALTER {quote(name)} TYPE json"
+                    )
+        return reasons
+
     def _write_carefully(self, changes: Sequence[Change], step: Step | None) -> None:
         """Orders the rows by their unique values, lets blocked ones wait, and finds those that Postgres refuses."""
         began, layout = monotonic(), self._fit()
+        if reasons := self._lost_in_jsonb(changes, layout):
+            raise Refused(reasons)
         if changes and not self._has_waiting:
             self._report(f"looking for the rows that Postgres refuses, among {count(len(changes), 'row')}")
         with self._transaction(layout, step, is_careful=True) as session:

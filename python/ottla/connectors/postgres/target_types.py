@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import collections
+import contextlib
+import json
 import re
 
 from ottla.sql.database import quote
@@ -31,7 +34,27 @@ def _is_nested(type: str) -> bool:
     return bool(json_values.shape(type).parts)
 
 
-def postgres_type(type: str) -> str:
+def has_json(type: str) -> bool:
+    return type == "JSON" or any(has_json(part.type) for part in json_values.shape(type).parts)
+
+
+def repeated_key(text: str) -> str | None:
+    """A key that an object in this JSON has twice. The type jsonb would keep only its last value."""
+    repeated: list[str] = []
+
+    def note(members: list[tuple[str, object]]) -> None:
+        if len(dict(members)) < len(members):
+            repeated.append(collections.Counter(name for name, _ in members).most_common(1)[0][0])
+
+    with contextlib.suppress(ValueError, RecursionError):  # Postgres judges such a text
+        json.loads(text, parse_int=len, object_pairs_hook=note)
+    return repeated[0] if repeated else None
+
+
+def postgres_type(type: str, *, is_key: bool = False) -> str:
+    """The type json keeps the text of a JSON value, but only jsonb can be a key."""
+    if has_json(type) and not is_key:
+        return "json"
     if _is_nested(type):
         return "jsonb"
     return (
@@ -47,9 +70,9 @@ def duckdb_type(existing: str) -> str:
 
 
 def holds(existing: str, type: str) -> bool:
-    """Whether a column of this Postgres type takes every value of a DuckDB type as it is."""
+    """Whether a column of this Postgres type takes every value of a DuckDB type. See `repeated_key` for jsonb."""
     wanted = postgres_type(type)
-    if existing in (wanted, "text", "character varying") or (existing, wanted) == ("json", "jsonb"):
+    if existing in (wanted, "text", "character varying") or {existing, wanted} == {"json", "jsonb"}:
         return True
     if existing == "numeric":
         return type.startswith("DECIMAL") or json_values.is_integer(type)

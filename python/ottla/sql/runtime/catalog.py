@@ -190,7 +190,7 @@ class Connector(_Stored):
         return self.selection is not None or any(table.schema for table in self.tables)
 
     def without_recopies(self) -> Connector:
-        tables = tuple(dataclasses.replace(table, recopies=0) for table in self.tables)
+        tables = tuple(dataclasses.replace(it, recopies=0) if it.recopies else it for it in self.tables)
         return dataclasses.replace(self, tables=tables, recopies=(), revision=0)
 
     @property
