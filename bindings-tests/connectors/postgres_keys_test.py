@@ -1,4 +1,4 @@
-"""A source of PostgreSQL converts values in Python. Its keys must have the bytes that SQL writes for the same values."""
+"""A source of PostgreSQL converts values in Python. Its keys must have the bytes that SQL writes for them."""
 
 import random
 
@@ -37,9 +37,12 @@ def assert_keys_are_those_of_sql(kafka, db, source, count):
     source.wait()
     relation = source._context.catalog.get("orders").relation
     found = kafka.sql(f"SELECT {', '.join(f'{name}::VARCHAR' for name in relation.key)} FROM orders")
-    parts = ", ".join(f"{name} := (texts[{at}])::{dict(relation.columns)[name]}" for at, name in enumerate(relation.key, 1))
+    parts = ", ".join(
+        f"{name} := (texts[{at}])::{dict(relation.columns)[name]}" for at, name in enumerate(relation.key, 1)
+    )
     columns = ", ".join(f"NULL::{type} AS {name}" for name, type in relation.columns)
-    rows = f"""(SELECT {columns}, struct_pack({parts}) AS _key, true AS _deleted, now() AS _timestamp, NULL AS _partition
+    rows = f"""(SELECT {columns}, struct_pack({parts}) AS _key, true AS _deleted, now() AS _timestamp,
+          NULL AS _partition
         FROM (SELECT unnest($1::VARCHAR[][]) AS texts))"""
     with database.connect(sql="") as sql:
         wanted = sql.execute(formats.encode(relation, rows, keyed=True), [[list(row) for row in found]]).fetchall()

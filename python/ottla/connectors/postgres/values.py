@@ -1,7 +1,7 @@
 """Turns PostgreSQL's text of a value into the JSON of a column's type, without changing the value.
 
 The JSON is what `json_values.write` gives for the same value. Compaction depends on that, as it compares a key's bytes.
-DuckDB could do this, but planning a statement costs as much as converting thousands of rows here.
+DuckDB could do this, but planning a statement costs more than converting hundreds of rows here.
 """
 
 from __future__ import annotations
