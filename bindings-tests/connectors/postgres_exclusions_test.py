@@ -44,7 +44,7 @@ def stop(source, db):
     eventually(lambda: not db("SELECT 1 FROM pg_replication_slots WHERE active"), "the slot is in use")
 
 
-@pytest.mark.parametrize("is_stopped", [False, True])
+@pytest.mark.parametrize("is_stopped", [pytest.param(False, marks=pytest.mark.long), True])
 def test_an_exclusion_holds_for_the_column_and_for_its_name(kafka, db, is_stopped):
     tables = [it for it in MIGRATIONS if is_stopped or it != "replaced"]  # a running source meets hash too early
     db("; ".join(map(USERS.format, tables)))
@@ -107,6 +107,7 @@ def test_a_change_whose_columns_cannot_be_told_apart_is_not_copied(kafka, db):
     assert_no_secret(kafka)
 
 
+@pytest.mark.long
 def test_it_passes_to_children_partitions_and_renamed_tables(kafka, db):
     db(f"{USERS.format('users')}; CREATE TABLE admins (PRIMARY KEY (id)) INHERITS (users)")
     db("CREATE TABLE logins (id int PRIMARY KEY, name text, password text) PARTITION BY LIST (id)")

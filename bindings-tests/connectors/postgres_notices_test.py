@@ -1,5 +1,6 @@
 """A source of PostgreSQL: whatever it leaves out, skips or copies again is in its status."""
 
+import pytest
 from harness.waiting import eventually
 from sourcing import ORDERS, QUIET, assert_equal, started
 
@@ -39,6 +40,7 @@ def test_a_later_generated_column_is_copied_if_the_stream_has_it_and_else_named(
     assert "generated" not in warning(source)
 
 
+@pytest.mark.long
 def test_the_status_has_the_risks_in_a_few_lines_until_they_are_gone(kafka, db):
     names = [f"t{at}" for at in range(7)]
     db("; ".join(f"CREATE TABLE {name} (id int PRIMARY KEY, note text)" for name in names))

@@ -74,6 +74,7 @@ def jsonb(items):
     return [it and float(it) for it in items]
 
 
+@pytest.mark.long
 def test_old_records_keep_their_values_without_a_new_copy(kafka, db):
     db("CREATE TABLE orders (id int PRIMARY KEY, n numeric(4,1), day date)")
     db("INSERT INTO orders VALUES (1, 1.5, 'infinity')")
@@ -94,6 +95,7 @@ def test_a_numeric_that_a_decimal_cannot_hold_is_not_rounded(kafka, db):
     assert_equal(source, kafka, db, "id, n::text")
 
 
+@pytest.mark.long
 def test_it_respects_a_stricter_compatibility_and_the_bytes_of_a_key(kafka, db):
     db(f"{ORDERS}; {ORDERS.replace('orders', 'items')}")
     source = started(kafka, db, "orders", "items")
@@ -130,6 +132,7 @@ def test_one_command_rebuilds_the_queries_and_sinks_after_any_other_change(kafka
     assert "query total cannot read its new sources" in source.status().warning
 
 
+@pytest.mark.long
 def test_a_query_that_cannot_be_computed_again_keeps_its_result(kafka, db):
     db(ORDERS)
     source = started(kafka, db)

@@ -381,8 +381,9 @@ def _delete_topics(context: Context, source: Connector, topics: list[str]) -> No
     if users := [job for job in others if any(it.topic in topics for it in job.sources)]:
         names = " and ".join(f"{job.noun} {job.name}" for job in users)
         raise SqlError(f"the topic cannot be deleted while it is in use; first drop {names}")
-    for job in (source, *queries):
-        context.pause(job)
+    context.pause(source)
+    for query in queries:
+        context.pause(query)
     ids = {topic: found.id for topic, found in link.describe_all().items()}
     for reader in sinks:
         deleted = {topic: ids.get(topic, "missing") for topic in filter(reader.reads, topics)}
