@@ -16,6 +16,7 @@ WIDER = [  # the old type with a value, the new type with a value, and the colum
     ("bigint", f"{2**63 - 1}", "numeric", "0.000000000000000001", "DECIMAL(38,18)"),
     ("numeric(8,2)", "1.25", "numeric(12,4)", "1.2345", "DECIMAL(12,4)"),
     ("numeric(8,2)", "1.25", "numeric(12,2)", "1234567890.25", "DECIMAL(12,2)"),
+    ("smallint", "7", "numeric(3,1)", "0.5", "DECIMAL(6,1)"),
     ("real", "0.5", "float8", "0.1", "DOUBLE"),
     ("date", "2024-02-03", "timestamp", "2024-02-03 04:05:06.7", "TIMESTAMP"),
     ("varchar(3)", "tea", "text", "coffee", "VARCHAR"),
@@ -39,7 +40,7 @@ def test_a_wider_type_reaches_the_declaration_a_query_and_every_sink(kafka, db, 
     db(f"CREATE DOMAIN price AS numeric(6,3); CREATE TABLE orders (id int PRIMARY KEY, {columns}); {insert(1, 1)}")
     source = started(kafka, db, value_format=value_format)
     query = kafka.sql(
-        "CREATE TABLE total AS SELECT 1 AS one, sum(c1) AS a, sum(c2) AS b, max(c6) AS c FROM orders GROUP BY 1"
+        "CREATE TABLE total AS SELECT 1 AS one, sum(c1) AS a, sum(c2) AS b, max(c7) AS c FROM orders GROUP BY 1"
     )
     urls = [f"{system}+{tmp_path}/{system}" for system in ("delta", "iceberg", "parquet")]
     sinks = [*(kafka.sink("orders", url) for url in urls), kafka.sink("orders", db.url, table="copy")]
@@ -56,10 +57,8 @@ def test_a_wider_type_reaches_the_declaration_a_query_and_every_sink(kafka, db, 
         sink.wait()
     wanted = sorted(db("SELECT * FROM orders"))
     assert [values(read_table(url, ["id"])) for url in urls] == 3 * [wanted]
-    assert sorted(db("SELECT * FROM copy WHERE c9 NOTNULL")) == [
-        (*it[:-1], pytest.approx(jsonb(it[-1]))) for it in wanted
-    ]
-    assert db("SELECT a, b, c FROM total") == db("SELECT sum(c1), sum(c2), max(c6) FROM orders")
+    assert sorted(db("SELECT * FROM copy")) == [(*it[:-1], pytest.approx(jsonb(it[-1]))) for it in wanted]
+    assert db("SELECT a, b, c FROM total") == db("SELECT sum(c1), sum(c2), max(c7) FROM orders")
     assert query.status().bad == 0
     late = kafka.sink("orders", f"parquet+{tmp_path}/late", name="late")
     late.wait()

@@ -19,7 +19,7 @@ from ottla.sql.model import Column
 from ottla.sql.rows import Rows
 from ottla.sql.runtime.pipeline import Paused
 from ottla.sql.serialization.json_values import shape
-from ottla.sql.widening import follows_exactly, widens
+from ottla.sql.widening import common, follows_exactly, widens
 
 _REFUSED_MAX = 1000  # in one attempt. The sink then tries again without them
 _BAD_VALUE = (duckdb.ConversionException, duckdb.InvalidInputException, duckdb.OutOfRangeException)
@@ -115,6 +115,7 @@ class Fit:
             return has if tuple(parts) == old.parts else _nested(old.kind, parts)
         if widens(wants, has):
             return has
+        wants = common(has, wants) or wants  # the format may have stored the former type as a wider one
         if not follows_exactly(has, wants):
             raise Paused(f"column {path} of the table is {has}, which cannot hold {wants}. Choose another table")
         self.narrower.append((path, has, wants))
