@@ -88,10 +88,12 @@ def test_a_row_waits_in_the_target_for_a_change_that_comes_in_a_later_step(kafka
 
 def test_a_real_duplicate_is_named_and_is_written_once_the_constraint_is_gone(kafka, db):
     seats = Seats(kafka, db, "ALTER TABLE t ADD UNIQUE (n)", on_error="dead_letter")
-    seats.move({2: 1, 4: 1, 6: 2})
+    seats.move({2: 1, 6: 2})
+    seats.sink.wait()
+    seats.move({4: 1, 2: 2, 6: 1})
     seats.sink.wait()
     assert "lacks the last change of 1 row" in seats.sink.status().warning
-    assert db("SELECT id FROM t ORDER BY id") == [(2,), (6,)]
+    assert db("SELECT id, n FROM t ORDER BY id") == [(2, 2), (6, 1)], "the duplicate must not hold up the swap"
     db(eventually(lambda: seats.sink.status().warning.partition("also for the application: ")[2]))
     eventually(lambda: seats.sink.status().warning is None)
     seats.assert_equal()

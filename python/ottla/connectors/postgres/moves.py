@@ -56,13 +56,22 @@ def write(writer: Writer, changes: Sequence[Change], search: Search) -> None:
     for at in sorted(waiting, key=lambda at: at not in blocked):
         search.waiting[changes[at]] = blocked.get(at, "another waiting row has its value")
     order, cuts = _ordered((at for at in range(len(changes)) if at not in waiting), holders)
-    cyclic = _reachable(cuts, takers)
-    search.write([changes[at] for at in order if at not in cyclic], writer.upsert)
-    if cuts:
-        rest = [changes[at] for at in order if at in cyclic and at not in cuts]
-        last = [changes[at] for at in sorted(cuts)]
-        if not _write_cycles(writer, rest, last, {name for it in constraints for name in it["columns"]}):
+    later = _reachable(cuts, takers)
+    cyclic = later & _reachable(cuts, holders)
+    search.write([changes[at] for at in order if at not in later], writer.upsert)
+    columns = {name for it in constraints for name in it["columns"]}
+    attempts = [_groups([at for at in order if at in cyclic], holders, takers)] if cyclic else []
+    while attempts:  # it halves the groups, so that a cycle which cannot be written does not hold up the others
+        groups = attempts.pop()
+        rest = [changes[at] for group in groups for at in group if at not in cuts]
+        last = [changes[at] for group in groups for at in group if at in cuts]
+        if _write_cycles(writer, rest, last, columns):
+            continue
+        if len(groups) > 1 and not search.is_over():
+            attempts += [groups[len(groups) // 2 :], groups[: len(groups) // 2]]
+        else:
             search.write([*rest, *last], writer.upsert)
+    search.write([changes[at] for at in order if at in later and at not in cyclic], writer.upsert)
 
 
 def _holders(
@@ -121,6 +130,19 @@ def _reachable(starts: Iterable[int], edges: Mapping[int, list[int]]) -> set[int
         found |= new
         stack += new
     return found
+
+
+def _groups(nodes: list[int], holders: Mapping[int, list[int]], takers: Mapping[int, list[int]]) -> list[list[int]]:
+    """Splits the nodes into those that depend on each other, and keeps their order."""
+    known = set(nodes)
+    edges = {at: [it for it in (*holders.get(at, ()), *takers.get(at, ())) if it in known] for at in nodes}
+    first: dict[int, int] = {}
+    groups = collections.defaultdict(list)
+    for at in nodes:
+        if at not in first:
+            first.update(dict.fromkeys(_reachable([at], edges), at))
+        groups[first[at]].append(at)
+    return list(groups.values())
 
 
 def _ordered(nodes: Iterable[int], holders: Mapping[int, list[int]]) -> tuple[list[int], set[int]]:

@@ -109,7 +109,7 @@ class Search:
     def write(self, changes: Sequence[Change], write: Callable[[Sequence[Change]], None]) -> None:
         """Raises Refused with the refused rows that it has found in its time, which may not be all."""
         at, size = 0, _STATEMENT_ROWS_MAX
-        while at < len(changes) and (size == _STATEMENT_ROWS_MAX or not self._is_over()):
+        while at < len(changes) and (size == _STATEMENT_ROWS_MAX or not self.is_over()):
             piece = changes[at : at + size]
             if self._attempt(piece, write):
                 at, size = at + len(piece), min(2 * size, _STATEMENT_ROWS_MAX)
@@ -124,7 +124,7 @@ class Search:
             raise Refused(self._refused)
         self.waiting.update(dict.fromkeys(rest, "too many rows before it have failed"))
 
-    def _is_over(self) -> bool:
+    def is_over(self) -> bool:
         is_enough = self._stops and bool(self._refused)
         return is_enough or monotonic() > self._deadline or self._statements >= _SEARCH_STATEMENTS_MAX
 
