@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import contextlib
+import itertools
 import json
+import sys
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
@@ -11,10 +13,13 @@ from ottla.connectors.sink_position import Position
 from ottla.sql import database
 from ottla.sql.database import quote
 from ottla.sql.model import Column, Relation
-from ottla.sql.rows import Rows, Store
+from ottla.sql.rows import Arrow, Rows, Store
+from ottla.sql.runtime.feed import Link
 from ottla.sql.runtime.pipeline import dead_letter_headers
 from ottla.sql.serialization import connect, formats, json_values
 from ottla.sql.serialization.decoding import Decoder
+
+_COUNTED_MAX = 2048  # in a step with more rows, it does not pay to find out whether any key repeats
 
 Place = tuple[int, int]
 """The partition and the offset of a record."""
@@ -29,7 +34,9 @@ def scan(db: database.Connection, batches: list[Any], sql: str) -> Iterator[tupl
 
 
 def size_of(db: database.Connection, records: Any) -> int:
-    """The bytes of the keys, values and headers."""
+    """About the bytes of the keys, values and headers. pyarrow needs no statement for it, but is optional."""
+    if (pyarrow := sys.modules.get("pyarrow")) is not None:
+        return int(pyarrow.table(records).nbytes)
     headers = "list_sum([strlen(it.name) + coalesce(octet_length(it.value), 0) FOR it IN headers])"
     sql = f'SELECT sum(octet_length("key")), sum(octet_length("value")), sum({headers}) FROM _records'
     return sum(size or 0 for sizes in scan(db, [records], sql) for size in sizes)
@@ -60,63 +67,86 @@ def _unknown(structure: Any, columns: Sequence[Column]) -> Iterator[str]:
             yield from (f"{name}.{path}" for path in _unknown(inner, json_values.shape(type).parts))
 
 
+def _joined(batches: list[Any]) -> list[Any]:
+    """As few batches as possible, because each costs two statements."""
+    if len(batches) < 2 or (pyarrow := sys.modules.get("pyarrow")) is None:
+        return batches
+    groups = itertools.groupby(map(pyarrow.table, batches), key=lambda table: table.schema)
+    return [Arrow(pyarrow.concat_tables(tables)) for _, tables in groups]
+
+
 class Decoded:
-    """The decoded records of a step. It must be closed.
+    """The records of one step at a time, for one set of columns. A small step costs what its statements cost.
 
     count   the number of records
     bad     how many of them have a problem, and are not yet removed
     """
 
-    def __init__(
-        self,
-        store: Store,
-        db: database.Connection,
-        position: Position,
-        codec: formats.Codec,
-        batches: list[Any],
-        *,
-        merges: bool,
-    ) -> None:
+    def __init__(self, link: Link, store: Store, db: database.Connection, position: Position, *, merges: bool) -> None:
         """With `merges`, the target gets each key once."""
-        self._store, self._db, self._position, self._batches = store, db, position, batches
-        self._merges, self._table = merges, store.new_name()
-        relation = position.relation
-        decoder = Decoder(relation, [name for name, _ in relation.columns])
-        columns = ", ".join(f"{quote(name)} {type}" for name, type in relation.columns)
-        db.execute(
-            f"CREATE TABLE {self._table} (_partition INTEGER, _offset BIGINT, _timestamp TIMESTAMP, _deleted BOOLEAN, "
-            f"_problem VARCHAR, {columns})"
-        )
-        try:
-            for records in batches:
-                select = decoder.rows(db, codec.prepare(records), "_decoded")
-                db.execute(f"INSERT INTO {self._table} BY NAME {select}; DROP VIEW _decoded")
-        except BaseException:
-            self.close()
-            raise
-        [(self.count, self.bad)] = db.execute(f"SELECT count(*), count(_problem) FROM {self._table}").fetchall()
-
-    def close(self) -> None:
-        self._store.unused.append(self._table)
-
-    def rows(self) -> Rows:
-        """Removes the records with a problem, and returns the rows for the target."""
-        position = self._position
-        if self.bad:
-            self._db.execute(f"DELETE FROM {self._table} WHERE _problem NOTNULL")
-            self.bad = 0
-        items = [quote(name) for name, _ in position.relation.columns]
-        items += [f"NULL::{type} AS {quote(name)}" for name, type in position.dropped]
+        self._store, self._db, self._table = store, db, store.new_name()
+        self._relation = relation = position.relation
+        self._key, self._merges = ", ".join(map(quote, position.key)), merges and bool(position.key)
+        self._codec = formats.Codec(link, relation)
+        self._decoder = Decoder(relation, [name for name, _ in relation.columns])
+        self._items = [quote(name) for name, _ in relation.columns]
+        self._items += [f"NULL::{type} AS {quote(name)}" for name, type in position.dropped]
         if position.key:
-            items += ["_deleted", "_offset"]
-        return self._store.rows(self._db, f"SELECT {', '.join(items)} FROM ({self._kept()})")
+            self._items += ["_deleted", "_offset"]
+        self._parsed: dict[str, Any] = {}
+        self._header: tuple[list[str], list[str]] | None = None  # the names and the types of the rows' columns
+        self._batches: list[Any] | None = None
+        self._has_repeats = self._has_partitions = True
+        self.count = self.bad = 0
+
+    def _execute(self, sql: str) -> list[Any]:
+        if sql not in self._parsed:
+            [self._parsed[sql]] = self._db.extract_statements(sql)
+        return self._db.execute(self._parsed[sql]).fetchall()
+
+    def load(self, batches: list[Any]) -> None:
+        """Decodes the records of a step. They stay until `clear`."""
+        columns = ", ".join(f"{quote(name)}::{type} AS {quote(name)}" for name, type in self._relation.columns)
+        own = "_partition, _offset, _timestamp, _deleted, _problem::VARCHAR AS _problem"
+        select = f"SELECT {own}, {columns} FROM ({self._decoder.select('_decoded')})"
+        self._batches, self.count, self.bad = batches, 0, 0
+        for at, records in enumerate(_joined([self._codec.prepare(records) for records in batches])):
+            verb = f"INSERT INTO {self._table}" if at else f"CREATE OR REPLACE TABLE {self._table} AS"
+            with self._decoder.once(self._db, records, "_decoded"):
+                self.count += self._execute(f"{verb} {select}")[0][0]
+        if self.count:
+            keys = f"count(DISTINCT ({self._key}))" if self._merges and 1 < self.count <= _COUNTED_MAX else "1"
+            facts = f"SELECT count(_problem), min(_partition) < max(_partition), {keys} FROM {self._table}"
+            [(self.bad, self._has_partitions, key_count)] = self._execute(facts)
+            self._has_repeats = key_count < self.count
+
+    def clear(self) -> None:
+        if self._batches is not None:
+            self._batches = None
+            self._execute(f"DROP TABLE IF EXISTS {self._table}")
+
+    def rows(self) -> Rows | None:
+        """Removes the records with a problem, and returns the rows for the target if there are any."""
+        if not self.count:
+            return None
+        if self.bad:
+            self._execute(f"DELETE FROM {self._table} WHERE _problem NOTNULL")
+            self.bad = 0
+        name, select = self._store.new_name(), f"SELECT {', '.join(self._items)} FROM ({self._kept()})"
+        [(count,)] = self._db.execute(f"CREATE TABLE {name} AS {select}").fetchall()
+        rows = Rows(self._store, name, None, self._header and (*self._header, count))
+        self._header = self._header or (list(rows.columns), list(rows.types))
+        self._store.connect().close()  # this drops the rows of earlier steps, even if the target never reads any
+        return rows if count else None
 
     def _kept(self) -> str:
-        every, key = f"FROM {self._table}", ", ".join(map(quote, self._position.key))
+        every, key = f"FROM {self._table}", self._key
         if not key:
             return f"{every} WHERE NOT _deleted"  # in ksqlDB's dialect, a stream skips records without a value
-        if not self._merges:
+        if not (self._merges and self._has_repeats):
             return every
+        if not self._has_partitions:
+            return f"{every} WHERE _offset IN (SELECT max(_offset) {every} GROUP BY {key}) ORDER BY _offset"
         # A key is in two partitions only after partitions were added. Offsets cannot order those records.
         newest = f"{every} QUALIFY row_number() OVER (PARTITION BY {key}, _partition ORDER BY _offset DESC) = 1"
         last = f"SELECT max((_timestamp, _partition, _offset)) AS place FROM ({newest}) GROUP BY {key}"
@@ -131,7 +161,7 @@ class Decoded:
 
     def mark(self, reasons: Mapping[Place, str]) -> None:
         """Gives these records a problem."""
-        if not reasons:
+        if not (reasons and self.count):
             return
         self._db.execute(
             f"UPDATE {self._table} SET _problem = marks.reason FROM (SELECT unnest(?) AS part, unnest(?) AS place, "
@@ -143,12 +173,12 @@ class Decoded:
     def first_problem(self) -> str:
         first = f"SELECT _partition, _offset, _problem FROM {self._table} WHERE _problem NOTNULL LIMIT 1"
         [(at, offset, problem)] = self._db.execute(first).fetchall()
-        topic = self._position.relation.topic
+        topic = self._relation.topic
         return f"the record at offset {offset} of partition {at} of topic {topic} is bad: {problem}"
 
     def dead_letters(self) -> Iterator[Rows]:
-        headers = dead_letter_headers(self._position.relation.topic, "'bad'", "_problem")
-        for records in self._batches if self.bad else ():
+        headers = dead_letter_headers(self._relation.topic, "'bad'", "_problem")
+        for records in self._batches if self._batches and self.bad else ():
             self._db.register("_records", records)
             yield self._store.rows(
                 self._db,

@@ -23,7 +23,6 @@ from ottla.sql.rows import Store
 from ottla.sql.runtime.catalog import Connector
 from ottla.sql.runtime.feed import Bounds, Link, identity_of, topic_settings
 from ottla.sql.runtime.pipeline import Paused
-from ottla.sql.serialization import formats
 from ottla.sql.serialization.discovery import discover, latest_schema
 from ottla.sql.widening import follows_exactly
 
@@ -103,10 +102,9 @@ class Table:
         run, sink, relation = shared.run, shared.run.connector, position.relation
         self.topic, self.found, self._remedy = relation.topic, bounds.topic, remedy(sink, relation.topic)
         self._stops = (sink.options.on_error or ("stop" if relation.kind == "table" else "dead_letter")) == "stop"
-        self._codec = formats.Codec(self._link, relation)
         self._schemas: list[Any] = []  # from which the columns of an undeclared topic were found
         self._left_out: set[str] = set()
-        self._decoded: sink_rows.Decoded | None = None
+        self._decoded = self._decoding(position)
         stack.callback(self._forget_records)
         self.batches: list[Any] = []
         self.size, self.seconds, self.maintained = 0, _FIRST_STEP_SECONDS, -math.inf
@@ -263,10 +261,14 @@ class Table:
                 raise Paused(
                     f"column {name} of {old.name} has changed from {type} to {types[name.lower()]}. {self._remedy}"
                 )
-        self._codec = formats.Codec(self._link, new)
-        return dataclasses.replace(
-            position, relation=new, dropped=tuple(it for it in before if it.name.lower() not in types)
-        )
+        dropped = tuple(it for it in before if it.name.lower() not in types)
+        position = dataclasses.replace(position, relation=new, dropped=dropped)
+        self._decoded = self._decoding(position)
+        return position
+
+    def _decoding(self, position: Position) -> sink_rows.Decoded:
+        shared = self._shared
+        return sink_rows.Decoded(self._link, shared.store, shared.db, position, merges=shared.driver.MERGES)
 
     def _warn_of_fields(self) -> None:
         relation = self.position.relation
@@ -287,10 +289,8 @@ class Table:
         if is_new:
             position = self._follow_columns()
             self.position = dataclasses.replace(position, number=position.number + 1, ends=dict(self.next))
-        shared = self._shared
-        self._decoded = decoded = sink_rows.Decoded(
-            shared.store, shared.db, self.position, self._codec, self.batches, merges=shared.driver.MERGES
-        )
+        decoded = self._decoded
+        decoded.load(self.batches)
         self.seconds = monotonic() - started
         if is_new:
             self._count_bad(decoded)
@@ -310,16 +310,15 @@ class Table:
         self.position = dataclasses.replace(self.position, bad=self.position.bad + decoded.bad)
 
     def send_dead_letters(self, out: Transaction) -> None:
-        assert self._decoded is not None
         for letters in self._decoded.dead_letters():
             self._run.send_dead_letters(out, letters)
 
     def write(self) -> None:
         position, decoded, started = self.position, self._decoded, monotonic()
-        assert position.ends is not None and decoded is not None
+        assert position.ends is not None
         ends = position.named(position.ends)
         step = Step(self._destination.step_id(position.number), position.number, position.key, position.stored, ends)
-        while len(rows := decoded.rows()):
+        while (rows := decoded.rows()) is not None:
             try:
                 self._target.commit(rows, step)
                 self.position = dataclasses.replace(self.position, stored=position.stored | ends)
@@ -345,9 +344,8 @@ class Table:
             self.send_dead_letters(out)
 
     def _forget_records(self) -> None:
-        if self._decoded is not None:
-            self._decoded.close()
-        self._decoded, self.batches, self.size = None, [], 0
+        self._decoded.clear()
+        self.batches, self.size = [], 0
 
     def finish(self) -> bool:
         """Notes that the target has all that was read. Returns whether the position is worth a commit."""

@@ -24,6 +24,9 @@ from ottla.sql.syntax import column_advice
 _FETCH_ROWS = 2048
 _NUMBERS = ("INT", "INTEGER", "FLOAT", "DOUBLE")
 
+Shape = tuple[Sequence[str], Sequence[str], int]
+"""The names and the types of a table's columns, and the number of its rows."""
+
 
 class Row(tuple[Any, ...]):
     """A row: a tuple whose values can also be accessed by column name.
@@ -93,16 +96,18 @@ class Rows(Displayable):
     tea       3
     """
 
-    def __init__(self, store: Store, table: str, title: str | None) -> None:
+    def __init__(self, store: Store, table: str, title: str | None, shape: Shape | None = None) -> None:
         self._store = store
         self._table = table
         self._title = title  # a report of Ottla has one
         weakref.finalize(self, store.unused.append, table)
-        with store.cursor() as db:
-            relation = db.table(table)
-            self.columns: list[str] = relation.columns
-            self.types: list[str] = [str(type) for type in relation.types]
-            self._count: int = db.execute(f"SELECT count(*) FROM {table}").fetchall()[0][0]
+        if shape is None:
+            with store.cursor() as db:
+                relation, [(size,)] = db.table(table), db.execute(f"SELECT count(*) FROM {table}").fetchall()
+                shape = relation.columns, [str(type) for type in relation.types], size
+        self.columns: list[str] = list(shape[0])
+        self.types: list[str] = list(shape[1])
+        self._count: int = shape[2]
 
     def _fetch(self, columns: str, rest: str = "") -> Iterator[tuple[Any, ...]]:
         with self._store.cursor() as db:

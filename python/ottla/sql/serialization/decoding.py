@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
@@ -225,6 +226,16 @@ class Decoder:
     def rows(self, db: Connection, records: Any, table: str) -> str:
         """A SELECT for the rows of what `Codec.prepare` gave. `table` becomes a view with the records' own columns."""
         db.register(table, _Decoded(db, records, self._printed, self._payloads))
+        return self.select(table)
+
+    @contextlib.contextmanager
+    def once(self, db: Connection, records: Any, table: str) -> Iterator[None]:
+        """Makes the view for one statement with `select`. DuckDB would otherwise open the stream three times."""
+        decoded = _Decoded(db, records, self._printed, self._payloads)
+        db.register(table, decoded.__arrow_c_stream__())
+        yield
+
+    def select(self, table: str) -> str:
         has_tombstones = self._relation.kind == "table" or self._relation.dialect == "ksqldb"
         selected = [
             f'"partition" AS _partition, "offset" AS _offset, {self._values["_timestamp"]} AS _timestamp',
@@ -258,8 +269,9 @@ class _Decoded:
         records, payloads = self._records, self._payloads
         if self._printed:
             self._cursors.append(cursor := self._db.cursor())
-            cursor.register("_records", records)
-            names = cursor.table("_records").columns
+            stream = records.__arrow_c_stream__()
+            names = [name for name, *_ in _native.column_types(stream)]
+            cursor.register("_records", stream)
             described = [what for what in self._printed if f"decoded_{what}_schema" in names]
             texts = self._printed | {what: _with_schema(what, self._printed[what]) for what in described}
             if "decoded_value_text" in names and "value" in texts:
