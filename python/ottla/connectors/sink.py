@@ -259,8 +259,9 @@ class _Sink:
 
     def _limits(self) -> dict[tuple[str, int], int]:
         limited = {table.topic: limits for table in self._tables.values() if (limits := table.limits) is not None}
-        if limited and self._is_full():  # each repeat had a step's size to itself, so they must take turns
-            first = max(limited, key=lambda topic: self._tables[topic].size)
+        repeats = [self._tables[topic] for topic in limited if self._tables[topic].repeats]
+        if repeats and self._is_full():  # each repeat had a step's size to itself, so they must take turns
+            first = max(repeats, key=lambda table: table.size).topic
             limited = {it.topic: dict.fromkeys(it.next, 0) for it in self._tables.values()} | {first: limited[first]}
         return {(topic, at): end for topic, limits in limited.items() for at, end in limits.items()}
 
@@ -316,19 +317,19 @@ class _Sink:
     def _urgent(self) -> list[Table]:
         """The tables that have read a step to repeat, or else those with a goal once they have all reached it."""
         tables = [table for table in self._tables.values() if table.goal is not None]
-        if repeats := [it for it in tables if it.limits is not None and it.has_read(it.limits)]:
+        if repeats := [it for it in tables if it.repeats and it.can_write]:
             return repeats
-        return tables if all(it.limits is None and it.has_read(it.goal or {}) for it in tables) else []
+        return tables if all(not it.repeats and it.has_read(it.goal or {}) for it in tables) else []
 
     def _write(self, tables: list[Table], now: float) -> None:
         """Writes all that these tables have read, in as many steps as that takes."""
-        tables = [table for table in tables if table.limits is None or table.has_read(table.limits)]
+        tables = [table for table in tables if table.can_write]
         if has_records := any(table.batches for table in tables):
             self._run.catalog.refresh()
             self._check_topics()
         tables = self._each(tables, Table.check_tombstones)
         step: list[Table] = []
-        for table in (it for it in tables if it.batches or it.limits is not None):
+        for table in (it for it in tables if it.batches or it.repeats):
             if step and sum(it.seconds for it in step) + table.seconds > _STEP_SECONDS_MAX:
                 self._finish(self._step(step))
                 step = []
@@ -338,11 +339,11 @@ class _Sink:
         self._maintain()
         if has_records:
             self._written = now
-        if not any(table.batches and table.limits is None for table in self._tables.values()):
+        if not any(table.batches and not table.repeats for table in self._tables.values()):
             self._began = None
 
     def _step(self, tables: list[Table]) -> list[Table]:
-        new = [table for table in tables if table.limits is None]
+        new = [table for table in tables if not table.repeats]
         tables = self._each(tables, Table.begin_step)
         if new := self._still_open(new):
             with self._positions.transaction(*(table.position for table in new)) as out:

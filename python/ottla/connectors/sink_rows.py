@@ -11,7 +11,7 @@ from typing import Any
 
 from ottla.connectors.sink_position import Position
 from ottla.sql import database
-from ottla.sql.database import quote
+from ottla.sql.database import literal, quote
 from ottla.sql.model import Column, Relation
 from ottla.sql.rows import Arrow, Rows, Store
 from ottla.sql.runtime.feed import Link
@@ -104,8 +104,8 @@ class Decoded:
             [self._parsed[sql]] = self._db.extract_statements(sql)
         return self._db.execute(self._parsed[sql]).fetchall()
 
-    def load(self, batches: list[Any]) -> None:
-        """Decodes the records of a step. They stay until `clear`."""
+    def load(self, batches: list[Any], skipped: str | None) -> None:
+        """Decodes the records of a step, without those that the file `skipped` lists. They stay until `clear`."""
         columns = ", ".join(f"{quote(name)}::{type} AS {quote(name)}" for name, type in self._relation.columns)
         own = "_partition, _offset, _timestamp, _deleted, _problem::VARCHAR AS _problem"
         select = f"SELECT {own}, {columns} FROM ({self._decoder.select('_decoded')})"
@@ -114,6 +114,9 @@ class Decoded:
             verb = f"INSERT INTO {self._table}" if at else f"CREATE OR REPLACE TABLE {self._table} AS"
             with self._decoder.once(self._db, records, "_decoded"):
                 self.count += self._execute(f"{verb} {select}")[0][0]
+        if self.count and skipped is not None:
+            listed = f"SELECT part, place FROM read_parquet({literal(skipped)})"
+            self.count -= self._execute(f"DELETE FROM {self._table} WHERE (_partition, _offset) IN ({listed})")[0][0]
         if self.count:
             keys = f"count(DISTINCT ({self._key}))" if self._merges and 1 < self.count <= _COUNTED_MAX else "1"
             facts = f"SELECT count(_problem), min(_partition) < max(_partition), {keys} FROM {self._table}"

@@ -5,13 +5,15 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import math
+import tempfile
 import time
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 from ottla._client.transactions import Transaction
 from ottla._common.clock import monotonic
-from ottla.connectors import sink_rows
+from ottla._display.render import count
+from ottla.connectors import sink_moves, sink_rows
 from ottla.connectors.endpoint import Endpoint, Unavailable
 from ottla.connectors.run import Run
 from ottla.connectors.sink_position import Position, Positions, key_of
@@ -55,8 +57,8 @@ def known(topic: str, bounds: Bounds | None) -> Bounds:
     return bounds
 
 
-def current_bounds(link: Link, topic: str) -> Bounds:
-    return known(topic, link.bounds([topic]).get(topic))
+def current_bounds(link: Link, topic: str, *, is_stable: bool = False) -> Bounds:
+    return known(topic, link.bounds([topic], is_stable=is_stable).get(topic))
 
 
 def remedy(sink: Connector, topic: str) -> str:
@@ -114,12 +116,7 @@ class Table:
         if self.found.id != position.topic_id != identity_of(self._link, self.topic, self.found.id):
             raise Paused(f"topic {self.topic} was deleted and created again. {self._remedy}")
         owned = [at for at in bounds.ends if not sink.splits_topics or at % sink.options.tasks == run.index]
-        if relation.kind == "table" and position.has_steps and len(owned) > len(position.offsets):
-            self._warn(
-                "partitions",
-                f"partitions were added to {self.topic}, so keys have moved. If the sink was behind at that "
-                "time, an older change of a key may overwrite a newer one",
-            )
+        has_grown = position.has_steps and len(owned) > len(position.offsets)
         position = dataclasses.replace(position, offsets={at: position.offsets.get(at, 0) for at in owned})
         destination = destination_of(sink, run.index, run.endpoint, position, shared.connection)
         self._destination = destination._replace(stops=self._stops, report=self._report, check_stopped=self._link.check)
@@ -143,6 +140,10 @@ class Table:
         if relation.kind == "table" and not settings:
             self._warn("deletes", f"it cannot notice missed deletes without DescribeConfigs on topic {self.topic}")
         self.check_tombstones()
+        self._skipped: str | None = None  # a file with the superseded records
+        if relation.kind == "table" and self.found.partition_count > 1:
+            is_rewound = any(offset < known[at] for at, offset in position.offsets.items()) and position.ends is None
+            self._order_moved_keys(stack, has_grown=has_grown, starts_over=is_rewound or not position.has_steps)
 
     def _warn(self, key: str, text: str | None) -> None:
         if text and self._run.connector.has_many_topics:
@@ -177,6 +178,44 @@ class Table:
                 warning += ". If they are older than the topic's delete.retention.ms, deleted rows may stay there"
             self._warn("offsets", warning)
         return dataclasses.replace(position.at(offsets), stored=stored, read_at=time.time())
+
+    def _order_moved_keys(self, stack: contextlib.ExitStack, *, has_grown: bool, starts_over: bool) -> None:
+        """Records after the barrier are in their keys' present partitions, so they are newer than all before it."""
+        position, barrier = self.position, self.position.barrier
+        if has_grown or starts_over:
+            barrier = current_bounds(self._link, self.topic, is_stable=True).ends
+        moves = sink_moves.Moves(0, 0, False)
+        if barrier is not None and not self.has_read(barrier) and (has_grown or starts_over or position.superseded):
+            directory = stack.enter_context(tempfile.TemporaryDirectory(dir=self._shared.store.directory))
+            self._report("it reads all keys first, to find those that have moved to another partition")
+            try:
+                file = f"{directory}/superseded.parquet"
+                moves = sink_moves.find_moves(self._link, self.topic, barrier, self.tombstone_seconds, file)
+            finally:
+                self._report(None)
+            self._skipped = file if moves.superseded else None
+        doubt = self._doubt(moves, has_grown=has_grown, starts_over=starts_over) or position.moves
+        self.position = dataclasses.replace(position, barrier=barrier, superseded=moves.superseded, moves=doubt)
+        if doubt:
+            self._warn("partitions", f"keys have moved in topic {self.topic}, as when partitions are added. {doubt}")
+
+    def _doubt(self, moves: sink_moves.Moves, *, has_grown: bool, starts_over: bool) -> str:
+        """What the records cannot settle, or nothing."""
+        if moves.is_old and starts_over:
+            return "Compaction may have removed their deletes, so the target may have rows that were deleted"
+        if moves.tied:
+            keys = count(moves.tied, "key")
+            return f"For {keys}, two partitions have records with the same timestamp, so the older one may have won"
+        if not (has_grown or moves.superseded):
+            return ""
+        if self._run.connector.splits_topics:
+            return "Its tasks keep no order among each other, so an older change of a key may overwrite a newer one"
+        if not self._shared.driver.MERGES:
+            return (
+                "It skips the changes that a key has left in its former partition, unless it has written them before. "
+                "_offset does not order those and the later ones"
+            )
+        return ""
 
     def check_bounds(self, bounds: Bounds) -> None:
         if self.position.loss:
@@ -223,12 +262,23 @@ class Table:
     # --- Reading
 
     def has_read(self, ends: Mapping[int, int]) -> bool:
-        return all(self.next[at] >= end for at, end in ends.items())
+        return all(offset >= ends.get(at, 0) for at, offset in self.next.items())
+
+    @property
+    def repeats(self) -> bool:
+        return self.position.ends is not None
+
+    @property
+    def can_write(self) -> bool:
+        """A repeated step must have exactly the same records."""
+        return self.position.ends is None or self.has_read(self.position.ends)
 
     @property
     def limits(self) -> dict[int, int] | None:
-        """The offsets at which it must stop reading, because it repeats a step with exactly the same records."""
-        ends = self.position.ends
+        """The offsets at which it must stop reading for now."""
+        ends, barrier = self.position.ends, self.position.barrier
+        if ends is None and barrier is not None and not self.has_read(barrier):
+            ends = barrier
         return None if ends is None else {at: ends.get(at, 0) for at in self.next}
 
     @property
@@ -290,11 +340,11 @@ class Table:
             position = self._follow_columns()
             self.position = dataclasses.replace(position, number=position.number + 1, ends=dict(self.next))
         decoded = self._decoded
-        decoded.load(self.batches)
+        decoded.load(self.batches, self._skipped)
         self.seconds = monotonic() - started
         if is_new:
             self._count_bad(decoded)
-            return self._run.totals.update(records_in=decoded.count, records_out=decoded.count)
+            return self._run.totals.update(records_in=sum(map(len, self.batches)), records_out=decoded.count)
         decoded.mark({(at, offset): "refused" for at, offset in self.position.refused})
         if decoded.bad > self.position.bad:  # a schema was deleted, for example
             raise Paused(f"it must repeat its last step, but {decoded.first_problem()}. Fix that, and RESUME")
@@ -330,10 +380,10 @@ class Table:
         self.seconds += monotonic() - started
         self.has_recovered = True
 
-    def _set_aside(self, decoded: sink_rows.Decoded, reasons: Mapping[int, str], count: int) -> None:
-        if len(reasons) == count >= _ALL_REFUSED_MIN:
+    def _set_aside(self, decoded: sink_rows.Decoded, reasons: Mapping[int, str], total: int) -> None:
+        if len(reasons) == total >= _ALL_REFUSED_MIN:
             raise Paused(
-                f"the target refuses all {count} rows of a step: {reasons[min(reasons)]}. Fix that, and RESUME"
+                f"the target refuses all {total} rows of a step: {reasons[min(reasons)]}. Fix that, and RESUME"
             )
         places = decoded.places(list(reasons))
         refused = {place: self._run.endpoint.scrub(reasons[row]) for row, place in places.items()}
@@ -353,9 +403,12 @@ class Table:
         is_old = self._read_at - committed.read_at > min(self.tombstone_seconds / 20, _IDLE_COMMIT_SECONDS)
         if self.goal is not None and self.has_read(self.goal):
             self.goal, self.has_recovered = None, True
-        if self.next == committed.offsets and committed.ends is None and not is_old:
+        is_same = (self.next, None, self.position.moves) == (committed.offsets, committed.ends, committed.moves)
+        if is_same and not is_old:
             return False
         self.position = dataclasses.replace(self.position.at(dict(self.next)), read_at=self._read_at)
+        if self.position.barrier is not None and self.has_read(self.position.barrier):
+            self.position, self._skipped = dataclasses.replace(self.position, barrier=None, superseded=0), None
         return True
 
     @property
