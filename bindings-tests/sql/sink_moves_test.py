@@ -2,6 +2,7 @@
 
 import datetime
 
+import ottla
 import pytest
 from ottla.connectors import function
 from ottla.connectors import sink as sink_module
@@ -29,8 +30,7 @@ class Applied:
 def send(kafka, rows, minutes_ago):
     time = NOW - datetime.timedelta(minutes=minutes_ago)
     for id, n in rows.items():
-        kafka.topic("t", key="json", value="json").send(n and {"n": n}, key=id, timestamp=time)
-    kafka.flush()
+        kafka.topic("t", key="json", value="json").send(n and {"n": n}, key=id, timestamp=time).result()
 
 
 @pytest.fixture
@@ -43,13 +43,16 @@ def grown(kafka, other):
 
 
 @pytest.fixture
-def small_steps(monkeypatch):
+def slow(servers, monkeypatch):
+    """A connection whose sinks fetch one record of each partition at a time, and take small steps."""
     monkeypatch.setattr(sink_module, "_STEP_RECORDS_MAX", 10)
     monkeypatch.setattr(sink_module, "_POLL_RECORDS_MAX", 10)
+    with ottla.connect(servers, max_partition_fetch_bytes=100) as connection:
+        yield connection
 
 
 @pytest.mark.parametrize("merges", [True, False])
-def test_a_new_sink_brings_back_no_deleted_row_and_no_older_version(kafka, grown, small_steps, monkeypatch, merges):
+def test_a_new_sink_brings_back_no_deleted_row_and_no_older_version(grown, slow, monkeypatch, merges):
     def fail(step):
         if step.number == 2:
             raise ConnectionError("the line is down")
@@ -57,7 +60,7 @@ def test_a_new_sink_brings_back_no_deleted_row_and_no_older_version(kafka, grown
     monkeypatch.setattr(function, "MERGES", merges)
     send(grown, dict.fromkeys(range(30, 50)) | dict.fromkeys(range(50, 60), 2), 5)
     target = Applied(fail)
-    sink = kafka.sink("t", target)
+    sink = slow.sink("t", target)
     sink.wait()
     assert target.rows == dict.fromkeys(range(30), 1) | dict.fromkeys(range(50, 60), 2), "a row has come back"
     sink.pause()
@@ -66,9 +69,9 @@ def test_a_new_sink_brings_back_no_deleted_row_and_no_older_version(kafka, grown
     assert sink.status().warning is None if merges else "_offset does not order" in sink.status().warning
 
 
-def test_a_change_during_the_first_copy_comes_after_the_rows_in_the_old_partition(kafka, grown, small_steps):
+def test_a_change_during_the_first_copy_comes_after_the_rows_in_the_old_partition(grown, slow):
     target = Applied(lambda step: step.number == 1 and send(grown, dict.fromkeys(range(30, 60)), 5))
-    sink = kafka.sink("t", target)
+    sink = slow.sink("t", target)
     sink.wait()
     sink.wait()
     assert target.rows == dict.fromkeys(range(30), 1), "a row has come back"

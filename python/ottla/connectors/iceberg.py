@@ -9,7 +9,7 @@ import json
 import os
 import pathlib
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from pyiceberg import exceptions
@@ -62,21 +62,33 @@ def is_transient(error: Exception) -> bool:
     return isinstance(error, _UNAVAILABLE) or is_unreachable or folder.is_transient(error)
 
 
+def connect(endpoint: Endpoint, check_stopped: Callable[[], None]) -> contextlib.AbstractContextManager[Catalog | None]:
+    """The tables of a task share their catalog. In a local folder, each table is a catalog of its own."""
+    return _load_catalog(endpoint) if "://" in endpoint.url else contextlib.nullcontext()
+
+
 @contextlib.contextmanager
 def open_target(destination: Destination) -> Iterator[Target]:
     folder.require_one_task(destination)
-    catalog, name = _catalog(destination.endpoint)
-    with catalog:
-        target = _Iceberg(catalog, name, destination)
+    with _table(destination) as target:
         target.check()
         yield target
 
 
 def reset_target(destination: Destination) -> None:
     """Empties a table that the sink maintains, gives it the destination's columns, and forgets its offsets."""
+    with _table(destination) as target:
+        target.reset()
+
+
+@contextlib.contextmanager
+def _table(destination: Destination) -> Iterator[_Iceberg]:
+    if destination.connection is not None:
+        yield _Iceberg(destination.connection, _name(destination.endpoint), destination)
+        return
     catalog, name = _catalog(destination.endpoint)
     with catalog:
-        _Iceberg(catalog, name, destination).reset()
+        yield _Iceberg(catalog, name, destination)
 
 
 @contextlib.contextmanager
@@ -90,31 +102,44 @@ def _conflicts() -> Iterator[None]:
 def _catalog(endpoint: Endpoint) -> tuple[Catalog, tuple[str, ...]]:
     if "://" not in endpoint.url:
         return _FolderCatalog(folder.Folder(endpoint)), ("folder", "table")
-    if not (found := re.fullmatch(r"catalog://([\w-]+)((?:/[^/?]+){2,})/?", endpoint.url)):
+    name = _name(endpoint)
+    return _load_catalog(endpoint), name
+
+
+def _parts(endpoint: Endpoint, count_min: int) -> list[str]:
+    """The catalog, the namespace and perhaps the table."""
+    found = re.fullmatch(r"catalog://([\w-]+(?:/[^/?]+)+)/?", endpoint.url)
+    if found is None or found[1].count("/") + 1 < count_min:
         raise Paused(
-            "an Iceberg table is in a local folder, or in a catalog: iceberg+catalog://CATALOG/NAMESPACE/TABLE. "
-            "A table in a bucket needs a catalog to order its commits, whose warehouse is that bucket"
+            "an Iceberg table is in a local folder, or in a catalog: iceberg+catalog://CATALOG/NAMESPACE/TABLE, "
+            "without TABLE for many topics. A table in a bucket needs a catalog to order its commits, whose warehouse "
+            "is that bucket"
         )
-    if not (settings := Config().get_catalog_config(found[1])):
-        variable = f"PYICEBERG_CATALOG__{found[1].upper().replace('-', '_')}__URI"
-        raise Paused(f"pyiceberg has no catalog {found[1]}; add it to ~/.pyiceberg.yaml, or set {variable}")
+    return found[1].split("/")
+
+
+def _name(endpoint: Endpoint) -> tuple[str, ...]:
+    return tuple(_parts(endpoint, 3)[1:])
+
+
+def _load_catalog(endpoint: Endpoint) -> Catalog:
+    name = _parts(endpoint, 2)[0]
+    if not (settings := Config().get_catalog_config(name)):
+        variable = f"PYICEBERG_CATALOG__{name.upper().replace('-', '_')}__URI"
+        raise Paused(f"pyiceberg has no catalog {name}; add it to ~/.pyiceberg.yaml, or set {variable}")
     s3: dict[str, Any] = {f"s3.{name}": value for name, value in folder.s3_settings().items()}
     properties: dict[str, Any] = s3 | settings
-    return load_catalog(found[1], **properties), tuple(found[2].split("/")[1:])
+    return load_catalog(name, **properties)
 
 
-def read_target(endpoint: Endpoint) -> Iterator[Any]:
-    """Arrow batches with the rows of its current snapshot. pyiceberg's own reader would hold all files in memory."""
-    catalog, name = _catalog(endpoint)
-    with catalog:
-        try:
-            table = catalog.load_table(name)
-        except exceptions.NoSuchTableError, exceptions.NoSuchNamespaceError:
-            return
-        scan = table.scan()
-        reader = ArrowScan(table.metadata, table.io, scan.projection(), scan.row_filter)
-        for task in scan.plan_files():
-            yield from reader.to_record_batches([task])
+def _create_namespace(catalog: Catalog, namespace: tuple[str, ...]) -> None:
+    if catalog.namespace_exists(namespace):
+        return
+    try:
+        catalog.create_namespace_if_not_exists(namespace)
+    except Exception:  # a catalog in SQL lets its database's error through when another task has just created it
+        if not catalog.namespace_exists(namespace):
+            raise
 
 
 def _offsets(table: Table | None) -> dict[str, int]:
@@ -162,8 +187,7 @@ class _Iceberg:
         data, offsets = fit.arrow(rows), {OFFSETS: json.dumps({**before, **step.ends})}
         with _conflicts():
             if table is None:
-                if not self._catalog.namespace_exists(self._name[:-1]):
-                    self._catalog.create_namespace_if_not_exists(self._name[:-1])
+                _create_namespace(self._catalog, self._name[:-1])
                 settings = _OWN_TABLE if self._upkeep.marks_new_table else {}
                 table, fit.changed = self._catalog.create_table(self._name, data.schema, properties=settings), []
                 step.check(_offsets(table))  # a catalog may have loaded it after another writer's first step

@@ -134,6 +134,7 @@ class Topics:
         self._selected: list[str] = []
         self._left_out: set[str] = set()
         self._attempts: dict[str, _Attempt] = {}
+        self._noticed: set[str] = set()  # undeclared topics that an earlier check has passed over
         self._missed: dict[str, float] = {}  # since when the metadata lack a topic
 
     def find(self, *, is_urgent: bool) -> dict[str, TopicInfo | None]:
@@ -167,6 +168,7 @@ class Topics:
         for topic, reason in reasons.items():
             if reason is not None:
                 self._leave_out(topic, reason)
+        self._noticed &= listing.keys()
         self._missed = {topic: since for topic, since in self._missed.items() if topic not in listing}
         run.warn("patterns", unmatched(sink, listing) if run.index == 0 else None)
 
@@ -187,6 +189,9 @@ class Topics:
         for topic, bounds in all_bounds.items():
             link.check()
             before = self._attempts.get(topic)
+            if topic not in declarations and not is_urgent and topic not in self._noticed:
+                self._noticed.add(topic)  # a source or a query declares its topic a moment after it has created it
+                continue
             if before is not None and before.declared == declarations.get(topic):
                 if before.ends == bounds.ends or (monotonic() < before.retry_at and not is_urgent):
                     continue
@@ -199,7 +204,10 @@ class Topics:
             except Error as error:
                 if not is_permanent(error):
                     raise
-                self._leave_out(topic, error.reason if isinstance(error, SqlError) else error.message)
+                reason = error.reason if isinstance(error, SqlError) else error.message
+                if topic not in declarations and (writers := catalog.writers_of_topic(topic)):
+                    reason = f"it joins when {writers[0].noun} {writers[0].name} has declared it"
+                self._leave_out(topic, reason)
                 backoff = _SAMPLE_SECONDS[0] if before is None else min(2 * before.backoff, _SAMPLE_SECONDS[1])
                 self._attempts[topic] = _Attempt(declarations.get(topic), bounds.ends, monotonic() + backoff, backoff)
             else:
