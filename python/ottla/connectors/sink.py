@@ -34,10 +34,12 @@ _STEP_RECORDS_MAX = 250_000  # small records take far more memory in DuckDB than
 _STEP_SECONDS_MAX = 5  # it takes no more tables into a step than it has written in this time
 _POLL_RECORDS_MAX = 100_000
 _TICK_SECONDS = 0.05  # the longest delay before it notices a `wait`
-_TICK_PARTITIONS = 50  # each poll costs time for every partition, so more of them make the tick longer
+_IDLE_PARTITION_SECONDS = 0.003  # between the polls of an idle sink, because a poll costs time for every partition
 _GATHER_SECONDS = 0.5  # between polls while a step is open, because each batch costs a statement
 _GATHER_TABLES = 15  # more busy tables make that time longer, up to a tenth of the time between steps
-_CHECK_SECONDS = 2  # between searches for new topics and partitions, and for topics that were replaced
+_CHECK_SECONDS = 2, 10  # between searches for new topics and partitions, and for topics that were replaced
+_CHECK_TOPIC_SECONDS = 0.02  # each topic of the cluster adds to the cost of a search, and so to that time
+_UPKEEP_SECONDS = 2  # between two steps, for the maintenance of targets
 _BACKOFF_SECONDS = 0.1, 5, 60  # of a table: the first, the longest, and the longest after a slow failure
 _SLOW_FAILURE_FACTOR = 4  # the other tables get this many times as long as a failing attempt took
 
@@ -100,7 +102,7 @@ class _Sink:
         self._stacks: dict[str, contextlib.ExitStack] = {}
         self._failures: dict[str, _Failure] = {}
         self._unassigned: set[str] = set()  # topics that were opened or closed since the last poll
-        self._tick, self._check_seconds = _TICK_SECONDS, float(_CHECK_SECONDS)
+        self._idle_seconds, self._probe_seconds = 0.0, math.inf  # they depend on the open tables
         self._request: int | None = None  # the `wait` that the goals of the tables stand for
         self._checked = self._written = -math.inf
         self._began: float | None = None  # when the first records of the next step came
@@ -119,7 +121,7 @@ class _Sink:
             if self._has_new_request():
                 self._begin_wait()
             self._open_tables()
-            self._poll()
+            has_moved = self._poll()
             now, tables = monotonic(), list(self._tables.values())
             is_read = self._began is not None and all(table.has_read(table.ends) for table in tables)
             due = math.inf if self._began is None else (self._written if is_read else self._began) + self._interval
@@ -127,12 +129,14 @@ class _Sink:
                 self._write(tables, now)
             elif urgent := self._urgent():
                 self._write(urgent, now)
-            elif now >= self._checked + self._check_seconds:
+            elif now >= self._checked + self._check_seconds():
                 self._check_topics()
                 self._each([table for table in tables if table.batches], Table.check_tombstones)
                 self._write([table for table in tables if not table.batches], now)
             elif is_read:
                 self._gather(due)
+            elif not has_moved and self._began is None and not self._has_goals():
+                self._sleep(now + self._idle_seconds - _TICK_SECONDS)
             self._answer()
 
     # --- Tables
@@ -146,6 +150,10 @@ class _Sink:
                 self._close(topic)
                 if topic in self._failures:
                     self._failures[topic].retry_at, self._failures[topic].is_paused = 0, False
+
+    def _check_seconds(self) -> float:
+        shortest, longest = _CHECK_SECONDS
+        return min(max(shortest, _CHECK_TOPIC_SECONDS * self._topics.listed_count), longest, self._probe_seconds)
 
     def _open_tables(self) -> None:
         if len(self._tables) == len(self._found):
@@ -254,8 +262,8 @@ class _Sink:
             for at, offset in self._tables[topic].next.items():
                 self._consumer.seek((topic, at), offset)
         self._unassigned.clear()
-        self._tick = min(_TICK_SECONDS * max(1, len(partitions) / _TICK_PARTITIONS), _CHECK_SECONDS / 2)
-        self._check_seconds = max(_TICK_SECONDS, min([_CHECK_SECONDS, *(it.tombstone_seconds / 20 for it in tables)]))
+        self._idle_seconds = min(_IDLE_PARTITION_SECONDS * len(partitions), self._interval, _CHECK_SECONDS[0])
+        self._probe_seconds = max(_TICK_SECONDS, min((it.tombstone_seconds / 20 for it in tables), default=math.inf))
 
     def _limits(self) -> dict[tuple[str, int], int]:
         limited = {table.topic: limits for table in self._tables.values() if (limits := table.limits) is not None}
@@ -270,17 +278,20 @@ class _Sink:
         count = sum(len(records) for table in tables for records in table.batches)
         return count >= _STEP_RECORDS_MAX or sum(table.size for table in tables) >= _STEP_SIZE_MAX
 
-    def _poll(self) -> None:
+    def _poll(self) -> bool:
+        """Returns whether there may be more to read."""
         if self._unassigned:
             self._assign()
         if not self._tables:
-            return self._run.sleep(_TICK_SECONDS)
+            self._run.sleep(_TICK_SECONDS)
+            return False
         try:
             batch = self._consumer.poll_arrow(
-                0 if self._urgent() else self._tick, _POLL_RECORDS_MAX, ends=self._limits()
+                0 if self._urgent() else _TICK_SECONDS, _POLL_RECORDS_MAX, ends=self._limits()
             )
         except Error as error:
-            return self._on_poll_error(error)
+            self._on_poll_error(error)
+            return True
         for (topic, at), offset in batch.offsets.items():
             self._tables[topic].next[at] = offset
         for (topic, at), end in batch.end_offsets.items():
@@ -289,6 +300,7 @@ class _Sink:
             self._tables[topic].batches.append(records)
             self._tables[topic].size += sink_rows.size_of(self._shared.db, records)
             self._began = self._began or monotonic()
+        return bool(batch.offsets)
 
     def _on_poll_error(self, error: Error) -> None:
         """Only the message says which topic has failed. A poll that fails has delivered nothing."""
@@ -307,7 +319,10 @@ class _Sink:
     def _gather(self, due: float) -> None:
         busy = sum(bool(table.batches) for table in self._tables.values())
         seconds = max(_GATHER_SECONDS, min(_GATHER_SECONDS * busy / _GATHER_TABLES, self._interval / 10))
-        until = min(monotonic() + seconds, due)
+        self._sleep(min(monotonic() + seconds, due))
+
+    def _sleep(self, until: float) -> None:
+        """The consumer keeps fetching meanwhile. A `wait` ends the sleep."""
         if self._request is None or not self._has_goals():
             while not self._has_new_request() and (left := until - monotonic()) > 0:
                 self._run.sleep(min(left, _TICK_SECONDS))
@@ -362,7 +377,7 @@ class _Sink:
 
     def _maintain(self) -> None:
         """Takes the tables in turn, because the upkeep of all of them could delay the next step for minutes."""
-        until = monotonic() + _CHECK_SECONDS
+        until = monotonic() + _UPKEEP_SECONDS
         for table in sorted((it for it in self._tables.values() if it.needs_upkeep), key=lambda it: it.maintained):
             if monotonic() < until:
                 self._each([table], self._maintain_table)

@@ -137,6 +137,11 @@ class Topics:
         self._noticed: set[str] = set()  # undeclared topics that an earlier check has passed over
         self._missed: dict[str, float] = {}  # since when the metadata lack a topic
 
+    @property
+    def listed_count(self) -> int:
+        """How many topics the last search has looked at."""
+        return len(self._listing or ())
+
     def find(self, *, is_urgent: bool) -> dict[str, TopicInfo | None]:
         """The topics that have a position, and None for those that are missing. New ones get their position first.
 
