@@ -4,7 +4,7 @@ import datetime
 
 import ottla
 import pytest
-from ottla.connectors import function
+from ottla.connectors import function, sink_moves
 from ottla.connectors import sink as sink_module
 
 NOW = datetime.datetime.now(datetime.UTC).replace(microsecond=0)
@@ -69,8 +69,14 @@ def test_a_new_sink_brings_back_no_deleted_row_and_no_older_version(grown, slow,
     assert sink.status().warning is None if merges else "_offset does not order" in sink.status().warning
 
 
-def test_a_change_during_the_first_copy_comes_after_the_rows_in_the_old_partition(grown, slow):
-    target = Applied(lambda step: step.number == 1 and send(grown, dict.fromkeys(range(30, 60)), 5))
+def test_a_change_during_the_first_copy_comes_after_the_rows_in_the_old_partition(grown, slow, monkeypatch):
+    def find_then_delete(*arguments):
+        moves = find_moves(*arguments)
+        send(grown, dict.fromkeys(range(30, 60)), 5)
+        return moves
+
+    find_moves, target = sink_moves.find_moves, Applied()
+    monkeypatch.setattr(sink_moves, "find_moves", find_then_delete)
     sink = slow.sink("t", target)
     sink.wait()
     sink.wait()

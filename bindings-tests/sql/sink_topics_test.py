@@ -3,6 +3,7 @@
 import collections
 import dataclasses
 import functools
+import json
 import threading
 
 import ottla
@@ -13,7 +14,7 @@ from ottla.connectors.connections import Connections
 from ottla.connectors.run import Run
 from ottla.connectors.task import ConnectorTask
 from ottla.sql.model import Recopy
-from ottla.sql.runtime import feed
+from ottla.sql.runtime import feed, snapshot
 
 
 class Tables:
@@ -283,6 +284,30 @@ def test_a_table_stays_while_the_topic_that_a_source_wanted_to_delete_exists(kaf
     send(kafka, orders=[2])
     sink.wait()
     assert [step.starts != {} for step in target.steps] == [False, True]
+
+
+EARLIER_POSITION = """{"number":1,"totals":{"records_in":1,"records_out":1,"bad":0},"state":{"relation":{"name":"t",
+"kind":"table","topic":"t","columns":[["id","BIGINT"],["n","INTEGER"]],"key":["id"],"timestamp":null,"grace":null,
+"ahead_max":3600000000,"key_format":"json","value_format":"json","lost_time":null,"renamed":[],"dialect":"duckdb",
+"inferred":[],"timestamp_format":null,"wraps":true,"key_delimiter":",","value_delimiter":",","headers":[],"window":null,
+"version":null},"topic_id":"TOPIC_ID","offsets":{"0":0},"location":"function","dropped":[],"stored":{},"number":1,
+"ends":{"0":1},"refused":[],"bad":0,"read_at":0,"loss":""},"offsets":[],"version":2}"""
+
+
+def test_a_sink_of_one_topic_continues_an_earlier_releases_position_and_keeps_its_format(kafka):
+    kafka.sql("CREATE TABLE t (id BIGINT PRIMARY KEY, n INT)")
+    target = Tables()
+    sink = kafka.sink("t", target, name="s")
+    sink.pause()
+    kafka.sql("INSERT INTO t VALUES (1, 1), (2, 2)")
+    state = kafka.topic(snapshot.topic_of(sink._definition))
+    earlier = EARLIER_POSITION.replace("TOPIC_ID", sink._context.link.describe("t").id)
+    state.send(earlier.encode(), key="snapshot").result()
+    sink.resume()
+    sink.wait()
+    assert target.rows == {"t": [1, 2]} and [step.number for step in target.steps] == [1, 2]
+    last = [record.value_bytes for record in state.read() if record.key == "snapshot"][-1]
+    assert json.loads(last)["state"].keys() == json.loads(earlier)["state"].keys()
 
 
 REFUSED = {

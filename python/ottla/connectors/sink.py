@@ -250,7 +250,8 @@ class _Sink:
 
     def _is_recovering(self) -> bool:
         closed = self._found.keys() - self._tables.keys()
-        return not all(topic in self._failures and self._failures[topic].is_paused for topic in closed)
+        are_paused = all(topic in self._failures and self._failures[topic].is_paused for topic in closed)
+        return bool(self._topics.unavailable) or not are_paused
 
     # --- Reading
 
@@ -394,5 +395,5 @@ class _Sink:
         fields: dict[str, Any] = {"lag": sum(table.lag for table in self._tables.values())}
         if not self._run.connector.has_many_topics:
             [position] = [table.position for table in self._tables.values()] or self._positions.values()
-            fields["offsets"] = [[position.relation.name, *item] for item in position.offsets.items()]
+            fields["offsets"] = [[self._run.connector.sources[0].name, *item] for item in position.offsets.items()]
         self._run.report(**fields)

@@ -12,7 +12,8 @@ import time
 import zlib
 from collections.abc import Callable, Mapping
 
-from ottla.connectors.postgres.partitions import key_hash, reading
+from ottla.connectors.output import reading
+from ottla.connectors.postgres.partitions import key_hash
 from ottla.sql import database
 from ottla.sql.database import literal
 from ottla.sql.runtime.feed import Link

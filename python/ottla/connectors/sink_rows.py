@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import importlib
 import itertools
 import json
 import sys
@@ -33,9 +34,14 @@ def scan(db: database.Connection, batches: list[Any], sql: str) -> Iterator[tupl
     db.execute("DROP VIEW IF EXISTS _records")
 
 
+def _pyarrow() -> Any:
+    """It saves statements, but is optional, so a sink uses it only if its program or its driver has imported it."""
+    return sys.modules.get("pyarrow") and importlib.import_module("pyarrow")  # another thread may be importing it
+
+
 def size_of(db: database.Connection, records: Any) -> int:
-    """About the bytes of the keys, values and headers. pyarrow needs no statement for it, but is optional."""
-    if (pyarrow := sys.modules.get("pyarrow")) is not None:
+    """About the bytes of the keys, values and headers."""
+    if (pyarrow := _pyarrow()) is not None:
         return int(pyarrow.table(records).nbytes)
     headers = "list_sum([strlen(it.name) + coalesce(octet_length(it.value), 0) FOR it IN headers])"
     sql = f'SELECT sum(octet_length("key")), sum(octet_length("value")), sum({headers}) FROM _records'
@@ -69,7 +75,7 @@ def _unknown(structure: Any, columns: Sequence[Column]) -> Iterator[str]:
 
 def _joined(batches: list[Any]) -> list[Any]:
     """As few batches as possible, because each costs two statements."""
-    if len(batches) < 2 or (pyarrow := sys.modules.get("pyarrow")) is None:
+    if len(batches) < 2 or (pyarrow := _pyarrow()) is None:
         return batches
     groups = itertools.groupby(map(pyarrow.table, batches), key=lambda table: table.schema)
     return [Arrow(pyarrow.concat_tables(tables)) for _, tables in groups]

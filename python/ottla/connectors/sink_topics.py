@@ -13,7 +13,7 @@ from ottla.connectors.connections import target_table
 from ottla.connectors.endpoint import Endpoint, Unavailable
 from ottla.connectors.sink_position import Position
 from ottla.connectors.sink_table import Shared, current_bounds, destination_of, known
-from ottla.errors import Error, SqlError, UnknownTopicError
+from ottla.errors import Error, SqlError
 from ottla.sql.database import quote_if_needed
 from ottla.sql.model import Recopy, Relation
 from ottla.sql.runtime.catalog import Catalog, Connector, why_reserved
@@ -125,7 +125,10 @@ class _Attempt:
 
 
 class Topics:
-    """The topics of one task. With many topics, each belongs to one task as a whole."""
+    """The topics of one task. With many topics, each belongs to one task as a whole.
+
+    unavailable   the topics that it cannot tell about now. A `wait` must not pass over them
+    """
 
     def __init__(self, shared: Shared) -> None:
         self._shared, self._run, self._link, self._positions = shared, shared.run, shared.run.link, shared.positions
@@ -133,6 +136,7 @@ class Topics:
         self._listing: dict[str, TopicInfo] | None = None  # all topics of the cluster
         self._selected: list[str] = []
         self._left_out: set[str] = set()
+        self.unavailable: set[str] = set()
         self._attempts: dict[str, _Attempt] = {}
         self._noticed: set[str] = set()  # undeclared topics that an earlier check has passed over
         self._missed: dict[str, float] = {}  # since when the metadata lack a topic
@@ -187,41 +191,51 @@ class Topics:
             self._run.report_table(topic, None)
 
     def _join(self, topics: list[str], is_urgent: bool) -> None:
-        if not topics:
-            return
-        link, catalog, joined = self._link, self._run.catalog, []
-        declarations, all_bounds = _declarations(catalog), link.bounds(topics, is_stable=True)
-        for topic, bounds in all_bounds.items():
-            link.check()
-            before = self._attempts.get(topic)
-            if topic not in declarations and not is_urgent and topic not in self._noticed:
+        failed, self.unavailable = self.unavailable, set()
+        declarations = _declarations(self._run.catalog) if topics else {}
+        all_bounds, joined = self._link.bounds(topics, is_stable=True), []
+        for topic in topics:
+            self._link.check()
+            if topic not in declarations and not (is_urgent or topic in self._noticed or topic in failed):
                 self._noticed.add(topic)  # a source or a query declares its topic a moment after it has created it
                 continue
-            if before is not None and before.declared == declarations.get(topic):
-                if before.ends == bounds.ends or (monotonic() < before.retry_at and not is_urgent):
-                    continue
             try:
-                joined.append(
-                    _joining(link, self._sink, _relation(link, catalog, self._sink, topic, declarations), bounds)
-                )
-            except UnknownTopicError:
-                continue
-            except Error as error:
-                if not is_permanent(error):
-                    raise
-                reason = error.reason if isinstance(error, SqlError) else error.message
-                if topic not in declarations and (writers := catalog.writers_of_topic(topic)):
-                    reason = f"it joins when {writers[0].noun} {writers[0].name} has declared it"
-                self._leave_out(topic, reason)
-                backoff = _SAMPLE_SECONDS[0] if before is None else min(2 * before.backoff, _SAMPLE_SECONDS[1])
-                self._attempts[topic] = _Attempt(declarations.get(topic), bounds.ends, monotonic() + backoff, backoff)
-            else:
+                bounds = known(topic, all_bounds.get(topic))
+                if self._is_worth_trying(topic, declarations.get(topic), bounds, is_urgent):
+                    joined += self._try_to_join(topic, declarations, bounds)
+            except (Unavailable, Error) as error:
+                self._link.check()
                 self._leave_out(topic, None)
+                self.unavailable.add(topic)
+                self._run.report_table(topic, "recovering", str(error), topic=topic)
+        for topic in failed - self.unavailable - self._left_out:
+            self._run.report_table(topic, None)
         if joined:
             self._positions.advance(*joined)
-        if is_urgent:  # a `wait` must not pass over a topic that matches
-            for topic in topics:
-                known(topic, all_bounds.get(topic))
+
+    def _is_worth_trying(self, topic: str, declared: list[Relation] | None, bounds: Bounds, is_urgent: bool) -> bool:
+        before = self._attempts.get(topic)
+        if before is None or before.declared != declared:
+            return True
+        return before.ends != bounds.ends and (is_urgent or monotonic() >= before.retry_at)
+
+    def _try_to_join(self, topic: str, declarations: Mapping[str, list[Relation]], bounds: Bounds) -> list[Position]:
+        """Returns its position, or leaves the topic out. It raises only errors that may pass."""
+        link, catalog, before = self._link, self._run.catalog, self._attempts.get(topic)
+        try:
+            position = _joining(link, self._sink, _relation(link, catalog, self._sink, topic, declarations), bounds)
+        except Exception as error:
+            if not is_permanent(error):
+                raise
+            reason = error.reason if isinstance(error, SqlError) else str(error)
+            if topic not in declarations and (writers := catalog.writers_of_topic(topic)):
+                reason = f"it joins when {writers[0].noun} {writers[0].name} has declared it"
+            self._leave_out(topic, reason)
+            backoff = _SAMPLE_SECONDS[0] if before is None else min(2 * before.backoff, _SAMPLE_SECONDS[1])
+            self._attempts[topic] = _Attempt(declarations.get(topic), bounds.ends, monotonic() + backoff, backoff)
+            return []
+        self._leave_out(topic, None)
+        return [position]
 
     def position(self, topic: str, found: TopicInfo | None, bounds: Bounds | None) -> Position | None:
         """Where a table opens, after a RECOPY if one is due. None if the sink has now forgotten a deleted topic."""
@@ -263,7 +277,7 @@ class Topics:
             raise Unavailable(f"it waits for the source to declare topic {topic} again")
         relation = _relation(self._link, run.catalog, sink, topic, declarations)
         new = Position(
-            relation if sink.has_many_topics else dataclasses.replace(relation, name=old.relation.name),
+            relation,
             identity_of(self._link, topic, bounds.topic.id),
             dict(bounds.starts),
             number=old.number,
