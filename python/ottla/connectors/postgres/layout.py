@@ -143,8 +143,10 @@ class Layout:
                     )
                 added.append(name)
                 actions.append(f"ADD {quote(name)} {postgres_type(type, is_key=name in key)}")
-            elif not holds(existing := self.columns[name]["type"], type):
-                action = f"ALTER {quote(name)} TYPE {postgres_type(type, is_key=name in key)}"
+                continue
+            existing, wanted = self.columns[name]["type"], postgres_type(type, is_key=name in key)
+            if not holds(existing, type) or (is_emptied and existing != wanted):
+                action = f"ALTER {quote(name)} TYPE {wanted}"
                 if not is_emptied and not (self.is_own and follows_exactly(duckdb_type(existing), type)):
                     raise Paused(
                         f"column {name} of table {table} is {existing}, which cannot hold every {type}; cast it in a "
