@@ -272,7 +272,7 @@ def test_recopy_happens_once_and_only_for_a_target_that_can_be_emptied(kafka):
             kafka.sql(statement)
 
 
-def test_a_table_stays_while_the_topic_that_a_source_wanted_to_delete_exists(kafka):
+def test_a_table_is_rebuilt_only_when_the_topic_that_a_source_replaces_is_gone(kafka):
     send(kafka, orders=[1])
     target = Tables()
     sink = kafka.sink("orders", target, name="s")
@@ -284,6 +284,13 @@ def test_a_table_stays_while_the_topic_that_a_source_wanted_to_delete_exists(kaf
     send(kafka, orders=[2])
     sink.wait()
     assert [step.starts != {} for step in target.steps] == [False, True]
+    kafka.sql("CREATE STREAM orders (id VARCHAR)")
+    send(kafka, orders=["x"])
+    eventually(lambda: sink.status().state == "recovering")
+    kafka.delete_topic("orders")
+    send(kafka, orders=["y"])
+    sink.wait()
+    assert target.rows == {"orders": ["y"]}
 
 
 EARLIER_POSITION = """{"number":1,"totals":{"records_in":1,"records_out":1,"bad":0},"state":{"relation":{"name":"t",

@@ -17,7 +17,7 @@ from typing import Any
 from ottla._common.clock import monotonic
 from ottla._common.error_codes import ErrorCode
 from ottla.connectors import sink_rows, sink_topics
-from ottla.connectors.endpoint import Endpoint, explained
+from ottla.connectors.endpoint import Endpoint, Unavailable, explained
 from ottla.connectors.run import Run
 from ottla.connectors.sink_position import NO_TOPICS, Positions
 from ottla.connectors.sink_table import Shared, Table, current_bounds, destination_of, known, own_offsets
@@ -187,8 +187,10 @@ class _Sink:
         try:
             yield
         except BaseException as error:  # also a function's sys.exit(), and a panic of Rust in deltalake
+            if isinstance(error, Paused) and topic in self._tables and self._topics.awaits_deletion(topic):
+                error = Unavailable(str(error))  # its declaration and its schemas may be gone before the topic is
             if not self._run.connector.has_many_topics or self._positions.is_in_doubt or isinstance(error, FencedError):
-                raise
+                raise error
             self._link.check()
             self._close(topic)
             self._note_failure(topic, error, monotonic() - started)

@@ -244,7 +244,8 @@ class Topics:
         if found is None:
             if recopy is not None and recopy.deleted:
                 raise Unavailable(f"it waits for the source to create topic {topic} again")
-            return self._on_missing(position)
+            self._on_missing(position)
+            return None
         bounds = known(topic, bounds)
         if recopy is not None and recopy.deleted != bounds.topic.id:
             return self._start_again(position, recopy, bounds)
@@ -260,6 +261,11 @@ class Topics:
             return self._positions.store(removed=topic)
         self._positions.store(dataclasses.replace(position, missing=sink.revision))
         raise Paused(f"topic {topic} was deleted. Its target stays, and RESUME makes the sink forget the topic")
+
+    def awaits_deletion(self, topic: str) -> bool:
+        """Whether a source's RECOPY is replacing the topic."""
+        recopy = self._recopy(self._positions[topic])
+        return recopy is not None and bool(recopy.deleted)
 
     def _recopy(self, position: Position) -> Recopy | None:
         """The last RECOPY that this table has not followed yet."""
