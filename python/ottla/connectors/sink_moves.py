@@ -55,7 +55,9 @@ def find_moves(link: Link, topic: str, ends: dict[int, int], tombstone_seconds: 
         behind = "SELECT keys.part, place FROM keys JOIN moved USING (key) WHERE keys.part <> moved.part ORDER BY ALL"
         [(superseded,)] = db.execute(f"COPY ({behind}) TO {literal(file)} (FORMAT parquet)").fetchall()
         [(tied,)] = db.execute("SELECT count(*) FROM moved WHERE tied").fetchall()
-        oldest = db.execute(f"SELECT part, arg_min(key, place, {_SAMPLE_MAX}), epoch(min(time)) FROM keys GROUP BY part")
+        oldest = db.execute(
+            f"SELECT part, arg_min(key, place, {_SAMPLE_MAX}), epoch(min(time)) FROM keys GROUP BY part"
+        )
         found = oldest.fetchall()
     is_old = any(time.time() - seconds > tombstone_seconds for _, _, seconds in found)
     sample = {at: keys for at, keys, _ in found}
@@ -63,7 +65,9 @@ def find_moves(link: Link, topic: str, ends: dict[int, int], tombstone_seconds: 
     return Moves(superseded, tied, is_old and has_moved)
 
 
-def _was_repartitioned(sample: Mapping[int, list[bytes]], ends: Mapping[int, int], hash: Callable[[bytes], int]) -> bool:
+def _was_repartitioned(
+    sample: Mapping[int, list[bytes]], ends: Mapping[int, int], hash: Callable[[bytes], int]
+) -> bool:
     """Whether this hash has placed all keys, but not with one number of partitions that includes all used ones."""
     counts = range(1, len(ends) + 1)
     fitting = [{it for it in counts if code % it == at} for at, keys in sample.items() for code in set(map(hash, keys))]

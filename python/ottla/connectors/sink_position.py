@@ -38,7 +38,9 @@ class Position:
     recopied: int = later(0)  # a RECOPY up to this revision of the sink is done, or came before the topic
     emptied: int = later(0)  # the number of the last step before a RECOPY emptied the target
     missing: int | None = later(None)  # the revision of the sink that has found the topic deleted
-    barrier: dict[int, int] | None = later(None)  # it reads no partition beyond these ends until it has reached them all
+    barrier: dict[int, int] | None = later(
+        None
+    )  # it reads no partition beyond these ends until it has reached them all
     superseded: int = later(0)  # the records before those ends that it skips, because their keys have moved
     moves: str = later("")  # says what may be wrong in the target because keys have moved
 
