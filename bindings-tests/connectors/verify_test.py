@@ -147,7 +147,12 @@ def test_a_file_of_changes_that_was_altered_or_removed_is_found(kafka, db, tmp_p
         ("extra", "2"),
     ]
     (tmp_path / "jsonl/mine.jsonl").write_text(json.dumps({"id": 3, "n": "three"}))
-    assert found(kafka.verify(db.url, f"jsonl+{tmp_path}/jsonl")["orders"]) == [("different", "3", "n")]
+    kafka.sink("orders", f"jsonl+{tmp_path}/second", name="second")
+    result = kafka.verify(db.url, f"jsonl+{tmp_path}")
+    assert {it.name: found(it) for it in result.tables} == {
+        "orders (orders_jsonl)": [("different", "3", "n")],
+        "orders (second)": [],
+    }
 
 
 def test_rows_that_change_during_every_step_are_no_difference_and_hide_none(kafka, db, copied, monkeypatch):

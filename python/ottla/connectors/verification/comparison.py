@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 from ottla._common.clock import monotonic
 from ottla.connectors.connections import target_table
 from ottla.connectors.endpoint import Endpoint, Unavailable
-from ottla.connectors.postgres.tables import STREAM_COLUMNS, name_of
+from ottla.connectors.postgres.tables import STREAM_COLUMNS
 from ottla.connectors.verification import targets, values
 from ottla.connectors.verification.database import Database, Table
 from ottla.connectors.verification.result import TableVerification, Verdict
@@ -39,10 +39,7 @@ class Pair(NamedTuple):
     table: SourceTable
     sink: Connector
     endpoint: Endpoint  # of this table's target
-
-    @property
-    def name(self) -> str:
-        return name_of(self.table)
+    name: str  # of the table, and of the sink if several copy it
 
 
 class Tools(NamedTuple):
@@ -146,7 +143,7 @@ class Comparison:
     def _ticking[T](self, rows: Iterable[T], place: str) -> Iterator[T]:
         for count, row in enumerate(rows):
             if count % _TICK_ROWS == 0:
-                self._tools.tick(f"reading {self.pair.name} in {place}: {count:,} rows")
+                self._tools.tick(f"reading {self.pair.name} in {place}" + (f": {count:,} rows" if count else ""))
             yield row
 
     def _target_rows(self) -> Iterator[tuple[Sequence[Any], bool, int, int]]:

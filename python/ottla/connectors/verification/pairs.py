@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import collections
 import re
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
 
 from ottla.connectors import statements
 from ottla.connectors.endpoint import Endpoint
@@ -38,7 +39,7 @@ def find_pairs(context: Context, sources: Sequence[Connector], target: Endpoint,
 
     def pairs(sinks: Sequence[Connector]) -> list[Pair]:
         return [
-            Pair(source, table, sink, _endpoint(target, sink, table.topic))
+            Pair(source, table, sink, _endpoint(target, sink, table.topic), name_of(table))
             for source, table in tables
             for sink in sinks
             if sink.reads(table.topic)
@@ -58,7 +59,8 @@ def find_pairs(context: Context, sources: Sequence[Connector], target: Endpoint,
     if not found:
         names = listed([it.name for it in sources])
         raise SqlError(f"no sink copies a topic of source {names} into {target.location}; see SHOW CONNECTORS")
-    return found
+    copies = collections.Counter(it.name for it in found)
+    return [it._replace(name=f"{it.name} ({it.sink.name})") if copies[it.name] > 1 else it for it in found]
 
 
 def _place(location: str) -> str:
@@ -89,12 +91,7 @@ def select(
     context: Context, sources: Sequence[Connector], pairs: Sequence[Pair], names: Sequence[str]
 ) -> tuple[list[Pair], list[TableVerification], list[str]]:
     """Returns the pairs of the named tables or of all, the results of those that have no pair, and notes."""
-    reasons = {
-        name: f"not compared: source {source.name} leaves it out: {reason}"
-        for source in sources
-        for name, state, reason, _ in context.status(source).tables
-        if state == "left_out"
-    }
+    reasons = dict(it for source in sources for it in _left_out(context, source))
     copied = {it.table.topic for it in pairs}
     others = [table for source in sources for table in source.tables if table.topic not in copied]
     if not names:
@@ -116,6 +113,15 @@ def select(
         reason = reason or "not compared: no sink copies it into this target"
         skipped.append(TableVerification(name, "undecided", notes=(reason,)))
     return [it for it in pairs if set(names) & _names(it.table)], skipped, []
+
+
+def _left_out(context: Context, source: Connector) -> Iterator[tuple[str, str]]:
+    status = context.status(source)
+    tables = [(name, reason) for name, state, reason, _ in status.tables if state == "left_out"]
+    for name, reason in tables:
+        yield name, f"not compared: source {source.name} leaves it out: {reason}"
+    if more := status.table_counts.get("left_out", 0) - len(tables):
+        yield f"({more} more)", f"not compared: source {source.name} leaves out more tables than its status lists"
 
 
 def _names(table: SourceTable) -> set[str]:

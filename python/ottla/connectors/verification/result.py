@@ -32,7 +32,7 @@ class Difference:
 class TableVerification:
     """The result for one table.
 
-    name          the table in the database
+    name          the table in the database. If several sinks copy it, the name of one follows in parentheses
     verdict       "equal", "different", or "undecided" if the table or some rows could not be compared
     rows          how many rows were read from the database, or None if the table was not compared
     missing       the number of rows that the target lacks
