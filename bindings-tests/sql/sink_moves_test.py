@@ -7,6 +7,8 @@ import pytest
 from ottla.connectors import function, sink_moves
 from ottla.connectors import sink as sink_module
 
+pytestmark = pytest.mark.thorough
+
 NOW = datetime.datetime.now(datetime.UTC).replace(microsecond=0)
 
 

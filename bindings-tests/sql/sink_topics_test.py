@@ -119,6 +119,7 @@ def test_start_applies_to_the_topics_that_exist_and_a_wait_includes_their_querie
 
 
 def test_a_step_takes_two_commits_for_all_its_tables_and_an_idle_table_takes_no_request(kafka, monkeypatch):
+    monkeypatch.setattr(sink_module, "_STEP_SECONDS_MAX", 3600)
     names = [f"shop_{n}" for n in range(8)]
     send(kafka, **dict.fromkeys(names, (1,)))
     target, commits, requests = Tables(), [], []
@@ -131,6 +132,10 @@ def test_a_step_takes_two_commits_for_all_its_tables_and_an_idle_table_takes_no_
     sink.wait()
     assert len(commits) == 2 and len(target.steps) == 8 + 6
     assert len([named for named in requests if "shop_7" in str(named)]) == 1  # the ends of all topics
+    monkeypatch.setattr(sink_module, "_STEP_SECONDS_MAX", 0)  # so each table is too slow to share its step
+    send(kafka, **dict.fromkeys(names[:3], (3,)))
+    sink.wait()
+    assert len(commits) == 2 + 3 * 2
 
 
 def test_the_size_of_a_step_counts_all_its_tables(kafka, monkeypatch):
@@ -170,6 +175,7 @@ def test_a_failing_target_recovers_alone_and_gets_each_row_once(kafka, moment):
     assert len({str(step.ends) for step in target.steps}) == len({step.id for step in target.steps})
 
 
+@pytest.mark.thorough
 def test_a_bad_table_pauses_alone_until_it_is_resumed_or_recopied(kafka):
     kafka.sql("CREATE STREAM shop_bad (id BIGINT); CREATE STREAM shop_typed (id BIGINT)")
     send(kafka, shop_good=[1], shop_bad=[1], shop_typed=[1], shop_cut=[1], shop_new=[1], shop_raises=[1])
@@ -272,6 +278,7 @@ def test_recopy_happens_once_and_only_for_a_target_that_can_be_emptied(kafka):
             kafka.sql(statement)
 
 
+@pytest.mark.thorough
 def test_a_table_is_rebuilt_only_when_the_topic_that_a_source_replaces_is_gone(kafka):
     send(kafka, orders=[1])
     target = Tables()
