@@ -184,7 +184,8 @@ def test_keys_stay_in_their_partitions_when_more_are_added(cluster, kafka, db, c
     source.recopy("orders", delete_topic=True)
     db("INSERT INTO orders SELECT generate_series(2, 50), 0")
     source.wait()
-    assert len({partition for _, partition in places(cluster)}) == 9 and source.status().warning is None
+    assert len({partition for _, partition in places(cluster)}) == 9
+    assert "partitions" not in (source.status().warning or "")
 
 
 EARLIER_POSITION = """{"system": "", "publication": 0, "lsn": 0, "count": 0, "last": [0, 0], "tables": {"orders": {

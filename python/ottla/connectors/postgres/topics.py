@@ -157,7 +157,7 @@ class Topic:
             self.note("skipped", rejected[0].problem)
         encode, key_hash = self.output.value_encoder(), partitions.key_hash
         try:
-            records = [
+            records: list[RawRecord] = [
                 (value and encode(value), key, headers, key_hash(key or b"") % count if count > 1 else 0, timestamp)
                 for value, key, headers, timestamp in good
             ]
