@@ -17,7 +17,7 @@ from pyiceberg.catalog import Catalog, load_catalog
 from pyiceberg.catalog.noop import NoopCatalog
 from pyiceberg.expressions import AlwaysTrue
 from pyiceberg.io import FileIO
-from pyiceberg.io.pyarrow import PyArrowFileIO
+from pyiceberg.io.pyarrow import ArrowScan, PyArrowFileIO
 from pyiceberg.partitioning import UNPARTITIONED_PARTITION_SPEC
 from pyiceberg.table import CommitTableResponse, Table, Transaction
 from pyiceberg.table.metadata import TableMetadata, TableMetadataUtil, new_table_metadata
@@ -79,6 +79,20 @@ def reset_target(destination: Destination) -> None:
     """Empties a table that the sink maintains, gives it the destination's columns, and forgets its offsets."""
     with _table(destination) as target:
         target.reset()
+
+
+def read_target(endpoint: Endpoint) -> Iterator[Any]:
+    """Arrow batches with the rows of its current snapshot. pyiceberg's own reader would hold all files in memory."""
+    catalog, name = _catalog(endpoint)
+    with catalog:
+        try:
+            table = catalog.load_table(name)
+        except exceptions.NoSuchTableError, exceptions.NoSuchNamespaceError:
+            return
+        scan = table.scan()
+        reader = ArrowScan(table.metadata, table.io, scan.projection(), scan.row_filter)
+        for task in scan.plan_files():
+            yield from reader.to_record_batches([task])
 
 
 @contextlib.contextmanager
