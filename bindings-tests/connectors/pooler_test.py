@@ -106,3 +106,13 @@ def test_a_new_owner_does_not_end_a_pooled_backend(kafka, other, db, monkeypatch
         assert after == before, "a pooled backend was ended"
         successor.wait()
     assert db("SELECT id FROM s") == [(1,)]
+
+
+def test_verify_reads_both_ends_through_a_pooler_and_leaves_nothing(kafka, db):
+    db(f"{ORDERS}; ALTER TABLE orders ADD day date DEFAULT '2026-01-02'")
+    kafka.source(db.url, "orders").wait()
+    with unharmed(db) as url:
+        sink = kafka.sink("orders", url, table="copy")
+        result = kafka.verify(url, url)
+        sink.drop()
+    assert result and result["orders"].rows == 3, result
