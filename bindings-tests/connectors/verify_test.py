@@ -198,7 +198,7 @@ def test_a_migration_during_the_comparison_is_no_difference(kafka, db, copied, m
     migrations = ["ALTER TABLE orders DROP n", "ALTER TABLE orders ADD total numeric(5, 2) DEFAULT 1.5"]
     between(monkeypatch, "read_database", lambda: migrations and db(migrations.pop(0)), after=True)
     result = kafka.verify(db.url, db.url)
-    assert result and result["orders"].notes == ("columns not compared, because the table no longer has them: n",), (
+    assert result and result["orders"].notes == ("columns not compared, because the table no longer has them: n",), str(
         result
     )
 
@@ -212,7 +212,7 @@ def test_a_table_without_a_key_is_a_multiset(kafka, db, monkeypatch):
     write = "INSERT INTO logs VALUES ('a', 1); UPDATE logs SET line = line || 'b' WHERE n = 2"
     between(monkeypatch, "read_database", lambda: db(write), after=True)
     result = kafka.verify(db.url, db.url)
-    assert result and (result["logs"].rows, result["logs"].changing) == (901, 7), result
+    assert result and (result["logs"].rows, result["logs"].changing) == (901, 7), str(result)
 
     db("UPDATE copy SET line = NULL WHERE ctid = (SELECT min(ctid) FROM copy WHERE n = 7)")
     db("INSERT INTO copy (line, n) VALUES ('a', 1)")
@@ -231,10 +231,13 @@ def test_a_table_that_is_paused_or_left_out_is_not_equal_and_stops_no_other(kafk
     db("ALTER TABLE orders RENAME secret TO former; ALTER TABLE orders ADD secret int")
     result = kafka.verify(db.url, url)
     verdicts = {table.name: table.verdict for table in result.tables}
-    assert verdicts == {"logs": "undecided", "orders": "equal", "prices": "undecided", "unused": "equal"}, result
+    assert verdicts == {"logs": "undecided", "orders": "equal", "prices": "undecided", "unused": "equal"}, str(result)
     assert "table prices is paused" in result["prices"].notes[0] and "leaves it out" in result["logs"].notes[0]
     assert "columns not compared, because the source excludes them by another name: former" in result["orders"].notes
     assert result.verdict == "undecided" and kafka.verify(db.url, url, "public.orders", "unused")
+    assert [table.name for table in kafka.verify(db.url, f"{url}/orders").tables if table.verdict == "equal"] == [
+        "orders"
+    ]
 
 
 def test_connectors_that_do_not_run_leave_open_only_what_they_may_still_copy(kafka, db, copied):
@@ -329,7 +332,7 @@ def test_it_finds_the_connectors_of_workers_and_works_with_asyncio(cluster, kafk
         kafka.sql("CREATE SINK CONNECTOR lake WITH (connection = 'lake', source = 'orders', path = 'a/b')").wait()
         db("DELETE FROM orders WHERE id = 1")
         result = asyncio.run(verify())
-        assert result and result["orders"].rows == 2, result
+        assert result and result["orders"].rows == 2, str(result)
         assert "Is that the URL of connection lake?" in kafka.verify(db.url, f"jsonl+{tmp_path}/no")["orders"].notes[0]
         kafka.sql("CREATE SINK CONNECTOR other WITH (connection = 'other', source = 'orders')")
         with pytest.raises(ottla.SqlError, match="the sinks lake, other use several connections"):

@@ -39,19 +39,21 @@ def find_pairs(context: Context, sources: Sequence[Connector], target: Endpoint,
 
     def pairs(sinks: Sequence[Connector]) -> list[Pair]:
         return [
-            Pair(source, table, sink, _endpoint(target, sink, table.topic), name_of(table))
+            Pair(source, table, sink, endpoint, name_of(table))
             for source, table in tables
             for sink in sinks
-            if sink.reads(table.topic)
+            if sink.reads(table.topic) and (endpoint := _endpoint(target, sink, table.topic))
         ]
 
     sinks = [it for it in context.catalog.connectors() if it.kind == "sink"]
     if sink_name is not None:
         sink = statements.named(context, sink_name)
-        if sink.location and _below(target, sink) is None:
-            raise SqlError(f"connector {sink.name} is a {statements.describe(sink)}, and not into {target.location}")
-        found = pairs([sink])
-    elif not (found := pairs([it for it in sinks if _below(target, it) is not None])):
+        if not (found := pairs([sink])):
+            raise SqlError(
+                f"connector {sink.name} copies no table of this database into {target.location}; it is a "
+                + statements.describe(sink)
+            )
+    elif not (found := pairs([it for it in sinks if it.connection is None])):
         found = pairs([it for it in sinks if it.connection is not None])
         if len({it.sink.connection for it in found}) > 1:
             names = listed(sorted({it.sink.name for it in found}))
@@ -68,23 +70,21 @@ def _place(location: str) -> str:
     return re.sub("://[^/]*@", "://", location)
 
 
-def _below(target: Endpoint, sink: Connector) -> str | None:
-    """The path from the target to the sink's own location, or None if that is elsewhere."""
+def _endpoint(target: Endpoint, sink: Connector, topic: str) -> Endpoint | None:
+    """Where the sink writes this topic, or None if that is outside the target.
+
+    For a sink of the workers, the target is taken to be the URL of its connection.
+    """
     given, own = _place(target.location), _place(sink.location)
-    if own == given:
-        return ""
-    return own.removeprefix(f"{given}/") if own.startswith(f"{given}/") and target.system != "postgresql" else None
-
-
-def _endpoint(target: Endpoint, sink: Connector, topic: str) -> Endpoint:
-    """For a sink of the workers, the target is the URL of its connection."""
     if target.system == "postgresql":
-        return target
-    if sink.connection is None:
-        path = _below(target, sink)
-    else:
+        return target if sink.connection is not None or own == given else None
+    if sink.connection is not None:
         path = sink.options.path or (None if sink.has_many_topics else topic)
-    return (target.below(path) if path else target).for_topic(sink, topic)
+        return (target.below(path) if path else target).for_topic(sink, topic)
+    own += f"/{topic}" if sink.has_many_topics else ""
+    if own == given:
+        return target
+    return target.below(own.removeprefix(f"{given}/")) if own.startswith(f"{given}/") else None
 
 
 def select(
