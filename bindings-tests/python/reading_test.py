@@ -3,6 +3,7 @@
 import asyncio
 import concurrent.futures
 import pickle
+import time
 
 import duckdb
 import ottla
@@ -34,6 +35,19 @@ def test_a_range_has_a_truth_a_length_and_an_index(kafka, name):
     for use in (len, bool, lambda endless: endless[0]):
         with pytest.raises(TypeError, match=r"has no end.*read\(count=3\)"):
             use(numbers.read(follow=True))
+
+
+def test_it_reads_a_partition_that_was_added_since_its_last_read(servers, kafka, name):
+    numbers = kafka.create_topic(name, 1, value="int")
+    numbers.send(0).result()
+    assert values(numbers.read()) == [0]
+    with ottla.connect(servers) as other:
+        growth = {"name": name, "count": 2, "assignments": None}
+        other.admin.send_request("CreatePartitions", {"topics": [growth], "timeoutMs": 30_000})
+        other.topic(name, value="int").send(1, partition=1).result()
+    began = time.monotonic()
+    assert sorted(values(numbers.read(count=2, timeout=SECONDS))) == [0, 1]
+    assert time.monotonic() - began < SECONDS, "it has waited for metadata.max.age.ms"
 
 
 def test_offsets_without_records_do_not_count(kafka, name):

@@ -117,7 +117,7 @@ void Fetcher::tick() {
   for (auto& [partition, fetch_state] : fetch_states_) {
     const ClientPartition* known = metadata_.find(partition);
     if (known == nullptr && !fetch_state.has_failed) {
-      metadata_.need_topic(partition.topic);
+      metadata_.need_partition(partition);
       const ErrorCode topic_error = metadata_.topic_error(partition.topic);
       if (topic_error != ErrorCode::none) fail_partition(partition, fetch_state, topic_error);
     }

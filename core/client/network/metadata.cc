@@ -28,6 +28,14 @@ void ClientMetadata::need_topic(std::string_view topic) {
   ask_again_for_missing_topics();
 }
 
+void ClientMetadata::need_partition(const TopicPartition& partition) {
+  need_topic(partition.topic);
+  const ClientTopic* topic = find(partition.topic);
+  if (topic == nullptr || topic->error != ErrorCode::none || find(partition) != nullptr) return;
+  if (response_deadline_ > network_.now()) return;
+  ask_again_at_ = std::min(ask_again_at_, last_response_at_ + kMissingTopicInterval);
+}
+
 void ClientMetadata::track_new_topic(std::string_view topic, Tracking tracking) {
   tracked_topics_.emplace(topic, tracking);
   misses_in_a_row_ = 0;

@@ -46,6 +46,8 @@ class ClientMetadata {
   void remove_topic(std::string_view topic);
   // Tracks the topic until a response says that it does not exist. A caller that waits for it calls this in each turn.
   void need_topic(std::string_view topic);
+  // Like need_topic(). It also asks again while the topic lacks the partition, which may have been added since.
+  void need_partition(const TopicPartition& partition);
   // The topic was deleted, so what is cached must not be used for another one of its name.
   void forget_topic(std::string_view topic);
   // Marks the cache as stale, so that it is refreshed soon.

@@ -274,7 +274,7 @@ void Producer::tick() {
     needs_producer_id = true;
     const ClientPartition* known = metadata_.find(partition);
     if (known == nullptr) {
-      metadata_.need_topic(partition.topic);
+      metadata_.need_partition(partition);
     } else if (std::find(brokers.begin(), brokers.end(), known->leader) == brokers.end()) {
       brokers.push_back(known->leader);
     }
