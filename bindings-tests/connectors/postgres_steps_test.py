@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import string
 
 import ottla
 import pytest
@@ -10,7 +11,7 @@ from ottla._common.error_codes import ErrorCode
 from ottla.connectors.run import Run
 from ottla.sql.runtime import snapshot
 from ottla.sql.runtime.feed import Link
-from sourcing import ORDERS, QUIET, after_commits, assert_equal, changes, started
+from sourcing import ORDERS, QUIET, after_commits, assert_equal, changes, rows, started
 
 pytestmark = QUIET
 TABLES = [f"t{number}" for number in range(24)]
@@ -188,27 +189,60 @@ def test_keys_stay_in_their_partitions_when_more_are_added(cluster, kafka, db, c
     assert "partitions" not in (source.status().warning or "")
 
 
-EARLIER_POSITION = """{"system": "", "publication": 0, "lsn": 0, "count": 0, "last": [0, 0], "tables": {"orders": {
-    "owned": {}, "facts": {}, "recopies": 0, "topic_id": "", "copy": null, "sweep": null, "stale": null}}}"""
+# --- The position of an earlier release
+
+EARLIER_TABLE = """CREATE TYPE mood AS ENUM ('sad', 'glad');
+    CREATE TABLE orders (id int PRIMARY KEY, gone int, mood mood, password text,
+      twice int GENERATED ALWAYS AS (id * 2) STORED, price numeric(5, 2), at date) PARTITION BY LIST (id);
+    CREATE TABLE rest PARTITION OF orders DEFAULT; ALTER TABLE orders DROP gone;
+    INSERT INTO orders (id, mood, password) SELECT generate_series(1, 10), 'sad', 'secret'"""
+EARLIER_POSITION = string.Template(
+    """{"number":$number,"totals":{"records_in":10,"records_out":10},"state":{"system":"$system",
+    "publication":$publication,"lsn":$lsn,"count":0,"last":[0,0],"tables":{"orders":{
+    "owned":{"topic_id":"$topic","value_format":"avro"},"facts":{"table":"$table","key":"$key","column id":"1 INTEGER ",
+    "column mood":"3 VARCHAR ","column password":"","column twice":"","column price":"6 DECIMAL ","column at":"7 DATE ",
+    "dropped":"1","label $sad":"sad","label $glad":"glad","file $rest":"$rest $created",
+    "publication":"$published $entry"},"recopies":0,"topic_id":"$topic","copy":null,"sweep":null,"stale":null}}},
+    "offsets":[],"version":2}"""
+)
+"""Commit eb86f598 has stored this for that table. Only the numbers that differ in each run were replaced."""
+NUMBERS = """SELECT json_build_object('table', conrelid, 'key', c.oid, 'rest', inhrelid, 'created', i.xmin,
+      'published', p.xmin, 'entry', r.oid)::jsonb || (SELECT jsonb_object_agg(enumlabel, oid) FROM pg_enum)
+    FROM pg_constraint c JOIN pg_inherits i ON inhparent = conrelid, pg_publication p, pg_publication_rel r
+    WHERE contype = 'p'"""
 
 
-@pytest.mark.parametrize("has_moved", [False, True])
-def test_it_finds_the_partitions_that_an_earlier_release_has_used(cluster, kafka, other, db, has_moved):
-    db(TEN)
-    source = started(kafka, db, partitions=2)
+def stopped_by_an_earlier_release(kafka, db):
+    db(EARLIER_TABLE)
+    source = started(kafka, db, exclude="password, twice", partitions=2)
     source.pause()
     entry = json.loads([it for it in state_topic(kafka).read() if it.key == "snapshot"][-1].value_bytes)
-    earlier = json.loads(EARLIER_POSITION)
-    table = {name: entry["state"]["tables"]["orders"][name] for name in earlier["tables"]["orders"]}
-    entry["state"] = {name: entry["state"][name] for name in earlier} | {"tables": {"orders": table}}
-    state_topic(kafka).send(json.dumps(entry).encode(), key="snapshot").result()
+    numbers = db(NUMBERS)[0][0] | entry | entry["state"] | {"topic": entry["state"]["tables"]["orders"]["topic_id"]}
+    state_topic(kafka).send(EARLIER_POSITION.substitute(numbers).encode(), key="snapshot").result()
+    return source
+
+
+def test_it_continues_from_the_position_of_an_earlier_release(cluster, kafka, db):
+    source = stopped_by_an_earlier_release(kafka, db)
     add_partitions(kafka, 9)
-    if has_moved:
-        other.topic("orders").send(None, key="1", partition=8).result()
     before = places(cluster)
-    db("UPDATE orders SET n = 1")
+    db("ALTER TABLE orders RENAME password TO old; ALTER TABLE orders ADD password text")
+    db("UPDATE orders SET mood = 'glad'")
     source.resume()
     source.wait()
     restart(source)
-    assert ("have moved" in source.status().warning) == has_moved
-    assert has_moved or places(cluster) == before
+    assert sorted(op for op, _ in changes(kafka)) == ["copy"] * 10 + ["update"] * 10
+    assert set(rows(kafka, "SELECT * EXCLUDE (id) FROM orders")) == {("glad", None, None)}
+    assert places(cluster) == before and "have moved" not in source.status().warning
+
+
+def test_it_notices_what_has_happened_under_an_earlier_release(kafka, other, db):
+    source = stopped_by_an_earlier_release(kafka, db)
+    add_partitions(kafka, 9)
+    other.topic("orders").send(None, key="1", partition=8).result()
+    db("ALTER TYPE mood RENAME VALUE 'sad' TO 'blue'")
+    source.resume()
+    source.wait()
+    assert "a label of an enum was renamed" in source.status().warning
+    restart(source)
+    assert "have moved" in source.status().warning
