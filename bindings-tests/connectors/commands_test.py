@@ -107,7 +107,7 @@ def test_a_forgotten_option_neither_publishes_a_secret_nor_overwrites_the_source
     )
     assert "has the option exclude for users.password" in processes.run("source", db.url, "users", "--once", status=1)
     assert list(kafka.sql("FROM users")) == [(1,)]
-    with pytest.raises(ottla.SqlError, match="a source reads table"):
+    with pytest.raises(ottla.SqlError, match="is published, and a source reads this database"):
         kafka.sink("users", db.url)
 
 

@@ -15,7 +15,7 @@ from ottla.connectors.connections import target_table
 from ottla.connectors.endpoint import Endpoint, Unavailable
 from ottla.connectors.postgres import moves
 from ottla.connectors.postgres.connection import is_transient as is_transient
-from ottla.connectors.postgres.layout import OFFSETS, WAITING, Layout, Name, version_of
+from ottla.connectors.postgres.layout import OFFSETS, OWN, WAITING, Layout, Name, version_of
 from ottla.connectors.postgres.session import TICK_SECONDS, Session
 from ottla.connectors.postgres.target_types import has_json, repeated_key, text_of
 from ottla.connectors.postgres.waiting import Waiting
@@ -41,8 +41,12 @@ _REFUSED_MAX, _SEARCH_SECONDS_MAX = 10_000, 60  # for one step
 _RETRY_SECONDS, _RETRY_COST_FACTOR = 1, 10  # waiting rows are tried after that time, and that many times their cost
 _COUNT = "/waiting/rows"  # after the topic, among the offsets. A version that knows no waiting rows pauses for it
 
+# A source's own publication has the name of its slot. Nothing in the database tells which of a DBA's it reads.
 _PUBLISHED = """
-    SELECT FROM pg_publication_tables WHERE starts_with(pubname, 'ottla_') AND (schemaname, tablename) = ({}, {})"""
+    SELECT FROM pg_publication_tables, (VALUES ('^ottla_[0-9a-f]{{8}}$')) AS source (name)
+    WHERE (schemaname, tablename) = ({}, {}) AND (pubname ~ name
+      OR EXISTS (SELECT FROM pg_replication_slots WHERE slot_name ~ name AND database = current_database())
+        AND starts_with(obj_description(to_regclass({}), 'pg_class'), {}) IS NOT TRUE)"""
 _OLDEST_HOLDER = """
     SELECT pid FROM pg_locks JOIN pg_stat_activity USING (pid)
     WHERE relation = to_regclass({}) AND datname = current_database() AND granted ORDER BY xact_start LIMIT 1"""
@@ -116,10 +120,11 @@ class _Table:
         self._reported: str | None = None
         if table.name in (OFFSETS, WAITING):
             raise Paused(f"table {table.name} holds the positions of sinks; choose another one")
-        if not destination.connector.options.table and self._session.rows(_PUBLISHED.format(*map(literal, table))):
+        published = _PUBLISHED.format(*map(literal, (*table, str(table), OWN)))
+        if not destination.connector.options.table and self._session.rows(published):
             raise Paused(
-                f"a source reads table {table}, so this sink could overwrite it with its own older rows; choose "
-                "another target with the option table"
+                f"table {table} is published, and a source reads this database, so this sink could overwrite it with "
+                "its own older rows; name the target with the option table"
             )
 
     @property
