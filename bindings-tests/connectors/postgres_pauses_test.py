@@ -9,6 +9,8 @@ from harness.postgres import PASSWORD, Postgres
 from harness.waiting import eventually
 from ottla.connectors.endpoint import Unavailable
 from ottla.connectors.postgres import keyless
+from ottla.sql.runtime import feed
+from ottla.sql.runtime.pipeline import Paused
 from sourcing import (
     ORDERS,
     QUIET,
@@ -97,6 +99,40 @@ def test_a_bad_row_in_a_copy_pauses_only_its_table(kafka, db, monkeypatch):
     db("UPDATE items SET price = 3 WHERE id = 3")
     source.resume()
     assert_equal(source, kafka, db, table="items")
+
+
+def test_a_table_that_has_lost_its_key_while_the_source_was_stopped_pauses_alone(kafka, db):
+    db(f"{ORDERS}; {ITEMS}; ALTER TABLE items REPLICA IDENTITY FULL")
+    source = started(kafka, db, "orders", "items")
+    source.pause()
+    db("UPDATE items SET price = 3; ALTER TABLE items DROP CONSTRAINT items_pkey; DELETE FROM orders WHERE id = 1")
+    source.resume()
+    assert "table items is paused: it has lost its primary key" in pause_reason(source)
+    assert changes(kafka)[-1] == ("delete", 1)
+    db("ALTER TABLE items ADD PRIMARY KEY (id)")
+    assert_equal(source, kafka, db, table="items")
+
+
+def test_deleted_topics_share_one_wait_for_the_metadata(kafka, db, monkeypatch):
+    db(f"{ORDERS}; {ITEMS}")
+    source, describe, missed = started(kafka, db, "orders", "items"), feed.Link.describe, []
+
+    def noted(link, topic):
+        try:
+            return describe(link, topic)
+        except Paused:
+            missed.append(topic)
+            raise
+
+    monkeypatch.setattr(feed.Link, "describe", noted)
+    source.pause()
+    for topic in ("orders", "items"):
+        kafka.delete_topic(topic)
+    source.resume()
+    assert "topic orders was deleted" in pause_reason(source) and len(reported(source, "paused")) == 2
+    source.recopy(delete_topic=True)
+    assert_equal(source, kafka, db)
+    assert missed == [], "each deleted topic holds up the other tables"
 
 
 @pytest.mark.filterwarnings("ignore:.*dead_letters")

@@ -13,7 +13,7 @@ from ottla.connectors.postgres import source as source_module
 from ottla.sql.model import SourceTable
 from ottla.sql.runtime.catalog import Catalog
 from processes import Processes
-from sourcing import ORDERS, QUIET, assert_equal, changes, published, refusal, reported, rows, started
+from sourcing import ORDERS, QUIET, assert_equal, changes, pause_reason, published, refusal, reported, rows, started
 
 pytestmark = QUIET
 USERS = "CREATE TABLE users (id int PRIMARY KEY, password int); INSERT INTO users VALUES (1, 1234)"
@@ -160,6 +160,25 @@ def test_no_migration_lets_a_pattern_copy_what_was_excluded(kafka, db):
     assert "no table joins while exclude_tables names secrets" in reported(source, "left_out")["items"]
 
 
+def test_an_excluded_table_stays_out_under_the_name_of_one_that_has_joined(kafka, db):
+    db(f"{ORDERS}; CREATE TABLE secrets (LIKE orders INCLUDING ALL); CREATE PUBLICATION dba FOR ALL TABLES")
+    source = started(kafka, db, "*", prefix="", exclude_tables="secrets", publication="dba")
+    db("DROP TABLE orders; ALTER TABLE secrets RENAME TO orders; INSERT INTO orders VALUES (4, 1234)")
+    assert "it was secrets" in pause_reason(source)
+    assert [key for _, key in changes(kafka)] == [1, 2, 3], "an excluded row was copied"
+
+
+def test_the_rewrite_of_a_table_that_is_left_out_holds_up_no_other(kafka, db):
+    db(f"""{ORDERS}; CREATE TABLE docs (id int PRIMARY KEY, body text);
+        INSERT INTO docs SELECT 1, string_agg(md5(i::text), '') FROM generate_series(1, 1000) i""")
+    db("VACUUM docs")
+    source = started(kafka, db, "*", prefix="")
+    with db.connect() as migration:
+        migration.execute("CLUSTER docs USING docs_pkey")
+        source.wait(30)
+    assert "docs has large values" in reported(source, "left_out")["docs"]
+
+
 def test_neither_a_pattern_nor_the_catalog_reaches_beyond_a_connection(kafka, db, tmp_path, monkeypatch):
     db(f"{ORDERS}; {USERS}; CREATE TABLE order_notes (id int PRIMARY KEY); CREATE TABLE secrets (id int PRIMARY KEY)")
     file = tmp_path / "c.toml"
@@ -228,3 +247,18 @@ def test_a_publication_that_would_lose_changes_is_refused(kafka, db):
     source = started(kafka, db, publication='"Dba"')
     db("INSERT INTO days VALUES (1); DELETE FROM orders WHERE id = 1")
     assert_equal(source, kafka, db)
+
+
+def test_a_sink_does_not_overwrite_a_table_of_that_publication_but_continues_its_own(kafka, db):
+    db(f"{ORDERS}; CREATE SCHEMA copies; CREATE PUBLICATION dba FOR ALL TABLES")
+    source = started(kafka, db, publication="dba")
+    with pytest.raises(ottla.SqlError, match="is published, and a source reads this database"):
+        kafka.sink("orders", db.url)
+    sink = kafka.sink("orders", db.url, schema="copies")
+    sink.wait()
+    sink.pause()
+    db("DELETE FROM orders WHERE id > 1")
+    source.wait()
+    sink.resume()
+    sink.wait()
+    assert db("TABLE copies.orders") == [(1, 1)]

@@ -92,7 +92,7 @@ def is_new(catalog: Catalog, connector: Connector, topic: str) -> bool:
 
 def check_unused(link: Link, topic: str, kind: Kind) -> None:
     """Raises Paused unless a source may take this topic."""
-    if topic not in link.topics(internal=True):
+    if not link.has_topic(topic):
         return
     instead = f"set a prefix, or delete it: DROP {kind.upper()} {quote_if_needed(topic)} DELETE TOPIC"
     _, starts, ends = run_blocking(link._offset_bounds(topic))
@@ -101,6 +101,10 @@ def check_unused(link: Link, topic: str, kind: Kind) -> None:
     policy = topic_settings(link, topic).get("cleanup.policy")
     if policy not in (None, _SETTINGS[kind]["cleanup.policy"]):
         raise Paused(f"topic {topic} has cleanup.policy={policy}, so a {kind} would lose rows; {instead}")
+
+
+def deleted(topic: str, remedy: str) -> Paused:
+    return Paused(f"topic {topic} was deleted, and with it the rows that were copied; run {remedy}")
 
 
 class Output:
@@ -123,7 +127,7 @@ class Output:
                 topic, options.partitions, replication_factor=options.replicas, settings=settings, exist_ok=True
             )
         if (found := current(run.link, topic, owned)) is None:
-            raise self._deleted()
+            raise deleted(topic, remedy)
         (self.id, self.partition_count), self._checked = found, monotonic()
         self.owned = owned or Owned(
             identity_of(run.link, topic, self.id), value_format(run.link, run.catalog, run.connector, topic)
@@ -137,15 +141,12 @@ class Output:
         self._codec: formats.Codec | None = None
         self._encode: Callable[[bytes], bytes] | None = None
 
-    def _deleted(self) -> Paused:
-        return Paused(f"topic {self.topic} was deleted, and with it the rows that were copied; run {self._remedy}")
-
     def check(self) -> None:
         """Raises Paused if the topic was deleted, even if it exists again. A recent proof saves the request."""
         if self._is_check_due():
             found = current(self._link, self.topic)
             if found is None or found.id != self.id:
-                raise self._deleted()
+                raise deleted(self.topic, self._remedy)
             self.partition_count, self._checked = found.partition_count, monotonic()
 
     def _is_check_due(self) -> bool:

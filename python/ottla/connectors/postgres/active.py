@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import dataclasses
 import datetime
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Any
 
+from ottla._common.clock import monotonic
+from ottla.connectors import output
 from ottla.connectors.postgres.members import Member, Members, Survey
 from ottla.connectors.postgres.position import WHOLE, Copy, Gap, Position, TableState
 from ottla.connectors.postgres.publication import Busy
@@ -20,6 +22,7 @@ from ottla.sql.runtime.catalog import typed
 from ottla.sql.runtime.pipeline import Paused
 
 _REASON_SIZE_MAX = 650  # characters, which leaves room in the status for the gap
+_REPORT_SECONDS = 1
 
 
 class ActiveTables:
@@ -36,6 +39,7 @@ class ActiveTables:
         self.ready: dict[str, Topic] = {}
         self.has_news = False
         self._failures: dict[str, tuple[str, Any]] = {}  # by topic: why a row has failed, and how its table was then
+        self._deleted: set[str] = set()  # topics. To ask for a missing one again would take seconds
         self._copying: set[str] = set()  # the tables that the status shows in that state
         self._reported: set[str] = set()  # and those that it shows in another
 
@@ -47,10 +51,10 @@ class ActiveTables:
     def update(self, survey: Survey) -> None:
         """Lets each table join, pause or continue. The stream must have no rows that are not committed."""
         states, reported = self._position.tables, self._reported
-        self._forget_deleted(survey)
+        self._note_deleted(survey)
         self._members.register(survey, states)
         self._reported = set()
-        for member in survey.members:
+        for member in self._with_progress(survey.members):
             name = member.given.topic
             state = states.get(name) if member.has_topic else None
             if state and state.gap and state.gap.is_held and state.recopies != member.given.recopies:
@@ -76,12 +80,23 @@ class ActiveTables:
         started = (it.table for it in survey.members if it.given.topic in states)
         self._members.publication.keep_only(held | {table.oid for table in started if table})
 
-    def _forget_deleted(self, survey: Survey) -> None:
-        """A pattern's table is forgotten when both it and its topic are gone."""
-        gone = [it for it in survey.members if it.is_gone and it.given.joined]
-        if gone:
-            existing = set(self._run.link.topics())
-            survey.members = [it for it in survey.members if it not in gone or it.given.topic in existing]
+    def _with_progress(self, members: list[Member]) -> Iterator[Member]:
+        """To create thousands of topics takes minutes, in which a published table may lose its identity."""
+        reported = monotonic()
+        for at, member in enumerate(members):
+            if monotonic() - reported >= _REPORT_SECONDS:
+                self._members.publication.remove_unsafe()
+                self._run.report(progress=f"preparing the topics: {at:,} of {len(members):,} tables")
+                reported = monotonic()
+            yield member
+
+    def _note_deleted(self, survey: Survey) -> None:
+        """Finds the deleted topics. A pattern's table is forgotten when both it and its topic are gone."""
+        started = self._position.tables.keys()
+        self._deleted = started & self._deleted | self._run.link.missing(started - self._deleted)
+        survey.members = [
+            it for it in survey.members if not (it.is_gone and it.given.joined and it.given.topic in self._deleted)
+        ]
 
     def _problem(self, member: Member) -> str | None:
         """A row that has failed is tried again only if its table has changed, or in the next run."""
@@ -99,6 +114,10 @@ class ActiveTables:
         table, name = member.table, member.given.topic
         assert table is not None
         try:
+            if state and name in self._deleted:
+                if name in self.topics or state.recopies == table.given.recopies:
+                    raise output.deleted(name, f"{recopy_statement(self._run, table.given)} DELETE TOPIC")
+                state = None
             topic = self.topics.get(name) or Topic(self._run, table, state, self.fail)
             state = topic.state
             is_anew = state.recopies != table.given.recopies
@@ -106,6 +125,8 @@ class ActiveTables:
                 raise Paused("it was not published all the time, so some of its changes are lost")
             if topic.is_stream and not table.is_full:
                 raise Paused(f"its topic is a stream, but it has a primary key now; run {topic.recopy} DELETE TOPIC")
+            if not topic.is_stream and table.key is None:
+                raise Paused(f"it has lost its primary key; add that again, or run {topic.recopy} DELETE TOPIC")
             if table.entry is None:
                 table = self._publish(table)
             if name in self.topics:
@@ -119,6 +140,7 @@ class ActiveTables:
                 raise
             return reason
         self._position.tables[name], self.has_news = state, True
+        self._deleted.discard(name)
         if state.gap and state.gap.is_held:
             self.ready[name] = topic
             self._report(member, "recovering", f"it replays its changes {_since(state.gap)}")

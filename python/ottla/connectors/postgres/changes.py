@@ -248,6 +248,8 @@ class Changes:
         """The name finds a table that was created again, and the oid one that has another name for a while."""
         name = relation.schema, relation.name
         by_name = (it for it in self._topics if (it.table.given.schema, it.table.given.name) == name)
+        if relation.oid in self._writer.position.withheld:
+            by_name = (it for it in by_name if not it.table.given.joined)
         return next(by_name, None) or next((it for it in self._topics if it.table.oid == relation.oid), None)
 
     def _excluded(self, relation: pgoutput.Relation, topic: Topic) -> set[int] | None:

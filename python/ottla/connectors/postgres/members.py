@@ -6,19 +6,21 @@ import dataclasses
 from collections.abc import Collection, Iterable, Iterator
 from typing import Any
 
+import psycopg.errors
+
 from ottla.connectors import output, selection
 from ottla.connectors.endpoint import Endpoint
 from ottla.connectors.postgres import tables
 from ottla.connectors.postgres.exclusions import Exclusions
 from ottla.connectors.postgres.position import Position
-from ottla.connectors.postgres.publication import Publication
+from ottla.connectors.postgres.publication import LOCK_MS, Publication
 from ottla.connectors.postgres.session import Session
 from ottla.connectors.postgres.slot import Server
 from ottla.connectors.postgres.tables import Inspector, Table
+from ottla.connectors.postgres.topics import failure_of
 from ottla.sql.model import Selection, SourceTable
 from ottla.sql.runtime.catalog import Catalog, Connector
 from ottla.sql.runtime.feed import Link
-from ottla.sql.runtime.pipeline import Paused
 
 TABLES_MAX = 2000  # that patterns select. The definition lists them, and is one record
 
@@ -99,7 +101,11 @@ class Members:
         self._check_patterns(survey, listing)
         self._withhold(survey, listing, withheld or {})
         for member in readable:
-            if (table := member.table) is None or member.given.topic in started:
+            if (table := member.table) is None:
+                continue
+            if member.given.joined and (former := survey.withheld.get(table.oid)):  # even with a name that has joined
+                member.problems.append(f"it was {former} or a part of that, which exclude_tables names; {_NAME_IT}")
+            if member.given.topic in started:
                 continue
             if member.given.joined:
                 member.problems += self._secrets(survey, table, is_later=withheld is not None)
@@ -206,8 +212,6 @@ class Members:
         """Why a table that nobody has named might hold what the user wanted to exclude."""
         if survey.unmatched and is_later:
             yield f"no table joins while {survey.unmatched[0]}; correct or remove that option"
-        if former := survey.withheld.get(table.oid):
-            yield f"it was {former} or a part of that, which exclude_tables names; {_NAME_IT}"
         copied = {it["name"] for it in table.copied}
         for rule in self._selection.rules if is_later else ():
             for column in copied.intersection(rule.exclude):  # a migration may have filled it from that table
@@ -221,20 +225,33 @@ class Members:
         given, names = table.given, [it["name"] for it in table.copied]
         yield from tables.unknown_columns(table, "types", [name for name, _ in given.types])
         yield from tables.unknown_columns(table, "rename", list(given.rename))
-        value_format = output.value_format(self._link, self._catalog, self._source, given.topic)
-        yield from tables.column_problems(table, names, value_format)
-        toasts = [part["toast"] for part in table.leaves if part["toast"] and not part["is_full"]]
-        may_be_unread = any(it["is_toastable"] and it not in table.copied for it in table.attributes)
-        large = f"SELECT 1 FROM unnest(ARRAY{toasts}::oid[]) AS toast WHERE pg_relation_size(toast) > 0"
-        if toasts and not may_be_unread and self._session.rows(large):
+        if self._has_large_values(table):
             yield f"{table.name} has large values, which an update leaves out: {tables.full_identity(table)}"
-        if writer := self._other_writer(given.topic):
-            yield f"{writer} already writes topic {given.topic}; set a prefix"
-            return
         try:
-            output.check_unused(self._link, given.topic, "table" if table.key else "stream")
-        except Paused as error:
-            yield str(error)
+            value_format = output.value_format(self._link, self._catalog, self._source, given.topic)
+            yield from tables.column_problems(table, names, value_format)
+            if writer := self._other_writer(given.topic):
+                yield f"{writer} already writes topic {given.topic}; set a prefix"
+            else:
+                output.check_unused(self._link, given.topic, "table" if table.key else "stream")
+        except Exception as error:
+            if (reason := failure_of(error)) is None:
+                raise
+            yield reason
+
+    def _has_large_values(self, table: Table) -> bool:
+        """Whether an update may leave out a copied value. While the table is rewritten, an estimate must do."""
+        toasts = [part["toast"] for part in table.leaves if part["toast"] and not part["is_full"]]
+        if not toasts or any(it["is_toastable"] and it not in table.copied for it in table.attributes):
+            return False
+        select = f"SELECT 1 FROM pg_class WHERE oid = ANY (ARRAY{toasts}::oid[]) HAVING"
+        try:
+            found = self._session.execute(
+                f"SET LOCAL lock_timeout = {LOCK_MS}; {select} sum(pg_relation_size(oid)) > 0"
+            )
+        except psycopg.errors.LockNotAvailable:
+            found = self._session.execute(f"{select} max(relpages) > 0")
+        return bool(found)
 
     def _other_writer(self, topic: str) -> str | None:
         others = (it for it in self._catalog.writers_of_topic(topic) if it.id != self._source.id)

@@ -15,7 +15,7 @@ from ottla.connectors.postgres.tables import Table
 from ottla.sql.database import literal, quote
 from ottla.sql.runtime.catalog import Connector
 
-_LOCK_MS = 100  # the application's own DDL queues behind a statement that waits for a lock
+LOCK_MS = 100  # the application's own DDL queues behind a statement that waits for a lock
 _OPERATIONS = "publish = 'insert, update, delete, truncate'"
 _DESCRIPTION = """
 SELECT oid::int8, pubinsert AND pubupdate AND pubdelete AND pubtruncate AS has_all, pubviaroot AS is_via_root,
@@ -160,7 +160,7 @@ class Publication:
 
     def _alter(self, sql: str) -> None:
         try:
-            self._run_ddl(f"SET LOCAL lock_timeout = {_LOCK_MS}; {sql}")
+            self._run_ddl(f"SET LOCAL lock_timeout = {LOCK_MS}; {sql}")
         except psycopg.errors.LockNotAvailable:
             raise Busy from None
 

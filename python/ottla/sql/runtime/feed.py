@@ -148,6 +148,21 @@ class Link(Connection):
                     raise Paused(f"topic {topic} was deleted; drop what uses it, and create that again") from None
             run_blocking(self._sleep(0.1))
 
+    def has_topic(self, topic: str) -> bool:
+        """Unlike `describe`, it does not wait for a topic to appear."""
+        try:
+            run_blocking(self._describe_topic(topic))
+        except UnknownTopicError:
+            return False
+        return True
+
+    def missing(self, topics: Iterable[str]) -> set[str]:
+        """Those that do not exist. They share one wait for the broker's metadata."""
+        left, deadline = set(topics), monotonic() + MISSING_SECONDS
+        while left and (left := left - self.describe_all(left).keys()) and monotonic() < deadline:
+            run_blocking(self._sleep(0.1))
+        return left
+
     def describe_all(self, topics: Iterable[str] = ()) -> dict[str, TopicInfo]:
         """Takes one request for these topics, or by default for all. It omits those that the broker does not know."""
         try:
