@@ -9,6 +9,7 @@ from harness.postgres import PASSWORD
 from harness.waiting import eventually
 from ottla.connectors import statements
 from ottla.connectors.connections import Connections
+from ottla.connectors.postgres import members
 from ottla.connectors.postgres import source as source_module
 from ottla.sql.model import SourceTable
 from ottla.sql.runtime.catalog import Catalog
@@ -84,6 +85,16 @@ def test_a_new_table_joins_once_publishing_it_is_safe(kafka, db):
     assert source.status().tables == () and topics(kafka) == ["order_rows", "orders"]
 
 
+@pytest.mark.parametrize("limit", ["TABLES_MAX", "_LIST_SIZE_MAX"])
+def test_tables_beyond_a_limit_are_left_out_and_those_that_have_joined_stay(kafka, db, monkeypatch, limit):
+    db(ORDERS)
+    source = started(kafka, db, "*", prefix="")
+    monkeypatch.setattr(members, limit, 0)
+    db("CREATE TABLE items (id int PRIMARY KEY); DELETE FROM orders WHERE id = 1")
+    assert_equal(source, kafka, db)
+    assert "those from items on are left out" in source.status().warning and published(db) == ["orders"]
+
+
 def test_a_table_that_loses_its_key_just_before_it_is_published_stays_out(kafka, db, monkeypatch):
     db(f"{ORDERS}; {USERS}")
     add = source_module.Publication.add
@@ -151,9 +162,10 @@ def test_no_migration_lets_a_pattern_copy_what_was_excluded(kafka, db):
     db("ALTER TABLE users RENAME token TO key; UPDATE users SET key = 1")
     db("""ALTER TABLE orders ADD token int; UPDATE orders SET token = 1234;
         CREATE TABLE users_new (LIKE users INCLUDING ALL); INSERT INTO users_new SELECT * FROM users;
+        CREATE TABLE keys AS SELECT id, key FROM users; ALTER TABLE keys ADD PRIMARY KEY (id);
         ALTER TABLE secrets RENAME TO old; CREATE TABLE secrets (id int PRIMARY KEY)""")
     source.wait()
-    assert reported(source, "left_out").keys() == {"users_new", "old"} and topics(kafka) == ["orders", "users"]
+    assert reported(source, "left_out").keys() == {"users_new", "keys", "old"} and topics(kafka) == ["orders", "users"]
     assert rows(kafka, "FROM users") == [(1,)] and len(rows(kafka, "FROM orders")[0]) == 2
     db("DROP TABLE secrets; CREATE TABLE items (id int PRIMARY KEY)")
     source.wait()
@@ -208,7 +220,7 @@ def test_the_sql_of_a_refusal_is_all_that_a_plain_role_needs_and_it_takes_nothin
     db(f"""CREATE ROLE {user} LOGIN PASSWORD '{PASSWORD}'; CREATE ROLE {app}; GRANT ALL ON SCHEMA public TO {app};
         REVOKE USAGE ON SCHEMA public FROM PUBLIC;
         SET ROLE {app}; {ORDERS}; {PARTITIONED}; CREATE TABLE heirs () INHERITS (orders);
-        ALTER TABLE orders ENABLE ROW LEVEL SECURITY""")
+        ALTER TABLE orders ENABLE ROW LEVEL SECURITY; GRANT SELECT (id, n) ON orders TO {user}""")
     url = db.server.url(db.name, user)
     for statement in re.findall(r": ([A-Z]+ .*;)", refusal(kafka, db, "orders", "days", url=url)):
         db(statement)

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Collection, Iterable, Iterator
+import json
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 import psycopg.errors
@@ -22,7 +23,8 @@ from ottla.sql.model import Selection, SourceTable
 from ottla.sql.runtime.catalog import Catalog, Connector
 from ottla.sql.runtime.feed import Link
 
-TABLES_MAX = 2000  # that patterns select. The definition lists them, and is one record
+TABLES_MAX = 2000  # that patterns select
+_LIST_SIZE_MAX = 900_000  # the definition lists them with their column options, and is one record
 
 _LISTING = r"""
 SELECT c.oid::int8, nspname AS schema, relname AS name,
@@ -100,6 +102,7 @@ class Members:
             member.problems += filter(None, [unpublishable.get(table.oid)])
         self._check_patterns(survey, listing)
         self._withhold(survey, listing, withheld or {})
+        excluded = self._excluded_names()
         for member in readable:
             if (table := member.table) is None:
                 continue
@@ -107,8 +110,8 @@ class Members:
                 member.problems.append(f"it was {former} or a part of that, which exclude_tables names; {_NAME_IT}")
             if member.given.topic in started:
                 continue
-            if member.given.joined:
-                member.problems += self._secrets(survey, table, is_later=withheld is not None)
+            if member.given.joined and withheld is not None:
+                member.problems += self._secrets(survey, table, excluded)
             if not (member.given.joined and member.problems):
                 member.problems += self._first_problems(table)
         self._add_heirs(survey, found.values())
@@ -130,6 +133,7 @@ class Members:
         recopies = {(it.schema, it.name): it.recopies for it in stored.tables if it.joined}
         rows = {(row["schema"], row["name"]): row for row in listing}
         owners = {it.topic.lower(): tables.name_of(it) for it in self._named.values()}
+        size = len(self._source.with_joined(()).to_json())
         for path in dict.fromkeys([*recopies, *rows]):
             if path in self._named or not selection.selects(chosen, *path):
                 continue
@@ -138,9 +142,10 @@ class Members:
             parent = row and self._covering_parent(row)
             if (row is None or parent) and not has_joined:
                 continue
-            if len(survey.members) >= TABLES_MAX:
+            size += len(json.dumps(vars(given)))
+            if not has_joined and (len(survey.members) >= TABLES_MAX or size > _LIST_SIZE_MAX):
                 survey.warnings.append(
-                    f"its patterns select more than {TABLES_MAX} tables, so those from {tables.name_of(given)} on are "
+                    f"it has no room for more tables, so those from {tables.name_of(given)} on are "
                     "left out; split the patterns among several sources"
                 )
                 return
@@ -208,17 +213,21 @@ class Members:
             if (name := next(iter(names), before.get(row["oid"]))) in exact:
                 survey.withheld[row["oid"]] = name
 
-    def _secrets(self, survey: Survey, table: Table, *, is_later: bool) -> Iterator[str]:
-        """Why a table that nobody has named might hold what the user wanted to exclude."""
-        if survey.unmatched and is_later:
+    def _secrets(self, survey: Survey, table: Table, excluded: Mapping[str, Sequence[str]]) -> Iterator[str]:
+        """Why a later table that nobody has named might hold what the user wanted to exclude."""
+        if survey.unmatched:
             yield f"no table joins while {survey.unmatched[0]}; correct or remove that option"
-        copied = {it["name"] for it in table.copied}
-        for rule in self._selection.rules if is_later else ():
-            for column in copied.intersection(rule.exclude):  # a migration may have filled it from that table
-                yield (
-                    f"it may have the values of {selection.text((rule.schema, rule.name))}.{column}, which is "
-                    f"excluded. Add {table.name}.{column} to exclude, or, {_NAME_IT}"
-                )
+        for column in (it["name"] for it in table.copied if it["name"] in excluded):
+            yield (  # a migration may have filled it from that table
+                f"it may have the values of {selection.text(excluded[column])}.{column}, which is excluded. Add "
+                f"{table.name}.{column} to exclude, or, {_NAME_IT}"
+            )
+
+    def _excluded_names(self) -> dict[str, Sequence[str]]:
+        """The names that excluded columns have in the options or in the database, each with a table of the options."""
+        known = self.inspector.exclusions.known.values()
+        present: dict[str, Sequence[str]] = {it.name: it.option[:2] for table in known for it in table.columns.values()}
+        return present | {name: (rule.schema, rule.name) for rule in self._selection.rules for name in rule.exclude}
 
     def _first_problems(self, table: Table) -> Iterator[str]:
         """What refuses a new table. Later it only matters when a change meets it."""

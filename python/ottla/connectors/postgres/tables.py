@@ -35,7 +35,8 @@ _TABLES = """
 SELECT place, c.oid::int8, c.relkind AS kind, c.reltuples::int8 AS estimate,
   regexp_replace(c.oid::regclass::text, '^public[.]', '') AS sql,
   CASE WHEN NOT has_schema_privilege(n.oid, 'USAGE') THEN quote_ident(nspname) END AS closed_schema,
-  pg_has_role(c.relowner, 'USAGE') AS is_owned, row_security_active(c.oid) AS has_policy, parts, attributes,
+  pg_has_role(c.relowner, 'USAGE') AS is_owned, has_table_privilege(c.oid, 'SELECT') AS is_readable,
+  row_security_active(c.oid) AS has_policy, parts, attributes,
   ARRAY(WITH RECURSIVE heir (oid) AS (
       SELECT inhrelid FROM pg_inherits WHERE inhparent = c.oid AND c.relkind <> 'p'
       UNION SELECT inhrelid FROM heir JOIN pg_inherits ON inhparent = heir.oid)
@@ -72,7 +73,7 @@ LATERAL (
   SELECT coalesce(json_agg(attribute ORDER BY number), '[]') AS attributes FROM (
     SELECT attname AS name, attnum AS number, atttypid::int8 AS type, atttypmod AS modifier, attgenerated AS generated,
       attgenerated = '' OR (attgenerated = 's' AND {sends_generated}) AS is_sent,
-      attstorage <> 'p' AS is_toastable, has_column_privilege(c.oid, attnum, 'SELECT') AS is_readable,
+      attstorage <> 'p' AS is_toastable,
       EXISTS (SELECT FROM pg_attribute WHERE attrelid = ANY (oids) AND attname = a.attname AND atthasmissing)
         AS is_filled
     FROM pg_attribute AS a WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped) AS attribute) AS own"""
@@ -113,6 +114,7 @@ class Table:
     estimate: int  # of its rows
     closed_schema: str | None  # the name of its schema, if the user may not use that
     is_owned: bool
+    is_readable: bool  # rights on its columns would not do, as a copy locks it and reads system columns
     has_policy: bool
     heirs: list[list[str]]  # the schema and the name of each table that inherits from it
     writer: int | None  # the transaction that last changed its row in pg_class, unless that also changed a column
@@ -334,7 +336,7 @@ def problems(table: Table, others: Sequence[Table], user: str, version: int) -> 
         yield f"{name} has no column to copy"
     if table.closed_schema:
         yield f"{user} may not use schema {table.closed_schema}: GRANT USAGE ON SCHEMA {table.closed_schema} TO {user};"
-    if not all(it["is_readable"] for it in table.copied):
+    if not table.is_readable:
         yield f"{user} may not read {name}: GRANT SELECT ON {table.sql} TO {user};"
     if table.has_policy:
         yield f"row-level security would hide rows of {name}: ALTER ROLE {user} BYPASSRLS;"
