@@ -5,6 +5,7 @@ from decimal import Decimal
 
 import ottla
 import pytest
+from ottla._serialization.registry import Registry
 from readers import read_table
 from sourcing import ORDERS, QUIET, assert_equal, pause_reason, rows, started
 
@@ -66,7 +67,7 @@ def test_a_wider_type_reaches_the_declaration_a_query_and_every_sink(kafka, db, 
     if value_format == "avro":
         subject = kafka.subject("orders-value")
         assert json.loads(subject.schema().text)["fields"][2]["type"][1]["scale"] == 2
-        assert subject.compatibility() == "BACKWARD"
+        assert subject.compatibility() == "BACKWARD" and subject.check('"string"')
 
 
 def jsonb(items):
@@ -94,11 +95,31 @@ def test_a_numeric_that_a_decimal_cannot_hold_is_not_rounded(kafka, db):
     assert_equal(source, kafka, db, "id, n::text")
 
 
+def test_a_wider_type_never_turns_off_the_checks_of_its_subject(kafka, db, monkeypatch):
+    db(ORDERS)
+    source, subject, request, levels = started(kafka, db), kafka.subject("orders-value"), Registry.request, set()
+
+    def watched(registry, method, *arguments, **named):
+        response = request(registry, method, *arguments, **named)
+        if method == "PUT":  # a crash could come here
+            levels.add(request(registry, "GET", "/config/orders-value", about="")["compatibilityLevel"])
+        return response
+
+    monkeypatch.setattr(Registry, "request", watched)
+    for change in ("ALTER n TYPE numeric(12,2)", "ADD m int", "ALTER m TYPE numeric"):
+        db(f"ALTER TABLE orders {change}; UPDATE orders SET n = n + 0.5")
+        assert_equal(source, kafka, db)
+    assert levels == {"BACKWARD"} and subject.versions() == [1, 2, 3, 4]
+    kafka._registry.request("PUT", "/config", {"compatibility": "FULL"}, about="")
+    assert subject.compatibility() == "FULL", "the subject still inherits its level"
+
+
 @pytest.mark.long
-def test_it_respects_a_stricter_compatibility_and_the_bytes_of_a_key(kafka, db):
+@pytest.mark.parametrize("level", ["BACKWARD", "FULL"])
+def test_it_respects_the_compatibility_of_the_subject_and_the_bytes_of_a_key(kafka, db, level):
     db(f"{ORDERS}; {ORDERS.replace('orders', 'items')}")
     source = started(kafka, db, "orders", "items")
-    kafka.subject("orders-value").set_compatibility("FULL")
+    kafka.subject("orders-value").set_compatibility(level)
     db("ALTER TABLE orders ALTER n TYPE numeric; ALTER TABLE items ALTER id TYPE numeric(12,2)")
     pause_reason(source)
     reasons = {table.name: table.reason for table in source.status().tables}

@@ -15,6 +15,7 @@ from ottla.errors import Error, SqlError
 from ottla.sql.database import Connection, for_types, literal, quote
 from ottla.sql.model import INTERNAL_COLUMNS, REGISTRY_FORMATS, Column, Format, Relation
 from ottla.sql.serialization import avro, connect, json_schema, json_values, legacy, protobuf
+from ottla.sql.serialization.compatibility import needs_new_group, register_in_new_group
 from ottla.sql.serialization.discovery import FORMATS, latest_schema, sampled_key_schema, schema_columns
 from ottla.sql.serialization.json_values import Form
 
@@ -268,12 +269,6 @@ def _prefix(version: Schema) -> bytes:
     return bytes.fromhex(f"00{version.id:08x}")
 
 
-def _needs_exception(subject: Any, latest: Schema, wanted: Schema) -> bool:
-    """Avro cannot promote an integer to a decimal, for example. Only the default compatibility gives way to that."""
-    is_widened = latest.type == wanted.type == "AVRO" and avro.is_widened(latest, wanted)
-    return is_widened and bool(subject.check(wanted)) and subject.compatibility() == "BACKWARD"
-
-
 def check_key(connection: Any, relation: Relation) -> None:
     """Raises SqlError if it would take a key's bytes as they are, although they begin with the id of a schema."""
     if is_typed(relation, "key") or not (relation.key or relation.kind == "table"):
@@ -375,8 +370,8 @@ class Codec:
             elif _is_own(found):
                 try:
                     wanted = _own_schema(relation, what, found)
-                    is_excepted = may_widen and what == "value" and _needs_exception(subject, found, wanted)
-                    reasons = [] if is_excepted else subject.check(wanted)
+                    is_widened = may_widen and what == "value" and needs_new_group(subject, found, wanted)
+                    reasons = [] if is_widened else subject.check(wanted)
                 except SqlError as error:
                     reasons = [error.reason]
             elif format != "json_sr" and not is_bare(relation, what):  # which may allow any field
@@ -419,11 +414,7 @@ class Codec:
             found = latest_schema(self._connection, subject.name)
             if found is None or _is_own(found):
                 wanted = _own_schema(self._relation, what, found)
-                if found is not None and what == "value" and _needs_exception(subject, found, wanted):
-                    subject.set_compatibility("NONE")  # `check_subjects` has allowed this before the columns changed
-                    try:
-                        subject.register(wanted)
-                    finally:
-                        subject.set_compatibility("BACKWARD")
+                if found is not None and what == "value" and needs_new_group(subject, found, wanted):
+                    register_in_new_group(subject, found, wanted)  # `check_subjects` has allowed these columns
                 return wanted
         return self._serdes[what]
