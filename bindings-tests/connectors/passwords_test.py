@@ -20,6 +20,7 @@ WITH_PASSWORD = [
     "postgresql:/ann:Hunter2x@db/shop",
     "ann:Hunter2x@db/shop",
     "host=db password=Hunter2x",
+    "host = db password = Hunter2x",
     "host=db password = 'my Hunter2x' dbname=shop",
 ]
 
@@ -97,6 +98,8 @@ def test_a_command_with_swapped_arguments_says_where_the_url_belongs(cluster, tm
         "PLAINTEXT://[::1]:9092,SSL://broker:9093 for User:ann@EXAMPLE.ORG",
         'write ScramLoginModule required username="alice" password="...";',
         "the option exclude names users.password",
+        "delta+s3://lake: access is denied for ann@example.org",
+        "SELECT id FROM users WHERE password = old_password AND id = 1",
     ],
 )
 def test_other_texts_stay_as_they_are(text):
