@@ -1,10 +1,13 @@
 """A sink of many topics into each kind of target, and RECOPY of their tables."""
 
+import threading
+
 import ottla
 import pytest
 import readers
+from ottla.connectors.endpoint import Endpoint
 from processes import Processes
-from sourcing import QUIET
+from sourcing import ORDERS, QUIET, pause_reason, started
 
 SHOP = """
     CREATE STREAM shop_clicks (id BIGINT); INSERT INTO shop_clicks VALUES (1), (2);
@@ -87,3 +90,88 @@ def test_one_command_carries_another_type_and_key_from_the_database_into_its_sin
     one.wait()
     assert readers.read(f"delta+{tmp_path}/shop_a") == [{"id": 2, "n": 6}] and db("SELECT * FROM copy.a") == [(2, 6)]
     assert readers.read(f"delta+{tmp_path}/shop_b") == [{"id": 1}] and one.status().lag == 0
+
+
+@QUIET
+def test_a_sources_recopy_deletes_no_file_because_only_those_have_the_old_changes(kafka, db, tmp_path):
+    db(ORDERS)
+    source, url = started(kafka, db), f"parquet+{tmp_path}"
+    sink = kafka.sink("orders", url, name="s")
+    sink.wait()
+    db("DELETE FROM orders WHERE id > 1; ALTER TABLE orders ALTER n TYPE text")
+    assert "DELETE TOPIC. That also empties" in pause_reason(source)
+    source.recopy("orders", delete_topic=True)
+    source.wait()
+    with pytest.raises(ottla.Error, match="is paused.*files have changes that the new topic lacks.*run RECOPY s"):
+        sink.wait()
+    assert len(readers.read(url)) == 3
+    sink.recopy()
+    sink.wait()
+    assert [(row["id"], row["n"]) for row in readers.read(url)] == [(1, "1")]
+
+
+@QUIET
+def test_deleting_the_topic_of_a_dropped_table_destroys_no_result_and_stalls_no_sink(kafka, db, monkeypatch):
+    monkeypatch.setattr("ottla.connectors.sink_topics.MISSING_SECONDS", 0.1)
+    db(f"{ORDERS}; {ORDERS.replace('orders', 'old')}; CREATE SCHEMA copy")
+    source = started(kafka, db, "o*", prefix="shop_")
+    kafka.sql("CREATE TABLE total AS SELECT 1 AS one, sum(n) AS n FROM shop_old GROUP BY 1")
+    sink = kafka.sink("shop_*", db.url, schema="copy")
+    sink.wait()
+    db("DROP TABLE old")
+    source.wait()
+    source.recopy(delete_topic=True)
+    source.wait()
+    with pytest.raises(ottla.SqlError, match="no longer has the table of shop_old; first run DROP TABLE total"):
+        source.recopy("old", delete_topic=True)
+    kafka.sql("DROP TABLE total")
+    source.recopy("old", delete_topic=True)
+    source.wait()
+    with pytest.raises(ottla.Error, match="topic shop_old was deleted. Its target stays"):
+        sink.wait(20)
+    sink.resume()
+    sink.wait()
+    assert db("SELECT count(*) FROM copy.shop_old") == [(3,)]
+
+
+@pytest.mark.long
+@QUIET
+def test_a_sources_recopy_keeps_a_result_whose_other_source_forgets_its_records(kafka, db):
+    db(ORDERS)
+    source = started(kafka, db)
+    kafka.create_topic("rates")
+    kafka.sql("CREATE TABLE rates (id INT PRIMARY KEY, rate INT)")
+    kafka.sql("CREATE TABLE priced AS SELECT id, n * rate AS price FROM orders JOIN rates USING (id)")
+    with pytest.raises(ottla.SqlError, match="because topic rates deletes old records; first run DROP TABLE priced"):
+        source.recopy(delete_topic=True)
+
+
+@pytest.mark.parametrize(
+    "system", ["postgresql", *(pytest.param(it, marks=pytest.mark.long) for it in ("delta", "iceberg"))]
+)
+def test_a_zombie_does_not_empty_what_its_successor_has_copied_again(kafka, other, db, tmp_path, monkeypatch, system):
+    url = db.url if system == "postgresql" else f"{system}+{tmp_path}"
+    kafka.sql(SHOP)
+    sink = kafka.sink("shop_clicks", url)
+    sink.wait()
+    driver, frozen, thawed, ended = Endpoint.of("sink", url).driver("sink"), *(threading.Event() for _ in range(3))
+    reset = driver.reset_target
+
+    def freezing(destination):
+        if frozen.is_set():
+            return reset(destination)
+        frozen.set()
+        thawed.wait(60)
+        try:
+            reset(destination._replace(check_stopped=lambda: None))  # its supervisor is not awake yet
+        finally:
+            ended.set()
+
+    monkeypatch.setattr(driver, "reset_target", freezing)
+    sink.recopy()
+    assert frozen.wait(60)
+    other.sink("shop_clicks", url).wait()
+    thawed.set()
+    assert ended.wait(60)
+    rows = db("SELECT id FROM shop_clicks") if system == "postgresql" else readers.read(url)
+    assert len(rows) == 2, "the zombie has emptied the table"

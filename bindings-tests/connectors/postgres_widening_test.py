@@ -6,6 +6,7 @@ from decimal import Decimal
 import ottla
 import pytest
 from ottla._serialization.registry import Registry
+from ottla.sql.runtime.feed import Link
 from readers import read_table
 from sourcing import ORDERS, QUIET, assert_equal, pause_reason, rows, started
 
@@ -160,3 +161,27 @@ def test_a_query_that_cannot_be_computed_again_keeps_its_result(kafka, db):
     with pytest.raises(ottla.SqlError, match="cannot be computed again because it has a stream; first run DROP STREAM"):
         source.recopy(delete_topic=True)
     assert_equal(source, kafka, db)
+
+
+@pytest.mark.long
+def test_a_query_does_not_start_over_a_result_that_a_failed_recopy_has_left(kafka, db, monkeypatch):
+    db(ORDERS)
+    source = started(kafka, db)
+    query = kafka.sql("CREATE TABLE counts AS SELECT n, count(*) AS c FROM orders GROUP BY n")
+    query.wait()
+    delete = Link.delete_topic
+    with monkeypatch.context() as patch, pytest.raises(ZeroDivisionError):
+        patch.setattr(
+            Link, "delete_topic", lambda link, it, **named: 1 / (it != "orders") and delete(link, it, **named)
+        )
+        source.recopy(delete_topic=True)
+    db("UPDATE orders SET n = 9")
+    source.resume()
+    source.wait()
+    assert "query counts has lost its state" in source.status().warning
+    with pytest.raises(ottla.Error, match="is paused: RECOPY has deleted its result"):
+        query.wait()
+    source.recopy(delete_topic=True)
+    source.wait()
+    query.wait()
+    assert rows(kafka, "FROM counts") == [(9, 3)]

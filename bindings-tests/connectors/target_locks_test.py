@@ -109,3 +109,17 @@ def test_recopy_empties_our_own_table_and_keeps_its_grants_and_views(kafka, db):
     with pytest.raises(ottla.Error, match="empties only the tables that it has created"):
         sink.wait()
     assert db("SELECT * FROM t") == [(1, 1, 1)]
+
+
+def test_a_sink_leaves_the_rows_of_a_table_that_inherits_from_its_target(kafka, db):
+    kafka.sql("CREATE TABLE t (id INT PRIMARY KEY, n INT) WITH (key_format = 'json'); INSERT INTO t VALUES (1, 1)")
+    sink = kafka.sink("t", db.url)
+    sink.wait()
+    db("CREATE TABLE archive () INHERITS (t); INSERT INTO archive VALUES (1, 0), (2, 2); ALTER TABLE t ADD UNIQUE (n)")
+    kafka.topic("t", key="json").send(None, key=1).result()
+    sink.wait()
+    assert db("SELECT * FROM t ORDER BY id") == [(1, 0), (2, 2)]
+    sink.recopy()
+    with pytest.raises(ottla.Error, match="archive inherits from.*RECOPY has changed nothing"):
+        sink.wait()
+    assert db("SELECT count(*) FROM archive") == [(2,)]

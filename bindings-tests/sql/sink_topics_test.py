@@ -280,6 +280,7 @@ def test_recopy_happens_once_and_only_for_a_target_that_can_be_emptied(kafka):
 
 @pytest.mark.thorough
 def test_a_table_is_rebuilt_only_when_the_topic_that_a_source_replaces_is_gone(kafka):
+    kafka.sql("CREATE SOURCE CONNECTOR writer WITH (connection = 'absent', tables = 'orders', prefix = '')")
     send(kafka, orders=[1])
     target = Tables()
     sink = kafka.sink("orders", target, name="s")
@@ -298,6 +299,20 @@ def test_a_table_is_rebuilt_only_when_the_topic_that_a_source_replaces_is_gone(k
     send(kafka, orders=["y"])
     sink.wait()
     assert target.rows == {"orders": ["y"]}
+
+
+def test_a_table_does_not_wait_for_a_topic_that_nobody_will_create_again(kafka, monkeypatch):
+    monkeypatch.setattr("ottla.connectors.sink_topics.MISSING_SECONDS", 0.1)
+    send(kafka, shop_a=[1])
+    sink = kafka.sink("shop_*", Tables(), name="s")
+    sink.wait()
+    context = kafka._sql_session().context
+    asked = Recopy("shop_a", 1, context.link.describe("shop_a").id)
+    context.catalog.change_connector("s", lambda: dataclasses.replace(sink._definition, revision=1, recopies=(asked,)))
+    eventually(lambda: context.local.statuses(sink._definition).get(0, sink._definition).revision == 1)
+    kafka.delete_topic("shop_a")
+    with pytest.raises(ottla.Error, match="topic shop_a was deleted. Its target stays"):
+        sink.wait(20)
 
 
 EARLIER_POSITION = """{"number":1,"totals":{"records_in":1,"records_out":1,"bad":0},"state":{"relation":{"name":"t",

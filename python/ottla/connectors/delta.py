@@ -241,6 +241,7 @@ class _Delta:
         if (table := self._load()) is None:
             return
         self._upkeep.require_own(table.metadata().configuration, "all rows of the table must be replaced")
+        self._destination.claim()
         empty = columns.Fit(columns.DELTA, self._destination.columns).empty()
         with _conflicts():
             _overwrite(table, empty, self._with_offsets({}))

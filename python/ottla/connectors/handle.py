@@ -182,7 +182,8 @@ class Connector(Displayable):
         from its start.
 
         delete_topic   if True, a source first deletes the topic with its schemas, so that types and keys can change.
-                       The queries and the sinks that depend on the topic then rebuild their tables
+                       The queries and the sinks that depend on the topic then rebuild their tables. A sink into files
+                       pauses until it gets a RECOPY of its own
         """
         statements.recopy(self._context, self._current(), table, deletes_topic=delete_topic)
 

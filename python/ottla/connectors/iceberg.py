@@ -249,6 +249,7 @@ class _Iceberg:
         if (table := self._load()) is None:
             return
         self._upkeep.require_own(table.properties, "all rows of the table must be replaced")
+        self._destination.claim()
         empty, offsets = columns.Fit(columns.ICEBERG, self._columns).empty(), {OFFSETS: "{}"}
         had = columns.Fit(columns.ICEBERG, (), table.schema().as_arrow()).columns
         wanted = columns.Fit(columns.ICEBERG, (), empty.schema).columns

@@ -14,7 +14,7 @@ from ottla.sql.database import quote_if_needed
 from ottla.sql.dialects import parser
 from ottla.sql.runtime import evolution, worker
 from ottla.sql.runtime.catalog import Catalog, Definition
-from ottla.sql.runtime.feed import ANY_TIMESTAMP, Link
+from ottla.sql.runtime.feed import ANY_TIMESTAMP, Link, topic_settings
 
 
 def readers(catalog: Catalog, topics: Collection[str]) -> list[Definition]:
@@ -31,18 +31,30 @@ def readers(catalog: Catalog, topics: Collection[str]) -> list[Definition]:
     return found
 
 
-def check(queries: list[Definition], topics: Collection[str]) -> None:
-    """Raises SqlError unless each result can be computed again. A stream may no longer have its old records."""
+def check(link: Link, queries: list[Definition], topics: Collection[str], gone: Collection[str]) -> None:
+    """Raises SqlError unless each result can be computed again. No copy will fill the topics in `gone`."""
     names = {name.lower() for name in (*topics, *(query.name for query in queries))}
     deleted = {*topics, *(query.relation.topic for query in queries)}
+
+    def obstacles(query: Definition) -> Iterator[str]:
+        if any(it.kind != "table" for it in (query.relation, *query.sources)):
+            yield "it has a stream"
+        if query.options.start != "earliest":
+            yield "it has a start"
+        for source in query.sources:
+            if source.topic not in deleted:
+                if "delete" in topic_settings(link, source.topic).get("cleanup.policy", ""):
+                    yield f"topic {source.topic} deletes old records"
+            elif source.topic in gone:
+                yield f"the database no longer has the table of {source.name}"
+            elif source.name.lower() not in names:
+                yield "it uses another declaration"
+
     for query in queries:
-        has_stream = any(it.kind != "table" for it in (query.relation, *query.sources))
-        has_other_name = any(it.topic in deleted and it.name.lower() not in names for it in query.sources)
-        if has_stream or has_other_name or query.options.start != "earliest":
-            why = "has a stream" if has_stream else "uses another declaration" if has_other_name else "has a start"
+        if why := next(obstacles(query), None):
             drop = "TERMINATE" if query.is_insert else f"DROP {query.relation.kind.upper()}"
             raise SqlError(
-                f"query {query.name} depends on the topic, and cannot be computed again because it {why}; first run "
+                f"query {query.name} depends on the topic, and cannot be computed again because {why}; first run "
                 f"{drop} {quote_if_needed(query.name)}"
             )
 
@@ -69,6 +81,9 @@ def start(link: Link, catalog: Catalog, topics: Collection[str]) -> Iterator[str
     waiting = [query for query in readers(catalog, topics) if query.awaits_sources]
     while query := next((it for it in waiting if _is_ready(catalog, it)), None):
         waiting.remove(query)
+        if _has_old_result(link, query):
+            yield f"query {query.name} has lost its state in a RECOPY ... DELETE TOPIC that has failed; run that again"
+            continue
         try:
             _start(link, catalog, query)
         except SqlError as error:
@@ -79,6 +94,12 @@ def start(link: Link, catalog: Catalog, topics: Collection[str]) -> Iterator[str
 def _is_ready(catalog: Catalog, query: Definition) -> bool:
     found = (catalog.get(source.name) for source in query.sources)
     return all(it is not None and not it.awaits_sources for it in found)
+
+
+def _has_old_result(link: Link, query: Definition) -> bool:
+    """Without its state, the query could not delete the rows that its result no longer has."""
+    bounds = link.bounds([query.relation.topic]).get(query.relation.topic)
+    return bounds is not None and bounds.starts != bounds.ends
 
 
 def _start(link: Link, catalog: Catalog, old: Definition) -> None:

@@ -187,7 +187,7 @@ class _Sink:
         try:
             yield
         except BaseException as error:  # also a function's sys.exit(), and a panic of Rust in deltalake
-            if isinstance(error, Paused) and topic in self._tables and self._topics.awaits_deletion(topic):
+            if isinstance(error, Paused) and topic in self._tables and self._topics.is_being_replaced(topic):
                 error = Unavailable(str(error))  # its declaration and its schemas may be gone before the topic is
             if not self._run.connector.has_many_topics or self._positions.is_in_doubt or isinstance(error, FencedError):
                 raise error

@@ -140,6 +140,8 @@ class Table:
         if relation.kind == "table" and not settings:
             self._warn("deletes", f"it cannot notice missed deletes without DescribeConfigs on topic {self.topic}")
         self.check_tombstones()
+        if not position.moves:  # a source may have replaced the topic during this run
+            self._warn("partitions", None)
         self._skipped: str | None = None  # a file with the superseded records
         if relation.kind == "table" and self.found.partition_count > 1:
             is_rewound = any(offset < known[at] for at, offset in position.offsets.items()) and position.ends is None

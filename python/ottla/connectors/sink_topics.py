@@ -12,7 +12,7 @@ from ottla._common.clock import monotonic
 from ottla.connectors.connections import target_table
 from ottla.connectors.endpoint import Endpoint, Unavailable
 from ottla.connectors.sink_position import Position
-from ottla.connectors.sink_table import Shared, current_bounds, destination_of, known
+from ottla.connectors.sink_table import Shared, current_bounds, destination_of, known, remedy
 from ottla.errors import Error, SqlError
 from ottla.sql.database import quote_if_needed
 from ottla.sql.model import Recopy, Relation
@@ -156,7 +156,7 @@ class Topics:
             try:
                 return {topic: self._link.describe(topic)}
             except Paused:
-                if self._recopy(self._positions[topic]) is None:
+                if not self.is_being_replaced(topic):
                     raise
                 return {topic: None}
         listing = self._link.describe_all()
@@ -242,7 +242,7 @@ class Topics:
         position = self._positions[topic]
         recopy = self._recopy(position)
         if found is None:
-            if recopy is not None and recopy.deleted:
+            if self.is_being_replaced(topic):
                 raise Unavailable(f"it waits for the source to create topic {topic} again")
             self._on_missing(position)
             return None
@@ -262,10 +262,10 @@ class Topics:
         self._positions.store(dataclasses.replace(position, missing=sink.revision))
         raise Paused(f"topic {topic} was deleted. Its target stays, and RESUME makes the sink forget the topic")
 
-    def awaits_deletion(self, topic: str) -> bool:
-        """Whether a source's RECOPY is replacing the topic."""
+    def is_being_replaced(self, topic: str) -> bool:
+        """Whether a source's RECOPY is replacing the topic. Once the topic has no writer, no successor will come."""
         recopy = self._recopy(self._positions[topic])
-        return recopy is not None and bool(recopy.deleted)
+        return recopy is not None and bool(recopy.deleted) and bool(self._run.catalog.writers_of_topic(topic))
 
     def _recopy(self, position: Position) -> Recopy | None:
         """The last RECOPY that this table has not followed yet."""
@@ -277,6 +277,11 @@ class Topics:
     def _start_again(self, old: Position, recopy: Recopy, bounds: Bounds) -> Position:
         """Empties the target before it stores the new position. After a crash in between, it does both again."""
         run, sink, topic = self._run, self._sink, old.relation.topic
+        if recopy.deleted and old.has_steps and getattr(self._shared.driver, "RESET_IS_FINAL", False):
+            raise Paused(
+                f"topic {topic} was replaced, and the sink's files have changes that the new topic lacks, so copy them "
+                f"elsewhere if you need them. {remedy(sink, topic)}"
+            )
         run.catalog.refresh()
         declarations = _declarations(run.catalog)
         if recopy.deleted and topic not in declarations:
@@ -294,7 +299,7 @@ class Topics:
         run.claim()  # a zombie must not empty what its successor has written
         destination = destination_of(sink, run.index, run.endpoint, new, self._shared.connection)
         try:
-            self._shared.driver.reset_target(destination._replace(check_stopped=self._link.check))
+            self._shared.driver.reset_target(destination._replace(check_stopped=self._link.check, claim=run.claim))
         except Paused as refusal:
             if new.topic_id != old.topic_id:
                 raise

@@ -217,7 +217,7 @@ def describe(connector: Connector) -> str:
         topics = [table.topic for table in connector.tables if not table.joined]
         topics += [chosen.prefix + selection.text(pattern).replace(".", "_") for pattern in chosen.patterns]
         return f"source from {place} into {', '.join(topics)}"
-    table = f", table {'.'.join(connector.options.table)}" * bool(connector.options.table)
+    table = f", table {'.'.join(connector.options.table)}" if connector.options.table else ""
     schema = f", schema {connector.options.schema}" if connector.options.schema else ""
     names = connector.options.topics or [source.name for source in connector.sources]
     return f"sink from {', '.join(names)} into {place}{table}{schema}"
@@ -333,7 +333,9 @@ def recopy(context: Context, old: Connector, table: str | None, *, deletes_topic
             f"connector {old.name} has no table {table}{suggest(table or '', (it.name for it in old.tables))}"
         )
     if deletes_topic:
-        _delete_topics(context, old, [it.topic for it in chosen])
+        gone = _topics_of_gone_tables(context, old)
+        chosen = [it for it in chosen if table is not None or it.topic not in gone]
+        _delete_topics(context, old, [it.topic for it in chosen], gone)
     tables = tuple(dataclasses.replace(it, recopies=it.recopies + (it in chosen)) for it in old.tables)
     new = dataclasses.replace(old, tables=tables, revision=old.revision + 1, paused=False)
     _change(context, old, new)
@@ -370,11 +372,20 @@ def _ask_to_recopy(context: Context, old: Connector, deleted: Mapping[str, str],
     return new
 
 
-def _delete_topics(context: Context, source: Connector, topics: list[str]) -> None:
-    """Deletes them with their declarations and their subjects. Their queries and sinks start from nothing."""
-    catalog, link, own = context.catalog, context.link, topics
+def _topics_of_gone_tables(context: Context, source: Connector) -> set[str]:
+    """A table that is left out has a topic only if the database no longer has that table."""
+    tasks = worker.task_statuses(context.catalog, source, context.local)
+    return {topic for task in tasks for _, state, _, topic in task.tables if state == "left_out" and topic}
+
+
+def _delete_topics(context: Context, source: Connector, own: list[str], gone: set[str]) -> None:
+    """Deletes them with their declarations and their subjects. Their queries and sinks start from nothing.
+
+    gone   topics that no copy will fill again, so their sinks keep their targets
+    """
+    catalog, link = context.catalog, context.link
     queries = recomputing.readers(catalog, own)
-    recomputing.check(queries, own)
+    recomputing.check(link, queries, own, gone)
     topics = [*own, *(query.relation.topic for query in queries)]
     sinks = [it for it in catalog.connectors() if not it.splits_topics and any(map(it.reads, topics))]
     others = (job for job in catalog.connectors() if job not in sinks)
@@ -386,8 +397,8 @@ def _delete_topics(context: Context, source: Connector, topics: list[str]) -> No
         context.pause(query)
     ids = {topic: found.id for topic, found in link.describe_all().items()}
     for reader in sinks:
-        deleted = {topic: ids.get(topic, "missing") for topic in filter(reader.reads, topics)}
-        _ask_to_recopy(context, reader, deleted, paused=_is_paused_by_user(context, reader))
+        if deleted := {it: ids.get(it, "missing") for it in topics if reader.reads(it) and it not in gone}:
+            _ask_to_recopy(context, reader, deleted, paused=_is_paused_by_user(context, reader))
     for definition in catalog.definitions():
         if definition.relation.topic in topics and not definition.is_query:
             catalog.change(definition.name, lambda: None)

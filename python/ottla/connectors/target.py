@@ -81,6 +81,9 @@ class Destination(NamedTuple):
     stops: bool = False  # the first row that the target refuses pauses the table
     report: Callable[[str | None], None] = lambda text: None  # shows in the status what the target is busy with
     check_stopped: Callable[[], None] = lambda: None  # raises after a PAUSE or a DROP
+    claim: Callable[[], None] = lambda: (
+        None
+    )  # raises in a zombie. A reset calls it when it has locked or read its table
 
     @property
     def is_new(self) -> bool:

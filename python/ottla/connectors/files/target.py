@@ -27,6 +27,7 @@ from ottla.sql.serialization import json_values
 
 COMMIT = 60 * SECOND
 MERGES = False
+RESET_IS_FINAL = True  # the files have the history of the changes, and no earlier version keeps them
 
 
 def open_target(destination: Destination) -> contextlib.AbstractContextManager[Target]:

@@ -182,6 +182,8 @@ class ActiveTables:
         connector, recopy = quote_if_needed(self._run.connector.name), recopy_statement(self._run, member.given)
         reason, since = reason[:_REASON_SIZE_MAX], _since(state.gap)
         reason += " " if reason.endswith(";") else ". "
+        if "DELETE TOPIC" in reason:
+            reason += "That also empties the tables of its queries and sinks, which get only the present rows again. "
         if state.gap.is_held:
             reason += (
                 f"The slot keeps its changes {since}, and all later WAL. After a fix, RESUME {connector} writes them; "

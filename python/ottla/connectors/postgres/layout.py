@@ -29,7 +29,8 @@ _LAYOUT = """
 SELECT current_user AS user, has_schema_privilege(n.oid, 'CREATE') AS may_create,
   ARRAY(SELECT relname FROM pg_class WHERE relnamespace = n.oid AND relname IN ({own_tables})) AS own_tables,
   c.oid::int8, {version} AS version, obj_description(c.oid, 'pg_class') AS comment,
-  c.relpersistence = 'u' AS is_unlogged,
+  c.relpersistence = 'u' AS is_unlogged, c.relkind = 'p' AS is_partitioned,
+  (SELECT min(inhrelid::regclass::text) FROM pg_inherits WHERE inhparent = c.oid) AS child,
   (SELECT coalesce(json_object_agg(attname, json_build_object('is_required', attnotnull,
      'is_generated', attgenerated <> '',
      'type', format_type(coalesce(nullif(typbasetype, 0), atttypid), greatest(atttypmod, typtypmod)))), '{{}}')
@@ -79,6 +80,8 @@ class Layout:
     version: str
     comment: str | None
     is_unlogged: bool | None
+    is_partitioned: bool | None
+    child: str | None  # a partition, or a table that inherits from it
     columns: dict[str, dict[str, Any]]
     keys: list[dict[str, Any]]  # that an upsert can use
     foreign_keys: list[str]  # as the statements that drop them
@@ -94,6 +97,11 @@ class Layout:
     @property
     def is_own(self) -> bool:
         return self.comment == OWN
+
+    @property
+    def only(self) -> str:
+        """The table without those that inherit from it. They have their own keys, and are not the sink's."""
+        return str(self.table) if self.is_partitioned else f"ONLY {self.table}"
 
     def creation(self, name: str) -> Iterator[str]:
         """The statement that creates OFFSETS or WAITING, unless it exists."""

@@ -107,13 +107,13 @@ def _holders_query(writer: Writer, constraints: Sequence[Mapping[str, Any]]) -> 
         for at, (part, operator) in enumerate(constraint["parts"]):
             values.append(f"CASE WHEN ({constraint['condition']}) THEN {part} END AS _ottla_{number}_{at}")
             conditions.append(f"({part}) {operator} _ottla_{number}_{at}")
-        lookups.append(f"to_json(ARRAY(SELECT {key} FROM {layout.table} AS t WHERE {' AND '.join(conditions)}))")
+        lookups.append(f"to_json(ARRAY(SELECT {key} FROM {layout.only} AS t WHERE {' AND '.join(conditions)}))")
     return f"""
         SELECT _ottla_own AS own, ARRAY[{", ".join(lookups)}] AS holders FROM (
           SELECT _ottla_n, _ottla_own, {", ".join(values)} FROM (
             SELECT *{"".join(generated)} FROM (
               SELECT r.*, {key} AS _ottla_own{"".join(kept)}
-              FROM {writer.records} LEFT JOIN {layout.table} AS t ON {writer.matches}) AS given) AS whole) AS new
+              FROM {writer.records} LEFT JOIN {layout.only} AS t ON {writer.matches}) AS given) AS whole) AS new
         ORDER BY _ottla_n"""
 
 
@@ -195,7 +195,7 @@ def _set_unused_values(writer: Writer, changes: Sequence[Change], columns: set[s
             is_same = f"t.{quoted}::text IS NOT DISTINCT FROM r.{quoted}::text"
             updates.append(f"{quoted} = CASE WHEN {is_same} THEN t.{quoted} ELSE ({value})::{column['type']} END")
     if updates:
-        table = writer.layout.table
+        table = writer.layout.only
         writer.run(
             f"UPDATE {table} AS t SET {', '.join(updates)} FROM {writer.records} WHERE {writer.matches}", changes
         )
@@ -204,7 +204,7 @@ def _set_unused_values(writer: Writer, changes: Sequence[Change], columns: set[s
 def _take_out(writer: Writer, changes: Sequence[Change], others: Sequence[str]) -> list[Change]:
     """Deletes the rows, and returns the changes with the values that these other columns had."""
     [found] = writer.session.execute(
-        f"""WITH gone AS (DELETE FROM {writer.layout.table} AS t USING {writer.records} WHERE {writer.matches}
+        f"""WITH gone AS (DELETE FROM {writer.layout.only} AS t USING {writer.records} WHERE {writer.matches}
           RETURNING _ottla_n, ARRAY[{", ".join(f"t.{quote(name)}::text" for name in others)}]::text[] AS kept)
         SELECT coalesce(json_object_agg(_ottla_n, kept), '{{}}') FROM gone""",
         parameters=parameter(changes),

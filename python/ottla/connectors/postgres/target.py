@@ -124,7 +124,7 @@ class _Table:
         if not destination.connector.options.table and self._session.rows(published):
             raise Paused(
                 f"table {table} is published, and a source reads this database, so this sink could overwrite it with "
-                "its own older rows; name the target with the option table"
+                "its own older rows; name the target with the option table, or choose another schema"
             )
 
     @property
@@ -356,15 +356,18 @@ class _Table:
             raise Paused(f"table {table} has the rows of topic {min(others)}; choose another one")
         with session.transaction():
             session.execute(f"{_locks(str(table.beside(OFFSETS)))}; {_DDL_TIMEOUT}")
+            self._destination.claim()  # a successor takes this lock before it fills the table again
             if (layout := Layout.read(session, table)).oid is None:
                 return
+            if layout.is_own and layout.child and not layout.is_partitioned:
+                raise Paused(f"table {layout.child} inherits from {table}, and would be emptied with it")
             changes = layout.changes(self._columns, self._key, is_emptied=layout.is_own)
             if layout.is_own:
                 changes.insert(0, f"TRUNCATE {table}")
-            elif session.rows(f"SELECT FROM {table} LIMIT 1"):
+            elif session.rows(f"SELECT FROM {layout.only} LIMIT 1"):
                 raise Paused(
                     f"a sink empties only the tables that it has created. This deletes all rows of {table}, also those "
-                    f"that others have written: TRUNCATE {table}"
+                    f"that others have written: TRUNCATE {layout.only}"
                 )
             changes += [f"DELETE FROM {table.beside(it)} WHERE target = {table.regclass}" for it in layout.own_tables]
             session.execute("; ".join(changes))

@@ -66,7 +66,7 @@ class Writer:
             self.upsert(piece)
 
     def delete(self, changes: Sequence[Change]) -> None:
-        self.run(f"DELETE FROM {self.layout.table} AS t USING {self.records} WHERE {self.matches}", changes)
+        self.run(f"DELETE FROM {self.layout.only} AS t USING {self.records} WHERE {self.matches}", changes)
 
     def upsert(self, changes: Sequence[Change]) -> None:
         """Writes the rows in their order. Without a key it inserts them."""

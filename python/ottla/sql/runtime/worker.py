@@ -476,7 +476,7 @@ def status(connection: Link, catalog: Catalog, definition: Job, local: LocalWork
     tasks = task_statuses(catalog, definition, local)
     worst = min(tasks, key=lambda task: STATES.index(task.state))
     if definition.paused and worst.state != "paused":
-        worst = Status("paused")
+        worst = Status("paused", reason=_why_paused(definition))
     lag = 0 if definition.sources else sum(task.lag for task in tasks)  # only a source itself knows its lag
     offsets = _offsets(tasks)
     is_many = isinstance(definition, Connector) and definition.has_many_topics
@@ -669,10 +669,18 @@ def _wait_for(
             wait_until_stable(connection, [dead_letter_topic(query)], deadline, on_wait)
 
 
+def _why_paused(job: Job) -> str | None:
+    """For a job that no error has paused."""
+    if isinstance(job, Definition) and job.awaits_sources:
+        return "RECOPY has deleted its result, and the source connector starts it when its tables are declared again"
+    return None
+
+
 def check_not_paused(job: Job, tasks: list[Status]) -> None:
     if job.paused:
-        reason = next((f": {task.reason}" for task in tasks if task.state == "paused"), f"; run RESUME {job.name}")
-        raise Error(ErrorCode.INVALID_STATE, f"{job.noun} {job.name} is paused{reason}")
+        reason = next((task.reason for task in tasks if task.state == "paused"), _why_paused(job))
+        advice = f": {reason}" if reason else f"; run RESUME {job.name}"
+        raise Error(ErrorCode.INVALID_STATE, f"{job.noun} {job.name} is paused{advice}")
 
 
 def _latest_offsets(connection: Connection, topics: list[str], *, is_committed: bool) -> dict[tuple[str, int], int]:

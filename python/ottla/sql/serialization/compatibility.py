@@ -19,7 +19,7 @@ _NO_CONFIG = 40401, 40408
 
 
 def needs_new_group(subject: Any, latest: Schema, wanted: Schema) -> bool:
-    """Only the registry's default level gives way to a wider type. A rule that somebody has set for the subject holds."""
+    """Only the registry's default level gives way to a wider type. A subject's own config holds."""
     if not (latest.type == wanted.type == "AVRO" and avro.is_widened(latest, wanted) and subject.check(wanted)):
         return False
     try:
