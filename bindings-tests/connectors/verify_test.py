@@ -12,6 +12,7 @@ from harness.postgres import PASSWORD
 from harness.waiting import eventually
 from ottla.connectors import Difference
 from ottla.connectors.verification.comparison import Comparison
+from ottla.connectors.verification.database import Database
 from processes import Processes
 from sourcing import ORDERS, QUIET, started
 
@@ -192,6 +193,23 @@ def test_a_changing_row_is_not_equal_if_a_connector_loses_its_last_change(kafka,
     table = kafka.verify(db.url, db.url)["things"]
     assert (table.verdict, table.undecided) == ("undecided", 1), "a row that keeps a wrong value was counted as equal"
     assert table.differences == (Difference("different", {"id": "1"}, ("n",), is_decided=False),)
+
+
+def test_a_row_that_moves_in_a_target_with_a_nullable_key_is_read_once(kafka, db, monkeypatch):
+    db("CREATE TABLE things (id int PRIMARY KEY, n int); INSERT INTO things SELECT generate_series(1, 600), 0")
+    db("CREATE TABLE copy (id int UNIQUE, n int); INSERT INTO copy VALUES (NULL, 0)")
+    started(kafka, db, "things")
+    kafka.sink("things", db.url, table="copy").wait()
+    read = Database._read
+
+    def read_and_move(self, select, *arguments):
+        rows = read(self, select, *arguments)
+        if "copy" in select.table.sql:
+            db("UPDATE copy SET n = n WHERE id = 1")
+        return rows
+
+    monkeypatch.setattr(Database, "_read", read_and_move)
+    assert found(kafka.verify(db.url, db.url)["things"]) == [("extra", None)]
 
 
 def test_a_migration_during_the_comparison_is_no_difference(kafka, db, copied, monkeypatch):

@@ -41,11 +41,12 @@ attributes AS (
 SELECT relkind = 'p',
   (SELECT coalesce(json_object_agg(attname, type ORDER BY attnum), '{}') FROM attributes),
   ARRAY(SELECT attname::text FROM attributes WHERE attgenerated <> '' ORDER BY attnum),
+  ARRAY(SELECT attname::text FROM attributes WHERE NOT attnotnull ORDER BY attnum),
   (SELECT coalesce(json_agg(names ORDER BY indexrelid), '[]') FROM pg_index, LATERAL (
-     SELECT array_agg(attname ORDER BY place) AS names, bool_and(coalesce(attnotnull, false)) AS is_whole
+     SELECT array_agg(attname ORDER BY place) AS names, bool_and(attname IS NOT NULL) AS is_plain
      FROM unnest((indkey::int2[])[:indnkeyatts - 1]) WITH ORDINALITY AS part (attnum, place)
      LEFT JOIN attributes USING (attnum)) AS key
-   WHERE indrelid = root.oid AND indisunique AND indisvalid AND indpred IS NULL AND is_whole),
+   WHERE indrelid = root.oid AND indisunique AND indisvalid AND indpred IS NULL AND is_plain),
   ARRAY(SELECT DISTINCT opcnamespace::regnamespace::text FROM pg_index JOIN pg_opclass AS o ON o.oid = ANY (indclass)
         WHERE indrelid = root.oid AND indisunique ORDER BY 1),
   (SELECT json_object_agg(oid, relfilenode) FROM parts JOIN pg_class USING (oid))
@@ -66,7 +67,8 @@ class Table:
     sql: str  # its name for a FROM
     types: dict[str, str]  # by column. A domain has that of its base
     generated: list[str]
-    keys: list[list[str]]  # the columns of each unique index that has no NULL
+    nullable: list[str]
+    keys: list[list[str]]  # the columns of each unique index
     schemas: list[str]  # with the operators of those indexes
     files: dict[str, int]  # by the oid of the table and of each partition
 
@@ -123,8 +125,13 @@ class Database:
         not at all.
         """
         select = _Select(table, columns, arrays)
-        index = next((it for it in table.keys if set(it) == set(key)), None)
-        return self._by_page(select) if index is None else self._by_key(select, index)
+        if (index := next((it for it in table.keys if set(it) == set(key)), None)) is None:
+            yield from self._by_page(select, "true")
+            return
+        has_key = " AND ".join(f"{quote(it)} IS DISTINCT FROM NULL" for it in index if it in table.nullable)
+        yield from self._by_key(select, index, has_key or "true")
+        if has_key:  # NULL has no place in the order of the keys
+            yield from self._by_page(select, f"NOT ({has_key})")
 
     def lookup(
         self, table: Table, columns: Sequence[str], key: Sequence[str], arrays: Iterable[str], keys: Iterable[Any]
@@ -135,24 +142,24 @@ class Database:
             wanted = ", ".join(_literals(it) for it in some)
             yield from self._read(select, f"WHERE ({select.typed(key)}) IN ({wanted})")
 
-    def _by_key(self, select: _Select, key: Sequence[str]) -> Iterator[Any]:
+    def _by_key(self, select: _Select, key: Sequence[str], condition: str) -> Iterator[Any]:
         after, limit, order = "true", _FIRST_ROWS, ", ".join(f"t.{quote(name)}" for name in key)
         while True:
             began = monotonic()
-            rows = self._read(select, f"WHERE {after} ORDER BY {order} LIMIT {limit}", key)
+            rows = self._read(select, f"WHERE {condition} AND {after} ORDER BY {order} LIMIT {limit}", key)
             is_last, limit = len(rows) < limit, min(_ROWS_MAX, _next_size(limit, began))
             yield from (row[: -len(key)] for row in rows)
             if is_last:
                 return
             after = f"({select.typed(key)}) > {_literals(rows[-1][-len(key) :])}"
 
-    def _by_page(self, select: _Select) -> Iterator[Any]:
+    def _by_page(self, select: _Select, condition: str) -> Iterator[Any]:
         size = "SELECT max(pg_relation_size(oid)) / current_setting('block_size')::int FROM unnest(%s::oid[]) AS oid"
         [(end,)] = self._query(size, list(map(int, select.table.files)))
         first, count = 0, 1
         while first < (end or 0):
             began = monotonic()
-            rows = self._read(select, f"WHERE ctid >= '({first},0)' AND ctid < '({first + count},0)'")
+            rows = self._read(select, f"WHERE {condition} AND ctid >= '({first},0)' AND ctid < '({first + count},0)'")
             first, count = first + count, min(_PAGES_MAX, _next_size(count, began))
             yield from rows
 
