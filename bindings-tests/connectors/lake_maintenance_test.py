@@ -196,7 +196,7 @@ def rows_with(key, numbers, value=0):
 @pytest.mark.parametrize("key", [*([it] for it in KEYS.values()), ["n % 3", "n"]], ids=[*KEYS, "composite"])
 @on_disk("delta")
 def test_a_change_reads_and_rewrites_only_the_files_near_its_keys(url, key, monkeypatch):
-    monkeypatch.setattr(layout, "FILE_SIZE", 16 << 10)
+    monkeypatch.setattr(layout, "FILE_SIZE", 14 << 10)
     task = Task(url, key=tuple(f"k{at}" for at in range(len(key))), select="SELECT 1::BIGINT AS n")
     task.write(rows_with(key, "range(30000)"))
     before, reads, read = files(url, "part-*"), [], parquet.read
@@ -215,8 +215,9 @@ def test_a_change_reads_and_rewrites_only_the_files_near_its_keys(url, key, monk
         ["if(n < 50, NULL, n % 3)", "nullif(if(n < 50, n, n // 3), 20)"],
         ["n % 2 = 0", "encode(n::VARCHAR)"],
         ["if(n % 50 = 0, 'infinity', DATE '2020-01-01' + n::INT)", "n"],
+        ["n % 2", "[n // 2 % 3, NULL]", "if(n < 6, 'NaN'::DOUBLE, n // 6)"],
     ],
-    ids=["uuid", "null", "no bounds", "extreme"],
+    ids=["uuid", "null", "no bounds", "extreme", "nested"],
 )
 @on_disk("delta")
 def test_random_changes_and_compactions_keep_each_key_once(url, key, monkeypatch):
@@ -282,6 +283,32 @@ def test_the_bounds_of_its_files_hide_no_row_from_a_reader(url):
     assert delta_files.version_of(bounds["path"]) == 1
     for name in values:
         assert bounds["min"][name] <= row[name] <= bounds["max"][name]
+
+
+@on_disk("delta")
+def test_a_bound_has_no_escaped_character(url):
+    """DuckDB 1.5 would misread it, and find no row with this key."""
+    Task(url, "SELECT 1 AS v", key=("id",)).write(change("'𠮷田'"))
+    assert (folder_of(url) / f"_delta_log/{1:020}.json").read_text("utf-8").count("𠮷田") == 2
+
+
+@pytest.mark.parametrize("size, count", [("100mb", 1), ("65536", 4), ("64 KB", 4)])
+@on_disk("delta")
+def test_the_size_of_the_files_may_have_a_unit(url, size, count):
+    (task := Task(url, key=("id",))).write(change(1, "0::BIGINT", deleted=True))
+    alter(url, {"delta.targetFileSize": size})
+    task.write("SELECT n::INT AS id, (hash(n) >> 1)::BIGINT AS v, false AS _deleted FROM range(25000) AS t(n)")
+    assert live_count(url) == count
+
+
+@on_disk("delta")
+def test_a_file_that_is_read_in_several_parts_gets_the_right_changes(url, monkeypatch):
+    monkeypatch.setattr(parquet, "_BATCH_ROWS", 2)
+    (task := Task(url, key=("id",))).write("SELECT n::INT AS id, 0 AS v, false AS _deleted FROM range(7) AS t(n)")
+    task.write(f"{change(2, deleted=True)} UNION ALL {change(5, 1)}")
+    assert [tuple(it.values()) for it in readers.read_table(url, ["id"])] == [
+        (it, it == 5) for it in (0, 1, 3, 4, 5, 6)
+    ]
 
 
 @on_disk("delta")
@@ -377,6 +404,16 @@ def test_files_are_deleted_only_after_the_retention(url):
     assert Task(url, number=21).stored == {"orders/T/0": 210}
 
 
+@on_disk("delta")
+def test_the_retention_of_a_file_begins_when_it_is_replaced(url):
+    task = write_versions(url, 1)
+    age(url, 30)
+    task.write(change(1, 1))
+    table_of(url).create_checkpoint()
+    assert maintain(url, key=("id",)) is None
+    assert len(files(url, "part-*")) == 2
+
+
 def orphans(url):
     names = ["part-00000-1-c000.parquet"] if url.startswith("delta") else ["data/1.parquet", "metadata/1-m0.avro"]
     return {folder_of(url) / name for name in names}
@@ -386,7 +423,7 @@ def orphans(url):
 @on_disk(*LAKES)
 def test_a_file_that_no_commit_names_is_deleted_when_no_writer_can_need_it(url, days, retention, is_deleted):
     write_versions(url, 1)
-    foreign = {folder_of(url) / "notes.txt", folder_of(url) / "inner/part-00000-1-c000.parquet"}
+    foreign = {folder_of(url) / it for it in ("notes.txt", "inner/part-1-c000.parquet", "day=1/part-1-c000.parquet")}
     for path in orphans(url) | foreign:
         path.parent.mkdir(exist_ok=True)
         path.write_text("PAR1")
@@ -463,6 +500,11 @@ def test_a_vacuum_is_bounded_and_the_next_run_continues_it(url, monkeypatch):
     assert [(maintain(url), len(files(url, "part-*")))[1] for _ in range(3)] == [4, 2, 1]
 
 
+def test_the_vacuum_of_a_large_folder_needs_few_listings(tmp_path):
+    folder, paths = upkeep.Files(pyarrow.fs.LocalFileSystem(), str(tmp_path)), [str(it) for it in range(2001)]
+    assert [folder.vacuum(paths, count) for count in (10_000, 60_000)] == [True, False]
+
+
 @on_disk("delta")
 def test_a_restore_is_not_forgotten_when_the_log_is_cleaned(url):
     write_versions(url)
@@ -521,19 +563,32 @@ def test_the_offsets_outlast_an_expiry_by_another_program(url):
     assert len(table.snapshots()) == 1 and Task(url).stored == {"orders/T/0": 10}
 
 
-@pytest.mark.parametrize("url", ["iceberg", "iceberg+catalog"], indirect=True)
+@on_disk("iceberg+catalog")
 def test_an_iceberg_table_that_shares_its_folder_is_not_vacuumed(url, tmp_path):
-    task = write_versions(url, 1)
-    if "catalog" in url:
-        task.target._catalog.rename_table("sales.orders", "sales.old")
-        write_versions(url, 1)
-    else:
-        shutil.copytree(folder_of(url), folder_of(url := f"{url}2"))
+    write_versions(url, 1).target._catalog.rename_table("sales.orders", "sales.old")
+    write_versions(url, 1)
     keep_nothing(url)
     age(f"+{tmp_path}", 8)
     before = files(f"+{tmp_path}")
-    assert re.search("of another table, such as a renamed one|it is a copy", maintain(url))
+    assert "of another table, such as a renamed one" in maintain(url)
     assert files(f"+{tmp_path}") == before
+
+
+@on_disk("iceberg")
+def test_a_copy_of_an_iceberg_folder_does_not_write_into_the_original(url):
+    write_versions(url, 1)
+    shutil.copytree(folder_of(url), folder_of(f"{url}2"))
+    with pytest.raises(Paused, match="was copied or moved from"):
+        Task(f"{url}2", key=("id",), number=1)
+
+
+@on_disk("iceberg")
+def test_an_iceberg_folder_may_have_the_location_that_spark_gives_it(url):
+    Task(url).write("SELECT 1 AS id")
+    path = pathlib.Path(table_of(url).metadata_location)
+    path.write_text(path.read_text().replace('"location":"', '"location":"file:'))
+    Task(url, number=1).write("SELECT 2 AS id")
+    assert (maintain(url), table_of(url).scan().count()) == (None, 2)
 
 
 # --- In a sink

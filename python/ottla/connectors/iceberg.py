@@ -187,9 +187,15 @@ class _Iceberg:
 
     def _load(self) -> Table | None:
         try:
-            return self._catalog.load_table(self._name)
+            table = self._catalog.load_table(self._name)
         except exceptions.NoSuchTableError, exceptions.NoSuchNamespaceError:
             return None
+        if isinstance(self._catalog, _FolderCatalog) and not self._catalog.is_home_of(table):
+            raise Paused(  # new files would go there too, where the original's vacuum would delete them
+                f"{self._destination.endpoint.location} was copied or moved from {table.location()}, and its metadata "
+                "names the files there. Move it back, or choose an empty folder"
+            )
+        return table
 
     def offsets(self) -> Mapping[str, int]:
         return _offsets(self._load())
@@ -278,8 +284,6 @@ class _Iceberg:
         if self._upkeep.must_mark(table.properties):
             _mark(table)
         _offsets(table)  # it raises after a rollback whose evidence must not expire
-        if isinstance(self._catalog, _FolderCatalog) and not self._catalog.is_home_of(table):
-            raise Paused(f"it is a copy, whose files are still in {table.location()}")
         return upkeep.both(lambda: iceberg_upkeep.vacuum(table), lambda: self._compact(table))
 
     def _compact(self, table: Table) -> Outcome:
@@ -330,6 +334,11 @@ def _append(transaction: Transaction, io: FileIO, data: Any, summary: dict[str, 
         snapshot.append_data_file(iceberg_upkeep.write_file(io, metadata, data))
 
 
+def _local_path(location: str) -> str:
+    """Spark writes file:/path."""
+    return re.sub("^file:(//)?", "", location)
+
+
 class _FolderCatalog(NoopCatalog):
     """One table in the layout of Iceberg's HadoopTables, which Spark, DuckDB and pyiceberg read by its path.
 
@@ -357,7 +366,7 @@ class _FolderCatalog(NoopCatalog):
         return version
 
     def is_home_of(self, table: Table) -> bool:
-        return os.path.realpath(table.location().removeprefix("file://")) == os.path.realpath(self._root)
+        return os.path.realpath(_local_path(table.location())) == os.path.realpath(self._root)
 
     def _path(self, version: int) -> pathlib.Path:
         return self._metadata / f"v{version}.metadata.json"
@@ -416,5 +425,5 @@ class _Written(PyArrowFileIO):
         self.paths: list[str] = []
 
     def new_output(self, location: str) -> Any:
-        self.paths.append(location.removeprefix("file://"))
+        self.paths.append(_local_path(location))
         return super().new_output(location)

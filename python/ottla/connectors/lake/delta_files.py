@@ -9,6 +9,7 @@ mixes the rows of those that it rewrites. So this module writes the files, and d
 from __future__ import annotations
 
 import bisect
+import contextlib
 import datetime
 import decimal
 import itertools
@@ -39,6 +40,7 @@ _FEATURES = {"timestampNtz", "appendOnly", "invariants"}  # the last two matter 
 _KEY_TEXT_MAX, _TEXT_MAX = 1000, 64  # characters of a bound
 _COLUMN_SIZE = 2 << 10  # the least bytes of a file per column, because each column has metadata
 _GROUP_FILES_MAX = 1000
+_FETCH_SIZE_MAX = 1 << 20
 
 
 class _Last:
@@ -78,6 +80,12 @@ def obstacle(table: DeltaTable) -> str | None:
     return None
 
 
+def _size(text: str) -> int | None:
+    """In bytes. Databricks also writes it like '100mb'."""
+    found = re.fullmatch(r"(\d+) ?([kmg]?)b?", text.lower())
+    return int(found[1]) * 1024 ** " kmg".index(found[2] or " ") if found else None
+
+
 def _name_of(field: Any) -> str:
     return str(field.name).lower()
 
@@ -106,8 +114,8 @@ class SortedFiles:
         self._order = [it.name for it in self._key if _has_bounds(it.type) and f"min.{it.name}" in known]
         self._described = {*self._order, *self._schema.names[: statistics_count(table)]}
         self._files = list(self._list(actions))
-        least = max(layout.FILE_SIZE, sum(it.size for it in self._files) // layout.FILES_MAX)
-        wanted = int(table.metadata().configuration.get("delta.targetFileSize", least))
+        wanted = _size(table.metadata().configuration.get("delta.targetFileSize", ""))
+        wanted = wanted or layout.file_size_for(sum(it.size for it in self._files))
         self._file_size = max(wanted, _COLUMN_SIZE * len(self._schema))
 
     def _list(self, actions: Any) -> Iterator[File]:
@@ -135,30 +143,38 @@ class SortedFiles:
     def merge(self, data: Any, written: Sequence[str]) -> list[Any]:
         """`data` has each key once, in the table's columns and `_deleted`. An update sets only the `written` ones."""
         data = self._sorted(data)
-        is_deleted, rows = data["_deleted"], data.select(self._schema.names).cast(self._schema)
+        is_deleted, rows = data["_deleted"].combine_chunks(), data.select(self._schema.names).cast(self._schema)
         others = [name for name in self._schema.names if name.lower() not in map(str.lower, written)]
+        keys = [_hashable(rows[name]) for name in self._key.names]
 
-        def changed(old: Any, start: int, end: int) -> Any:
-            places, changes = self._matches(old, rows, start, end)
-            is_kept = pyarrow.compute.invert(is_deleted.take(changes))
-            new = rows.take(changes.filter(is_kept))
+        def matches(old: Any, start: int, end: int) -> Any:
+            """For each old row, the index of its change in this slice of the rows, or NULL."""
+            found = _indexes([_hashable(old[name]) for name in self._key.names], [it[start:end] for it in keys])
+            return pyarrow.compute.add(found, _int64(start))
+
+        def changed(old: Any, changes: Any) -> Any:
+            is_updated = pyarrow.compute.invert(is_deleted.take(changes))  # a filter drops the rows of a NULL, too
+            new = rows.take(changes.filter(is_updated))
             for name in others:
                 at = self._schema.get_field_index(name)
-                new = new.set_column(at, self._schema.field(at), old[name].take(places.filter(is_kept)))
-            return pyarrow.concat_tables([old.filter(_all_but(len(old), places)), new])
+                new = new.set_column(at, self._schema.field(at), old[name].filter(is_updated))
+            return pyarrow.concat_tables([old.filter(changes.is_null()), new])
 
         def rewrite(candidate: tuple[File, int, int]) -> tuple[list[Any], list[Any]]:
             file, start, end = candidate
-            found = [self._matches(it, rows, start, end)[1] for it in parquet.chunks(self._read(file, self._key))]
-            if not any(map(len, found)):
-                return [], []
-            tables = (changed(it, start, end) for it in parquet.chunks(self._read(file, self._schema)))
-            return found, self._replace([file], tables, file.passes or 0, changes_data=True)
+            with self._open(file) as source:
+                found = [matches(it, start, end) for it in parquet.read(source, self._key, _name_of)]
+                if all(it.null_count == len(it) for it in found):
+                    return [], []
+                changes, tables = pyarrow.concat_arrays(found), parquet.read(source, self._schema, _name_of)
+                tables = (changed(it, changes[at : at + len(it)]) for at, it in _with_starts(tables))
+                return [changes.drop_null()], self._replace([file], tables, file.passes or 0, changes_data=True)
 
         results = self._folder.each(rewrite, self._candidates(rows))
         found = pyarrow.chunked_array([it for arrays, _ in results for it in arrays], "int64").combine_chunks()
         # New keys get files of their own. So inserts rewrite nothing, and the range of a file never grows.
-        new = rows.filter(pyarrow.compute.and_not(_all_but(len(rows), found), is_deleted))
+        is_found = pyarrow.compute.is_in(pyarrow.arange(0, len(rows)), found)
+        new = rows.filter(pyarrow.compute.invert(pyarrow.compute.or_(is_found, is_deleted)))
         return [*(it for _, actions in results for it in actions), *self._replace([], [new], 0, changes_data=True)]
 
     def _candidates(self, rows: Any) -> Iterator[tuple[File, int, int]]:
@@ -173,21 +189,6 @@ class SortedFiles:
             elif (start := bisect.bisect_left(keys, file.low)) < (end := bisect.bisect(keys, (*file.high, *rest))):
                 yield file, start, end
 
-    def _matches(self, old: Any, rows: Any, start: int, end: int) -> tuple[Any, Any]:
-        """The indexes of the pairs with equal keys, in `old` and in this slice of `rows`."""
-        names = [f"k{at}" for at in range(len(self._key))]
-
-        def numbered(table: Any, first: int) -> Any:
-            keys = table.select(self._key.names).rename_columns(names)
-            return keys.append_column("n", pyarrow.arange(first, first + len(table))).__arrow_c_stream__()
-
-        with database.for_types().cursor() as db:
-            left = db.from_arrow(numbered(old, 0)).set_alias("o")
-            right = db.from_arrow(numbered(rows.slice(start, end - start), start)).set_alias("c")
-            joined = left.join(right, " AND ".join(f"o.{it} IS NOT DISTINCT FROM c.{it}" for it in names))
-            pairs = joined.select("o.n AS place, c.n AS change").to_arrow_table()
-        return pairs["place"].combine_chunks(), pairs["change"].combine_chunks()
-
     # --- Compaction
 
     def compact(self) -> list[Any]:
@@ -200,16 +201,24 @@ class SortedFiles:
                 break
 
         def rewrite(group: list[File]) -> list[Any]:
-            tables = (table for file in group for table in self._read(file, self._schema))
-            return self._replace(group, tables, min(it.passes or 0 for it in group) + 1, changes_data=False)
+            return self._replace(group, self._read(group), min(it.passes or 0 for it in group) + 1, changes_data=False)
 
         return [action for actions in self._folder.each(rewrite, chosen) for action in actions]
 
     # --- Files
 
-    def _read(self, file: File, schema: Any) -> Iterator[Any]:
+    @contextlib.contextmanager
+    def _open(self, file: File) -> Iterator[Any]:
+        """A small file is fetched at once, because a bucket would get a request for each of its parts."""
         with self._folder.system.open_input_file(f"{self._folder.root}/{file.path}") as source:
-            yield from parquet.read(source, schema, _name_of)
+            yield parquet.open_file(
+                source if file.size > _FETCH_SIZE_MAX else pyarrow.BufferReader(source.read_buffer())
+            )
+
+    def _read(self, files: Iterable[File]) -> Iterator[Any]:
+        for file in files:
+            with self._open(file) as source:
+                yield from parquet.read(source, self._schema, _name_of)
 
     def _sorted(self, rows: Any) -> Any:
         if not self._order:
@@ -244,22 +253,59 @@ class SortedFiles:
         for field in plain:
             null_counts[field.name] = rows[field.name].null_count
             if field.name not in extreme and (bounds := _bounds(rows[field.name], field.name in self._order)):
-                lows.append(f"{json.dumps(field.name)}:{bounds[0]}")
-                highs.append(f"{json.dumps(field.name)}:{bounds[1]}")
+                lows.append(f"{_json(field.name)}:{bounds[0]}")
+                highs.append(f"{_json(field.name)}:{bounds[1]}")
         return (
             f'{{"numRecords":{len(rows)},"minValues":{{{",".join(lows)}}},"maxValues":{{{",".join(highs)}}},'
-            f'"nullCount":{json.dumps(null_counts, separators=(",", ":"))}}}'
+            f'"nullCount":{_json(null_counts)}}}'
         )
 
 
-def _all_but(count: int, indexes: Any) -> Any:
-    return pyarrow.compute.invert(pyarrow.compute.is_in(pyarrow.arange(0, count), indexes))
+def _int64(number: int) -> Any:
+    return pyarrow.scalar(number, pyarrow.int64())
+
+
+def _with_starts(tables: Iterable[Any]) -> Iterator[tuple[int, Any]]:
+    """Each table, after the number of rows before it."""
+    start = 0
+    for table in tables:
+        yield start, table
+        start += len(table)
+
+
+def _hashable(column: Any) -> Any:
+    """Arrow cannot look up a nested value, so that becomes its text."""
+    if types.is_nested(column.type):
+        with database.for_types().cursor() as db:
+            column = (
+                db.from_arrow(pyarrow.table({"k": column}).__arrow_c_stream__())
+                .select("k::VARCHAR")
+                .to_arrow_table()[0]
+            )
+    return column.combine_chunks()
+
+
+def _indexes(wanted: Sequence[Any], given: Sequence[Any]) -> Any:
+    """For each row of the `wanted` columns, the index of the equal one of the `given`, or NULL. NULL equals NULL."""
+    compute, sides = pyarrow.compute, (wanted[0], given[0])
+    for pair in zip(wanted[1:], given[1:]):  # one number stands for all values so far
+        earlier = [compute.multiply(compute.index_in(it, sides[1]), _int64(1 << 31)) for it in sides]
+        sides = tuple(compute.add(a, compute.index_in(b, pair[1])) for a, b in zip(earlier, pair))
+    return compute.index_in(*sides)
 
 
 def _encode(rows: Any) -> Any:
+    """In a small file, dictionaries cost time and save no space."""
     out = pyarrow.BufferOutputStream()
-    pyarrow.parquet.write_table(rows, out, compression="zstd", store_schema=False, store_decimal_as_integer=True)
+    pyarrow.parquet.write_table(
+        rows, out, compression="zstd", use_dictionary=False, store_schema=False, store_decimal_as_integer=True
+    )
     return out.getvalue()
+
+
+def _json(value: object) -> str:
+    """Some releases of Delta's kernel misread an escaped character above U+1FFFF, and would skip its file."""
+    return json.dumps(value, ensure_ascii=False, separators=(",", ":"))
 
 
 def _bounds(array: Any, is_key: bool) -> tuple[str, str] | None:
@@ -281,4 +327,4 @@ def _bounds(array: Any, is_key: bool) -> tuple[str, str] | None:
         if len(high) > length and high[length] == "\U0010ffff":
             return None
         low, high = low[:length], high if len(high) <= length else high[:length] + "\U0010ffff"
-    return json.dumps(low), json.dumps(high)
+    return _json(low), _json(high)

@@ -17,7 +17,6 @@ RETENTION, LOG_RETENTION = "delta.deletedFileRetentionDuration", "delta.logReten
 DEFAULT = f"interval {RETENTION_SECONDS // 86_400} days"
 
 _UNITS = {"second": 1, "minute": 60, "hour": 3600, "day": 86_400, "week": 7 * 86_400}
-_DATA_FILE = re.compile(r"(_change_data/)?([^/]+=[^/]*/)*(part|cdc)-[^/]*\.parquet")
 
 
 def _seconds(table: DeltaTable, name: str) -> int:
@@ -39,13 +38,15 @@ def vacuum(table: DeltaTable, folder: Files) -> bool:
     version, settled = table.version(), time.time() - WRITE_SECONDS
     times = folder.times()
     removed = set(table.vacuum(dry_run=True))
+    partitions = "".join(f"{re.escape(it)}=[^/]*/" for it in table.metadata().partition_columns)
+    data_file = re.compile(rf"(_change_data/)?{partitions}(part|cdc)-[^/]*\.parquet")
 
     def is_dead(path: str) -> bool:
         if (due := version_of(path)) is not None and due <= version:
             return True
-        return path in removed or (bool(_DATA_FILE.fullmatch(path)) and times[path] < settled)
+        return path in removed or (bool(data_file.fullmatch(path)) and times[path] < settled)
 
     expired = [path for path in table.vacuum(dry_run=True, full=True) if path in times and is_dead(path)]
     if table.metadata().configuration.get("delta.enableExpiredLogCleanup", "true").lower() == "true":
         table.cleanup_metadata()
-    return folder.vacuum(expired)
+    return folder.vacuum(expired, len(times))

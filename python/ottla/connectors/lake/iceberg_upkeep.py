@@ -118,7 +118,7 @@ def read(table: Table, files: Iterable[DataFile]) -> Iterator[Any]:
 
     def batches(file: DataFile) -> Iterator[Any]:
         with table.io.new_input(file.file_path).open() as source:
-            yield from parquet.read(source, schema, _field_id)
+            yield from parquet.read(parquet.open_file(source), schema, _field_id)
 
     return parquet.chunks(it for file in files for it in batches(file))
 
@@ -259,4 +259,5 @@ def vacuum(table: Table) -> bool:
     # No writer is about to commit a file that a snapshot has had.
     committed = _needed_by(expired, table.io, folder) if retention < upkeep.WRITE_SECONDS else set()
     old = [it for it in unnamed if times[it] < now - retention]
-    return folder.vacuum([it for it in old if times[it] < now - upkeep.WRITE_SECONDS or _name(it) in committed])
+    dead = [it for it in old if times[it] < now - upkeep.WRITE_SECONDS or _name(it) in committed]
+    return folder.vacuum(dead, len(times))

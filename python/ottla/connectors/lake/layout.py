@@ -6,16 +6,15 @@ import bisect
 import collections
 import heapq
 import itertools
+import math
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
 FILE_SIZE = 128 << 10  # what one changed row costs
-FILES_MAX = 8192  # a larger table gets larger files, because each step and each reader lists them all
 
+_SMALL_TABLE_FILES = 256
 _FAN = 4
-_PASSES_MAX = (
-    30  # ends the rewriting of files that it does not improve, such as those with rows that compress to nothing
-)
+_PASSES_MAX = 30  # ends the rewriting of files that it does not improve, such as rows that compress to nothing
 
 
 class File(NamedTuple):
@@ -25,6 +24,11 @@ class File(NamedTuple):
     low: tuple[Any, ...]  # the bounds of the first key columns, as far as the file has them
     high: tuple[Any, ...]
     passes: int | None  # how often compaction has written its newest rows. None if another writer has made the file
+
+
+def file_size_for(table_size: int) -> int:
+    """In a large table, the size of the files and their number grow alike, because each file has costs of its own."""
+    return max(FILE_SIZE, math.isqrt(table_size * FILE_SIZE // _SMALL_TABLE_FILES))
 
 
 def groups(files: Sequence[File], file_size: int, key_length: int) -> Iterator[list[File]]:

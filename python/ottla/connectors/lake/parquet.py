@@ -16,12 +16,16 @@ _BATCH_ROWS = 16_384
 type Identity = Callable[[Any], object]  # what a field has in common with the same field of an older file
 
 
-def read(source: Any, schema: Any, identity: Identity) -> Iterator[Any]:
+def open_file(source: Any) -> Any:
+    is_in_memory = isinstance(source, pyarrow.BufferReader)
+    return pyarrow.parquet.ParquetFile(source, coerce_int96_timestamp_unit="us", pre_buffer=not is_in_memory)
+
+
+def read(file: Any, schema: Any, identity: Identity) -> Iterator[Any]:
     """The rows as Arrow tables. A column or a field that the file lacks is NULL."""
-    file = pyarrow.parquet.ParquetFile(source, coerce_int96_timestamp_unit="us", pre_buffer=True)
-    wanted = set(map(identity, schema))
-    names = [field.name for field in file.schema_arrow if identity(field) in wanted]
-    is_whole = len(names) == len(file.schema_arrow) or any("." in name for name in names)  # a dot would select a field
+    has, wanted = file.schema_arrow, set(map(identity, schema))
+    names = [field.name for field in has if identity(field) in wanted]
+    is_whole = len(names) == len(has) or any("." in name for name in names)  # a dot would select a field
     for batch in file.iter_batches(_BATCH_ROWS, columns=None if is_whole else names, use_threads=False):
         arrays = _fields(dict(zip(map(identity, batch.schema), batch.columns)), len(batch), schema, identity)
         yield pyarrow.table(arrays, schema=schema)
@@ -36,7 +40,7 @@ def _fields(has: dict[object, Any], count: int, fields: Any, identity: Identity)
 
 def _as_type(array: Any, type: Any, identity: Identity) -> Any:
     if not pyarrow.types.is_nested(type):
-        return array.cast(type)
+        return array if array.type == type else array.cast(type)
     if pyarrow.types.is_struct(type):
         arrays = _fields(
             {identity(it): array.field(at) for at, it in enumerate(array.type)}, len(array), type, identity

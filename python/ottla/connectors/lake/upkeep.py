@@ -28,7 +28,7 @@ _OPT_IN = "run the sink with --maintain, or with the option maintain = true"
 _CHECK_STEPS, _CHECK_SECONDS = 8, 3600
 _RETRY_SECONDS = 60
 _TURN_SECONDS = 2  # after this time, a call begins no more work
-_DELETES_MAX = 2000  # files at a time
+_DELETES_MAX = 2000  # files at a time, unless the folder is large
 _REQUESTS_MAX = 8  # to a bucket at the same time
 _SMALL_SIZES, _SMALL_COUNT = (256 << 10, 8 << 20), 16
 _VACUUMED = "_ottla_vacuumed"  # an empty file in the table's folder
@@ -145,15 +145,19 @@ class Files:
         info = self.system.get_file_info(f"{self.root}/{_VACUUMED}")
         return not info.is_file or abs(time.time() - info.mtime_ns / 1e9) >= retention_seconds / PERIODS
 
-    def vacuum(self, paths: Sequence[str]) -> bool:
-        """Deletes a bounded number of these files. Returns whether some are left."""
+    def vacuum(self, paths: Sequence[str], listed_count: int) -> bool:
+        """Deletes a bounded number of these files. Returns whether some are left.
+
+        The rest needs another listing. With a fixed bound, the vacuum of a large folder would never catch up.
+        """
 
         def delete(path: str) -> None:
             with contextlib.suppress(FileNotFoundError):
                 self.system.delete_file(f"{self.root}/{path}")
 
-        self.each(delete, paths[:_DELETES_MAX])
-        if len(paths) > _DELETES_MAX:
+        count = max(_DELETES_MAX, listed_count // PERIODS)
+        self.each(delete, paths[:count])
+        if len(paths) > count:
             return True
         self.system.open_output_stream(f"{self.root}/{_VACUUMED}").close()
         return False
