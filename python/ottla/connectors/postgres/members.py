@@ -13,12 +13,14 @@ from ottla.connectors import output, selection
 from ottla.connectors.endpoint import Endpoint
 from ottla.connectors.postgres import tables
 from ottla.connectors.postgres.exclusions import Exclusions
+from ottla.connectors.postgres.layout import OWN
 from ottla.connectors.postgres.position import Position
 from ottla.connectors.postgres.publication import LOCK_MS, Publication
 from ottla.connectors.postgres.session import Session
 from ottla.connectors.postgres.slot import Server
 from ottla.connectors.postgres.tables import Inspector, Table
 from ottla.connectors.postgres.topics import failure_of
+from ottla.sql.database import literal
 from ottla.sql.model import Selection, SourceTable
 from ottla.sql.runtime.catalog import Catalog, Connector
 from ottla.sql.runtime.feed import Link
@@ -26,9 +28,9 @@ from ottla.sql.runtime.feed import Link
 TABLES_MAX = 2000  # that patterns select
 _LIST_SIZE_MAX = 900_000  # the definition lists them with their column options, and is one record
 
-_LISTING = r"""
+_LISTING = f"""
 SELECT c.oid::int8, nspname AS schema, relname AS name,
-  starts_with(obj_description(c.oid, 'pg_class'), 'Written by an Ottla sink') AS is_target,
+  starts_with(obj_description(c.oid, 'pg_class'), {literal(OWN)}) AS is_target,
   CASE WHEN relispartition THEN (
     SELECT json_agg(json_build_object('schema', nspname, 'name', relname,
       'has_key', EXISTS (SELECT FROM pg_index WHERE indrelid = a.oid AND indisprimary)))
