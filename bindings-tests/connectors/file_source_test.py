@@ -131,6 +131,11 @@ def test_it_neither_skips_nor_repeats_rows_after_a_failover_to_a_partial_mirror(
     assert_rows(*range(7))
     assert "was mirrored or restored" in files.status().warning and len(dead_letters(kafka)) == 1
 
+    fail_over(kafka, files, {0, 1, *range(3, 7)}, origin)  # an unfinished repair leaves such a hole
+    kafka.delete_topic("files_dead_letters")
+    assert_rows(*range(7))
+    assert len(dead_letters(kafka)) == 1
+
     [state] = [it for it in kafka.topics() if it.startswith("_ottla_sql") and "files" in it]
     files.pause()
     position = [it for it in kafka.topic(state).read() if it.key_bytes == b"snapshot"][-1].value_bytes

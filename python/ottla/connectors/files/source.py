@@ -44,7 +44,6 @@ class _Position:
     row: int  # the rows of that file that are written
     is_empty: bool = False  # the folder had no file at the last look
     topic_id: str = later("")  # in the cluster where it last ran, if that has a copy of the owned topic
-    is_repairing: bool = later(False)  # the topic may already have some of the rows that are still to be read
     unseen: tuple[str, ...] = later(())  # the columns that its options name, but that no file has had
 
 
@@ -102,7 +101,7 @@ class _Source:
         self._done = dict(re.findall(f"(.{{{_NAME_SIZE}}})(.{{{_STAMP_SIZE}}})", position.done))
         self._file, self._row = position.file, position.row
         self._is_empty, self._unseen = position.is_empty, position.unseen
-        self._topic_id, self._is_repairing = position.topic_id or position.owned.topic_id, position.is_repairing
+        self._topic_id = position.topic_id or position.owned.topic_id
         self._written: Written | None = None
         self._columns: tuple[Column, ...] = ()  # of the table _rows, which has the rows of the next step
         self._count = self._size = 0
@@ -117,7 +116,7 @@ class _Source:
             files, warnings = _list(self._folder, run.endpoint.system)
             run.warn("folder", "; ".join(warnings))
             new = self._new(files)
-            if self._topic_id != self._output.id or self._is_repairing:
+            if self._topic_id != self._output.id:
                 new = self._begin_repair(files, new)
             for at, name in enumerate(new):
                 self._progress = {"lag": len(new) - at, "progress": f"{name}, file {at + 1} of {len(new)}"}
@@ -125,7 +124,7 @@ class _Source:
             self._progress = {"lag": 0, "progress": None}
             if self._written is not None:
                 self._written.close()
-                self._written, self._is_repairing = None, False
+                self._written, self._topic_id = None, self._output.id  # so a crash before this repeats the repair
             named = self._table.columns if self._seen else self._table.columns.intersection(self._unseen)
             self._unseen = tuple(sorted(it for it in named if it.lower() not in self._seen))
             self._commit()
@@ -170,7 +169,7 @@ class _Source:
         return [names[key] for key in sorted(names, key=lambda key: key != present) if key not in self._done]
 
     def _begin_repair(self, files: dict[str, Any], new: list[str]) -> list[str]:
-        """Goes back to the first row that a mirrored or restored topic may lack, and returns the files to copy."""
+        """Goes back to the first row that a mirrored or restored topic should still have, and returns the files to copy."""
         topic, names = self._table.topic, {_hash(name, _NAME_SIZE): name for name in files}
         warning = (
             f"topic {topic} was mirrored or restored, so it writes the rows that the topic lacks. It cannot do that "
@@ -182,24 +181,19 @@ class _Source:
         self._run.report(progress=f"comparing topic {topic} with the files")
         order = [File(name, self._stamp(files[name])) for name in (*(names[key] for key in self._done), *new)]
         self._written = Written(self._run, self._db, topic, order)
-        if self._topic_id == self._output.id:
-            return new
         arrived, kept = self._written.bounds()
-        reached = Place(len(self._done), self._row)
+        reached = Place(len(self._done), 0 if self._file[:_NAME_SIZE] in self._done else self._row)
         if arrived < min(kept, reached):
-            first, last = order[arrived.file].name, order[min(kept.file, reached.file, len(order) - 1)].name
+            since, until = order[arrived.file].name, order[min(kept.file, reached.file, len(order) - 1)].name
             self._run.warn(
                 "repair",
-                f"{warning}, nor for those from {first} to {last}, as the topic has deleted old records. If it lacks "
+                f"{warning}, nor for those from {since} to {until}, as the topic has deleted old records. If it lacks "
                 "the rows of one, give that file a new name",
             )
-        if (place := max(arrived, kept)) < reached:
-            name, stamp = order[place.file]
-            self._done = dict(list(self._done.items())[: place.file])
-            self._file, self._row = _hash(name, _NAME_SIZE) + stamp, place.row
-        self._topic_id, self._is_repairing = self._output.id, True
-        self._commit()
-        return self._new(files)
+        first = min(kept, reached)  # `arrived` knows neither dead letters nor the holes of an unfinished repair
+        left = order[first.file :]
+        self._file, self._row = (_hash(left[0].name, _NAME_SIZE) + left[0].stamp, first.row) if left else ("", 0)
+        return [file.name for file in left]
 
     def _copy(self, name: str, info: Any) -> None:
         key, stamp, system = _hash(name, _NAME_SIZE), self._stamp(info), self._folder.system
@@ -284,7 +278,7 @@ class _Source:
         owned = self._output.owned
         topic_id = "" if self._topic_id == owned.topic_id else self._topic_id
         position = as_json(
-            _Position(owned, done, self._file, self._row, self._is_empty, topic_id, self._is_repairing, self._unseen)
+            _Position(owned, done, self._file, self._row, self._is_empty, topic_id, self._unseen)
         )
         if position != self._run.position:
             file, stamp = f"_key[{_STAMP_SIZE + 1}:]", f"_key[:{_STAMP_SIZE}]"

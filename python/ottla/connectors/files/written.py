@@ -59,7 +59,7 @@ class Written:
         self._db.execute("DROP VIEW IF EXISTS _found")
 
     def bounds(self) -> tuple[Place, Place]:
-        """The place up to which all rows have arrived, and the one before which retention may have deleted some."""
+        """The earliest place at which a partition ends, and the one before which retention may have deleted some."""
         _, starts, _ = run_blocking(self._run.link._offset_bounds(self._topic))
         found = self._db.execute(
             """SELECT partition, arg_min([file, row], "offset"), arg_max([file, row], "offset") FROM _written
