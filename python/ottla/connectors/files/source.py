@@ -277,9 +277,7 @@ class _Source:
         done = "".join(map("".join, self._done.items()))
         owned = self._output.owned
         topic_id = "" if self._topic_id == owned.topic_id else self._topic_id
-        position = as_json(
-            _Position(owned, done, self._file, self._row, self._is_empty, topic_id, self._unseen)
-        )
+        position = as_json(_Position(owned, done, self._file, self._row, self._is_empty, topic_id, self._unseen))
         if position != self._run.position:
             file, stamp = f"_key[{_STAMP_SIZE + 1}:]", f"_key[:{_STAMP_SIZE}]"
             headers = output.headers("ottla", file=file, row="_row::VARCHAR", stamp=stamp)
