@@ -169,7 +169,7 @@ class _Source:
         return [names[key] for key in sorted(names, key=lambda key: key != present) if key not in self._done]
 
     def _begin_repair(self, files: dict[str, Any], new: list[str]) -> list[str]:
-        """Goes back to the first row that a mirrored or restored topic should still have, and returns the files to copy."""
+        """Goes back to the first row that retention has kept, and returns the files to copy from there."""
         topic, names = self._table.topic, {_hash(name, _NAME_SIZE): name for name in files}
         warning = (
             f"topic {topic} was mirrored or restored, so it writes the rows that the topic lacks. It cannot do that "
