@@ -145,3 +145,44 @@ def test_a_position_of_an_earlier_release_tells_which_column_was_excluded(kafka,
     source.resume()
     assert_equal(source, kafka, db, "id, name, note", "users")
     assert_no_secret(kafka)
+
+
+def test_no_row_type_and_no_table_of_a_migration_tool_reveals_it(kafka, db):
+    db(f"""{USERS.format("users")}; CREATE TABLE vault (id int PRIMARY KEY, token text);
+        INSERT INTO vault VALUES (1, 'secret'); CREATE DOMAIN many AS vault[]; CREATE TYPE pair AS (n int, rows many);
+        CREATE TABLE audit (id int PRIMARY KEY, old users); INSERT INTO audit SELECT 1, users FROM users;
+        ALTER TABLE audit REPLICA IDENTITY FULL; CREATE SCHEMA repack; CREATE SCHEMA tool;
+        ALTER EXTENSION plpgsql ADD SCHEMA tool; CREATE TABLE tool.jobs (id int PRIMARY KEY)""")
+    for name in ("repack.table_1", "pgosc_st_vault"):
+        db(f"CREATE TABLE {name} AS TABLE vault; ALTER TABLE {name} ADD PRIMARY KEY (id)")
+    source = started(kafka, db, "*", "tool.*", prefix="", exclude="*.password", exclude_tables="vault")
+    db("ALTER TABLE audit ADD new pair; INSERT INTO audit SELECT 2, users, (1, ARRAY[vault])::pair FROM users, vault")
+    source.wait()
+    assert "it also excludes audit.new, audit.old" in source.status().warning
+    stop(source, db)
+    db("""CREATE TYPE brief AS (row vault); ALTER TABLE audit ADD brief brief;
+        UPDATE audit SET brief.row = vault FROM vault; DROP TYPE brief CASCADE""")
+    source.resume()
+    assert_equal(source, kafka, db, "id", "audit")
+    assert "tool_jobs" in kafka.topics()
+    assert_no_secret(kafka)
+
+
+def test_a_change_under_an_excluded_name_is_not_written_and_a_copy_follows_the_old_name(kafka, db):
+    db("CREATE TABLE notes (id int PRIMARY KEY, body text); ALTER TABLE notes REPLICA IDENTITY FULL")
+    source = started(kafka, db, "*", prefix="", exclude_tables="private_*")
+    db("""ALTER TABLE notes RENAME TO private_notes; INSERT INTO private_notes VALUES (1, 'secret');
+        UPDATE private_notes SET body = 'tea'; ALTER TABLE private_notes RENAME TO notes""")
+    assert_equal(source, kafka, db, table="notes")
+    assert_no_secret(kafka)
+
+
+@pytest.mark.filterwarnings("ignore:connector .*of that name")
+def test_the_status_tells_where_an_excluded_column_may_still_be(kafka, db):
+    db(f"{USERS.format('users')}; {USERS.format('backup')}")
+    started(kafka, db, "*", prefix="")
+    source = started(kafka, db, "*", prefix="", exclude="users.password")
+    assert f"run RECOPY {db.name} users DELETE TOPIC" in source.status().warning
+    source.recopy("users", delete_topic=True)
+    source.wait()
+    assert "older records" not in source.status().warning and "it copies backup.password" in source.status().warning

@@ -213,19 +213,25 @@ def test_the_copy_of_a_table_without_a_key_is_exactly_once_under_crashes_and_wri
 
 
 def test_a_table_without_a_key_that_is_dropped_holds_the_slot_only_if_it_has_lost_changes(kafka, db):
-    db(f"{ORDERS}; {LOGS}; {LOGS.replace('logs', 'events')}")
+    db(f"{ORDERS}; {LOGS}; {LOGS.replace('logs', 'events')}; {LOGS.replace('logs', 'idle')}")
+    db(LOGS.replace("logs", "moved"))
     source = started(kafka, db, "*", prefix="")
     db("INSERT INTO logs VALUES (1, 1); DROP TABLE logs")
     source.wait()
     assert changes(kafka, "logs") == [("insert", None)] and [*reported(source, "left_out")] == ["logs"]
     source.pause()
-    db("INSERT INTO events VALUES (1, 1); DROP TABLE events")
+    db("INSERT INTO events VALUES (1, 1); DROP TABLE events, idle; ALTER TABLE moved RENAME TO other")
+    db("INSERT INTO other VALUES (1, 1)")
+    lsn = now(db)
     source.resume()
     assert "to accept their loss" in pause_reason(source)
+    [(name, reason)] = reported(source, "paused").items()
+    assert name == "events" and "RESUME" not in reason
     db(f"{LOGS}; INSERT INTO logs VALUES (2, 2)")
     source.recopy("events")
     assert_same_rows(source, kafka, db)
-    assert [*reported(source, "left_out")] == ["events"]
+    assert reported(source, "left_out").keys() == {"events", "idle", "moved"}
+    eventually(lambda: is_released(db, lsn))
 
 
 def test_the_partitions_of_a_table_without_a_key_are_copied_one_by_one(kafka, db):

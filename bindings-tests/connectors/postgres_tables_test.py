@@ -241,6 +241,25 @@ def test_the_sql_of_a_refusal_is_all_that_a_plain_role_needs_and_it_takes_nothin
     assert published(db) == ["days", "orders", "users"]
 
 
+def test_one_round_of_sql_publishes_each_table_and_the_status_tells_of_failing_updates(kafka, db):
+    def run_sql(text):
+        for statement in re.findall(r"(?:ALTER|CREATE) [^;]*;", text):
+            db(statement)
+            db("UPDATE logs SET n = 1; UPDATE later SET n = 1")
+
+    db(f"{ORDERS}; CREATE TABLE logs (n int); CREATE UNLOGGED TABLE logs_2 (id int PRIMARY KEY)")
+    db("CREATE TABLE later (n int)")
+    run_sql(refusal(kafka, db, "orders", "logs", "logs_2", publication="dba"))
+    assert published(db) == ["logs", "logs_2", "orders"]
+    source = started(kafka, db, "orders", "logs", "logs_2", "l*", publication="dba")
+    run_sql(reported(source, "left_out")["later"])
+    source.wait()
+    assert source.status().tables == ()
+    db("ALTER TABLE orders DROP CONSTRAINT orders_pkey")
+    run_sql(pause_reason(source).partition("its updates and deletes fail now")[2])
+    db("UPDATE orders SET n = 0")
+
+
 def test_a_publication_that_would_lose_changes_is_refused(kafka, db):
     db(f"{ORDERS}; {PARTITIONED}")
     cases = [

@@ -7,7 +7,7 @@ import pytest
 from ottla.connectors.postgres import topics
 from ottla.connectors.run import Run
 
-QUIET = pytest.mark.filterwarnings("ignore:connector .*(WAL|generated|2 kB|also excludes):RuntimeWarning")
+QUIET = pytest.mark.filterwarnings("ignore:connector .*(WAL|generated|2 kB|also excludes|older rec):RuntimeWarning")
 ORDERS = "CREATE TABLE orders (id int PRIMARY KEY, n int); INSERT INTO orders SELECT i, i FROM generate_series(1, 3) i"
 
 

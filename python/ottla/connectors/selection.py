@@ -11,6 +11,8 @@ from ottla.sql.runtime.catalog import TOPIC
 
 ALL = ("*", "*")
 
+_WORK_SCHEMAS, _WORK_PREFIX = ("repack", "squeeze"), "pgosc_"  # pg_repack, pg_squeeze and pg-osc copy tables there
+
 
 def matches(pattern: Sequence[str], schema: str, name: str) -> bool:
     return fnmatch.fnmatchcase(schema, pattern[0]) and fnmatch.fnmatchcase(name, pattern[1])
@@ -31,8 +33,13 @@ def is_excluded(selection: Selection, schema: str, name: str) -> bool:
 
 
 def selects(selection: Selection, schema: str, name: str) -> bool:
-    is_matched = any(matches(pattern, schema, name) for pattern in selection.patterns)
-    return is_matched and not is_excluded(selection, schema, name)
+    """The working tables of a migration tool need a pattern that spells out their schema or their prefix."""
+    patterns = [it for it in selection.patterns if matches(it, schema, name)]
+    if schema in _WORK_SCHEMAS:
+        patterns = [it for it in patterns if it[0] == schema]
+    if name.startswith(_WORK_PREFIX):
+        patterns = [it for it in patterns if it[1].startswith(_WORK_PREFIX)]
+    return bool(patterns) and not is_excluded(selection, schema, name)
 
 
 def topic_of(prefix: str, schema: str, name: str) -> str:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import datetime
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from typing import Any
 
 from ottla._common.clock import monotonic
@@ -30,6 +30,7 @@ class ActiveTables:
 
     topics     of the tables whose changes are being written, by name
     ready      of the paused tables that can continue, once the changes that the slot has kept for them are replayed
+    vanished   the states of the tables that were gone before the stream had caught up, by schema and name
     has_news   whether it has changed a state. The caller resets it
     """
 
@@ -37,6 +38,7 @@ class ActiveTables:
         self._run, self._position, self._members = run, position, members
         self.topics: dict[str, Topic] = {}
         self.ready: dict[str, Topic] = {}
+        self.vanished: dict[tuple[str, str], TableState] = {}
         self.has_news = False
         self._failures: dict[str, tuple[str, Any]] = {}  # by topic: why a row has failed, and how its table was then
         self._deleted: set[str] = set()  # topics. To ask for a missing one again would take seconds
@@ -179,12 +181,18 @@ class ActiveTables:
             topic.is_paused = True
         if topic is not None or state.gap is None:
             state.gap, self.has_news = self._gap(member, state, is_caught_up=topic is not None), True
+            if topic is None and state.gap.is_held and self._has_ended(member, state):
+                self.vanished[member.given.schema, member.given.name] = state
+                return self._report(member, "recovering", f"{reason}; it looks for changes that are not written")
         connector, recopy = quote_if_needed(self._run.connector.name), recopy_statement(self._run, member.given)
         reason, since = reason[:_REASON_SIZE_MAX], _since(state.gap)
         reason += " " if reason.endswith(";") else ". "
         if "DELETE TOPIC" in reason:
             reason += "That also empties the tables of its queries and sinks, which get only the present rows again. "
-        if state.gap.is_held:
+        if state.gap.is_held and self._has_ended(member, state):
+            reason += f"Its last changes {since} are not written, so the slot keeps all later WAL; "
+            reason += f"to accept their loss, run {recopy}"
+        elif state.gap.is_held:
             reason += (
                 f"The slot keeps its changes {since}, and all later WAL. After a fix, RESUME {connector} writes them; "
                 f"to accept their loss, run {recopy}"
@@ -207,9 +215,19 @@ class ActiveTables:
             return state.copy.gap
         is_replaced = state.recopies != member.given.recopies or (state.copy is not None and state.copy.forgives)
         is_held = self._needs_every_change(state) and not is_replaced
-        if is_held and is_caught_up and member.is_gone:  # only a named table that was renamed has more changes to lose
-            is_held = not member.given.joined and self._members.exists(int(state.facts["table"]))
+        is_held = is_held and not (is_caught_up and self._has_ended(member, state))
         return Gap(stored["lsn"], stored["count"], tuple(stored["last"]), is_held)
+
+    def _has_ended(self, member: Member, state: TableState) -> bool:
+        """Of the tables that are gone, only a named one that was renamed has more changes to lose."""
+        return member.is_gone and (member.given.joined or not self._members.exists(int(state.facts["table"])))
+
+    def release_vanished(self, changed: Collection[tuple[str, str]]) -> None:
+        """The stream has caught up, and had changes of these tables. The slot need not keep any for the others."""
+        for path, state in self.vanished.items():
+            if state.gap and path not in changed and all(it.state is not state for it in self.ready.values()):
+                state.gap, self.has_news = dataclasses.replace(state.gap, is_held=False), True
+        self.vanished.clear()
 
     def _needs_every_change(self, state: TableState) -> bool:
         return state.generation is not None or self._run.connector.options.recopy == "manual"

@@ -58,6 +58,7 @@ class Changes:
         self._messages: deque[bytes] = deque()
         self._relations: dict[int, pgoutput.Relation] = {}
         self._described: Topic | None = None  # by the last of those
+        self.names: set[tuple[str, str]] = set()  # of all tables that this stream has had changes of
         self._routes: dict[int, _Route | None] = {}
         self._collecting: set[Topic] = set()  # those that have an entry in `streamed`
         self._batches: list[Batch] = []  # in the order in which their first rows came
@@ -218,6 +219,7 @@ class Changes:
 
     def _note(self, relation: pgoutput.Relation) -> None:
         """A partition is described right after its root. It may be gone before a check has seen it."""
+        self.names.add((relation.schema, relation.name))
         if self._relations.get(relation.oid) != relation or self._inspector.exclusions.columns(relation.oid):
             self._relations[relation.oid] = relation
             self._routes.pop(relation.oid, None)
@@ -248,18 +250,29 @@ class Changes:
         """The name finds a table that was created again, and the oid one that has another name for a while."""
         name = relation.schema, relation.name
         by_name = (it for it in self._topics if (it.table.given.schema, it.table.given.name) == name)
-        if relation.oid in self._writer.position.withheld:
-            by_name = (it for it in by_name if not it.table.given.joined)
         return next(by_name, None) or next((it for it in self._topics if it.table.oid == relation.oid), None)
+
+    def _destination(self, relation: pgoutput.Relation) -> Topic | None:
+        """Where its changes are written. The fact about a hidden one causes a copy if the table gets its name back."""
+        if (topic := self._topic_of(relation)) is None or topic.is_paused:
+            return None
+        if self._inspector.is_hidden(relation.oid, relation.schema, relation.name):
+            topic.state.facts["hidden"] = "skipped"
+            return None
+        return topic
 
     def _excluded(self, relation: pgoutput.Relation, topic: Topic) -> set[int] | None:
         assert self._transaction is not None
         lsn, _, xid = self._transaction
         return self._inspector.exclusions.places(relation, lsn, xid, is_checked=relation.oid == topic.table.oid)
 
+    def _has_secrets(self) -> bool:
+        chosen, is_limited = self._run.connector.selection, "*" not in self._run.endpoint.tables
+        return bool(self._inspector.exclusions.known or (chosen and chosen.excluded) or is_limited)
+
     def _route(self, oid: int) -> _Route | None:
         relation, self._routes[oid] = self._relations[oid], None
-        if (topic := self._topic_of(relation)) is not None and not topic.is_paused:
+        if (topic := self._destination(relation)) is not None:
             with topic.alone():
                 self._routes[oid] = self._new_route(topic, relation)
                 if self._routes[oid] is None:
@@ -267,7 +280,7 @@ class Changes:
         return self._routes[oid]
 
     def _new_route(self, topic: Topic, relation: pgoutput.Relation) -> _Route | None:
-        table = topic.table
+        table, secret = topic.table, self._inspector.secret_types(it.type for it in relation.attributes)
         if (excluded := self._excluded(relation, topic)) is None:
             if topic.forgives:
                 return None
@@ -276,6 +289,10 @@ class Changes:
                 f"excluded; run {topic.recopy}"
             )
         left_out = {*table.given.exclude, *(it["name"] for it in table.attributes if not it["is_sent"])}
+        for it in relation.attributes:  # a type that was dropped may have been a secret one
+            is_unknown = not self._inspector.type(it.type, -1) and not topic.state.facts.get(f"column {it.name}")
+            if it.type in secret or (is_unknown and self._has_secrets()):
+                left_out.add(it.name)
         kept = {at: it for at, it in enumerate(relation.attributes) if at not in excluded and it.name not in left_out}
         key = [at for at, it in kept.items() if table.column_name(it.name) in topic.key and it.is_identity]
         identity_count = sum(it.is_identity for it in relation.attributes)
@@ -315,8 +332,7 @@ class Changes:
         self.commit()
         self._position.count += 1
         self._described = None
-        found = (self._topic_of(self._relations[oid]) for oid in oids)
-        topics = [topic for topic in found if topic is not None and not topic.is_paused]
+        topics = [topic for oid in oids if (topic := self._destination(self._relations[oid]))]
         for topic in topics:
             with topic.alone():
                 self._empty(topic, lsn, time)

@@ -31,6 +31,8 @@ _LIST_SIZE_MAX = 900_000  # the definition lists them with their column options,
 _LISTING = f"""
 SELECT c.oid::int8, nspname AS schema, relname AS name,
   starts_with(obj_description(c.oid, 'pg_class'), {literal(OWN)}) AS is_target,
+  EXISTS (SELECT FROM pg_depend WHERE deptype = 'e' AND classid = 'pg_namespace'::regclass AND objid = n.oid)
+    AS is_in_extension,
   CASE WHEN relispartition THEN (
     SELECT json_agg(json_build_object('schema', nspname, 'name', relname,
       'has_key', EXISTS (SELECT FROM pg_index WHERE indrelid = a.oid AND indisprimary)))
@@ -40,7 +42,6 @@ FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = relnamespace
 WHERE relkind IN ('r', 'p') AND NOT starts_with(nspname, 'pg_') AND nspname <> 'information_schema'
   AND NOT starts_with(relname, '_ottla_')
   AND NOT EXISTS (SELECT FROM pg_depend WHERE deptype = 'e' AND classid = 'pg_class'::regclass AND objid = c.oid)
-  AND NOT EXISTS (SELECT FROM pg_depend WHERE deptype = 'e' AND classid = 'pg_namespace'::regclass AND objid = n.oid)
 ORDER BY nspname <> 'public', nspname, relname"""
 _NAME_IT = "to copy it anyway, name it beside the pattern"
 
@@ -84,11 +85,21 @@ class Members:
         self._selection = source.selection or Selection()
         self._named = {(it.schema, it.name): it for it in source.tables if not it.joined}
         self.publication = Publication(session, source)
-        self.inspector = Inspector(session, self.publication.name, Exclusions(session, source, position))
+        self._withheld: Collection[int] = position.withheld if position else ()
+        exclusions = Exclusions(session, source, position)
+        self.inspector = Inspector(session, self.publication.name, exclusions, self._is_hidden)
+
+    def _is_hidden(self, oid: int, schema: str, name: str) -> bool:
+        if (schema, name) in self._named:
+            return False
+        is_excluded = oid in self._withheld or selection.is_excluded(self._selection, schema, name)
+        return is_excluded or not self._endpoint.permits("table", f"{schema}.{name}")
 
     def survey(self, started: Collection[str], withheld: dict[int, str] | None) -> Survey:
         """`started` has the topics that the source has taken. `withheld` is None before its first run."""
         listing = self._session.rows(_LISTING) if self._source.selection else []
+        schemas = {pattern[0] for pattern in self._selection.patterns}
+        listing = [row for row in listing if not row["is_in_extension"] or row["schema"] in schemas]
         survey = Survey([Member(given) for given in self._named.values()])
         self._select(survey, listing, started)
         readable = [member for member in survey.members if not member.problems]
@@ -104,6 +115,7 @@ class Members:
             member.problems += filter(None, [unpublishable.get(table.oid)])
         self._check_patterns(survey, listing)
         self._withhold(survey, listing, withheld or {})
+        self._withheld = survey.withheld
         excluded = self._excluded_names()
         for member in readable:
             if (table := member.table) is None:
@@ -114,6 +126,10 @@ class Members:
                 continue
             if member.given.joined and withheld is not None:
                 member.problems += self._secrets(survey, table, excluded)
+            if table.key and self._has_large_values(table):
+                member.problems.append(
+                    f"{table.name} has large values, which an update leaves out: {tables.full_identity(table)}"
+                )
             if not (member.given.joined and member.problems):
                 member.problems += self._first_problems(table)
         self._add_heirs(survey, found.values())
@@ -236,8 +252,6 @@ class Members:
         given, names = table.given, [it["name"] for it in table.copied]
         yield from tables.unknown_columns(table, "types", [name for name, _ in given.types])
         yield from tables.unknown_columns(table, "rename", list(given.rename))
-        if self._has_large_values(table):
-            yield f"{table.name} has large values, which an update leaves out: {tables.full_identity(table)}"
         try:
             value_format = output.value_format(self._link, self._catalog, self._source, given.topic)
             yield from tables.column_problems(table, names, value_format)
@@ -292,15 +306,14 @@ class Members:
         """What keeps a new definition from running: a named table's problem, or that no table can be copied."""
         members = survey.members
         is_empty = all(member.problems for member in members)
+        told = [member for member in members if is_empty or not member.given.joined]
         problems = [
-            problem if member.name in problem else f"{member.name}: {problem}"
-            for member in members
-            if is_empty or not member.given.joined
-            for problem in member.problems
+            problem if it.name in problem else f"{it.name}: {problem}" for it in told for problem in it.problems
         ]
         if not members and selection.ALL not in self._selection.patterns:
             problems += survey.warnings or ["exclude_tables leaves no table to copy"]
-        found = [member.table for member in members if member.table]
+        repaired = {it.table.oid for it in told if it.table and it.table.is_repairable}
+        found = [it.table for it in members if it.table and (it.table.is_publishable or it.table.oid in repaired)]
         advised = self.publication.advice(problems, found)
         publishes = self.publication.is_own and advised is None
         return [*self._server.problems(publishes=publishes), *survey.unmatched, *(advised or problems)]

@@ -8,7 +8,8 @@ from collections.abc import Collection, Iterable, Mapping
 from ottla._common.clock import monotonic
 from ottla.connectors.postgres import tables
 from ottla.connectors.postgres.tables import Table
-from ottla.connectors.postgres.topics import Topic
+from ottla.connectors.postgres.topics import Topic, recopy_statement
+from ottla.connectors.run import Run
 
 _NAMES_MAX = 5  # in a list
 _EVENT_SECONDS = 3600  # for which the status tells of a copy or of skipped changes
@@ -29,7 +30,12 @@ def _with_reasons(reasons: Mapping[str, str]) -> str:
 
 def of_tables(found: Collection[Table]) -> dict[str, str | None]:
     """What follows from the tables' definitions, by a key for `Run.warn`."""
-    return {"generated": _generated(found), "inherited": _inherited(found), "large values": _large_values(found)}
+    return {
+        "generated": _generated(found),
+        "inherited": _inherited(found),
+        "same names": _same_names(found),
+        "large values": _large_values(found),
+    }
 
 
 def _generated(found: Collection[Table]) -> str | None:
@@ -56,7 +62,41 @@ def _inherited(found: Collection[Table]) -> str | None:
     ]
     if not left_out:
         return None
-    return f"it also excludes {_listed(left_out)}: each was an excluded column, had its name, or derives from it"
+    return (
+        f"it also excludes {_listed(left_out)}: each was an excluded column, had its name, derives from it, or can "
+        "hold whole rows of a table that is partly or wholly excluded"
+    )
+
+
+def _same_names(found: Collection[Table]) -> str | None:
+    names = {it["name"] for table in found for it in table.attributes if it["is_excluded"]}
+    joined = (table for table in found if table.given.joined)
+    copied = [f"{table.name}.{it['name']}" for table in joined for it in table.copied if it["name"] in names]
+    if not copied:
+        return None
+    return (
+        f"it copies {_listed(copied)}, although another table has an excluded column of that name. Add each to "
+        "exclude, or name its table beside the pattern"
+    )
+
+
+def of_old_records(run: Run, found: Iterable[Table]) -> str | None:
+    """A topic's declaration keeps each column that was ever copied, until the topic is deleted."""
+    columns, statements = [], []
+    for table in found:
+        declared = run.catalog.get(table.given.topic)
+        former = {name for name, _ in declared.relation.columns} if declared else set()
+        former -= {table.column_name(it["name"]) for it in table.copied}
+        excluded = {*table.given.exclude, *(it["name"] for it in table.attributes if it["is_excluded"])}
+        if own := [f"{table.name}.{name}" for name in excluded if table.column_name(name) in former]:
+            columns += own
+            statements.append(f"{recopy_statement(run, table.given)} DELETE TOPIC")
+    if not columns:
+        return None
+    return (
+        f"older records may still have the excluded {_listed(columns)}, and sinks write those. To delete them, run "
+        + _listed(statements, "; ")
+    )
 
 
 def _large_values(found: Collection[Table]) -> str | None:

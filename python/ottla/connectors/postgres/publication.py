@@ -23,18 +23,19 @@ SELECT oid::int8, pubinsert AND pubupdate AND pubdelete AND pubtruncate AS has_a
   ARRAY(SELECT prrelid::int8 FROM pg_publication_rel WHERE prpubid = p.oid) AS members
 FROM pg_publication AS p WHERE pubname = {}"""
 
-# The published tables whose updates and deletes PostgreSQL refuses, as they or a partition have no replica identity.
-_UNSAFE = """
-WITH RECURSIVE tree (root, oid) AS (
-  SELECT prrelid, prrelid FROM pg_publication_rel JOIN pg_publication AS p ON p.oid = prpubid
-  WHERE pubname = {name} AND {condition}
-  UNION ALL SELECT root, inhrelid FROM tree JOIN pg_inherits ON inhparent = tree.oid
-  JOIN pg_class AS c ON c.oid = inhrelid AND relispartition)
-SELECT DISTINCT root::int8 FROM tree JOIN pg_class AS c USING (oid)
-WHERE relkind = 'r' AND CASE relreplident
+_LACKS_IDENTITY = """relkind = 'r' AND CASE relreplident
   WHEN 'f' THEN EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated = 'v' AND NOT attisdropped)
   ELSE NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisvalid AND indimmediate
     AND CASE relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END) END"""
+
+# The published tables whose updates and deletes PostgreSQL refuses, as they or a partition have no replica identity.
+_UNSAFE = f"""
+WITH RECURSIVE tree (root, oid) AS (
+  SELECT prrelid, prrelid FROM pg_publication_rel JOIN pg_publication AS p ON p.oid = prpubid
+  WHERE pubname = {{name}} AND {{condition}}
+  UNION ALL SELECT root, inhrelid FROM tree JOIN pg_inherits ON inhparent = tree.oid
+  JOIN pg_class AS c ON c.oid = inhrelid AND relispartition)
+SELECT DISTINCT root::int8 FROM tree JOIN pg_class AS c USING (oid) WHERE {_LACKS_IDENTITY}"""
 _ANOTHER = "; set the option publication to one that a DBA has made for this source"
 
 
@@ -64,7 +65,25 @@ class Publication:
             return {table.oid: f"only the owner of {table.name} can publish it{_ANOTHER}" for table in unowned}
         publication, parents = self.describe(), self._published_parents(found)
         problems = {table.oid: self._foreign_problem(publication, table, table.oid in parents) for table in found}
+        if publication and publication["has_all"]:
+            problems |= self._failing([it for it in found if it.entry or it.oid in publication["members"]])
         return {oid: f"the publication {self.name} {problem}" for oid, problem in problems.items() if problem}
+
+    def _failing(self, published: Collection[Table]) -> dict[int, str]:
+        """The tables that the application cannot update, with the remedy."""
+        leaves = f"ARRAY{[part['oid'] for table in published for part in table.leaves]}::oid[]"
+        select = f"SELECT oid::int8 FROM pg_class AS c WHERE oid = ANY ({leaves}) AND {_LACKS_IDENTITY}"
+        lacking, problems = {row["oid"] for row in self._session.rows(select)}, {}
+        for table in published:
+            if parts := [part["sql"] for part in table.leaves if part["oid"] in lacking]:
+                sql = " ".join(f"ALTER TABLE {part} REPLICA IDENTITY FULL;" for part in parts)
+                if table.has_virtual:
+                    sql = f"ALTER PUBLICATION {_name(self.name)} DROP TABLE {_listed(table)};"
+                problems[table.oid] = (
+                    f"has {table.name} without a replica identity, so its updates and deletes fail now. "
+                    f"This ends that: {sql}"
+                )
+        return problems
 
     def _foreign_problem(self, publication: dict[str, Any] | None, table: Table, has_parent: bool) -> str | None:
         """No remedy changes what the publication has, as that could break its other readers or the application."""
@@ -80,7 +99,7 @@ class Publication:
             return f"sends the changes of {table.name} as those of its partitioned table{_ANOTHER}"
         if table.entry is None and table.oid in publication["members"]:
             return f"has a row filter or a column list for {table.name}{_ANOTHER}"
-        if table.entry is None and table.is_publishable:
+        if table.entry is None and (table.is_publishable or table.is_repairable):
             return f"lacks {table.name}: ALTER PUBLICATION {_name(self.name)} ADD TABLE {_listed(table)};"
         return None
 
@@ -94,12 +113,12 @@ class Publication:
         return {row["oid"] for row in rows}
 
     def advice(self, problems: Sequence[str], found: Collection[Table]) -> list[str] | None:
-        """The problems with the SQL for a new publication, or None if none of them asks for one."""
+        """The problems with the SQL for a new publication of these tables, or None if no problem asks for one."""
         if not any(problem.endswith(_ANOTHER) for problem in problems):
             return None
         name = re.sub(r"[^a-z0-9_]", "_", f"ottla_{self._source.name.lower()}")[:60]
         name = self.name if not self.is_own and self.describe() is None else name + ("_2" if name == self.name else "")
-        listed = ", ".join(_listed(table) for table in found if table.is_publishable)
+        listed = ", ".join(map(_listed, found))
         create = " ".join(filter(None, [_name(name), listed and f"FOR TABLE {listed}", f"WITH ({self._options})"]))
         advice = f"set the option publication to {_name(name)}, after a DBA has run: CREATE PUBLICATION {create};"
         return [*(problem.removesuffix(_ANOTHER) for problem in problems), advice]

@@ -183,6 +183,8 @@ class _Source:
         self._position.withheld = survey.withheld
         self._active.update(survey)
         self._run.warn("patterns", "; ".join([*survey.unmatched, *survey.warnings]))
+        started = (it.table for it in survey.members if it.table and it.given.topic in self._position.tables)
+        self._run.warn("old records", notices.of_old_records(self._run, started))
         self._warn(notices.of_tables([topic.table for topic in self._active.topics.values()]))
         self._warn(Server(self._session, self._slot.name).warnings())
 
@@ -193,6 +195,9 @@ class _Source:
     def _check_tables(self) -> None:
         """Follows the DDL that sends nothing. The stream goes first, as its TRUNCATE may explain a new file."""
         active, self._has_unsafe = self._active, False
+        if active.vanished:
+            self._catch_up()
+            active.release_vanished(self._changes.names)
         survey = self._survey()
         caught_up: set[str] = set()
         while changed := active.changed(survey) - caught_up:  # so a dropped table does not lose its last changes

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import dataclasses
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from ottla.connectors.postgres import enums, types
@@ -28,7 +28,10 @@ SELECT CASE WHEN typnamespace = 'pg_catalog'::regnamespace THEN typname ELSE '' 
   (SELECT rngsubtype::int8 FROM pg_range WHERE rngtypid = t.oid) AS bound,
   (SELECT rngtypid::int8 FROM pg_range WHERE rngmultitypid = t.oid) AS range,
   (SELECT json_object_agg(attnum, atttypid::int8 ORDER BY attnum) FROM pg_attribute
-   WHERE attrelid = typrelid AND attnum > 0 AND NOT attisdropped) AS fields
+   WHERE attrelid = typrelid AND attnum > 0 AND NOT attisdropped) AS fields,
+  ARRAY(SELECT json_build_array(c.oid::int8, nspname, relname) FROM pg_class AS c
+    JOIN pg_namespace AS n ON n.oid = relnamespace WHERE relkind <> 'c'
+    AND c.oid = ANY (typrelid || ARRAY(SELECT relid::oid FROM pg_partition_ancestors(typrelid)))) AS tables
 FROM pg_type AS t WHERE oid = {}"""
 
 _TABLES = """
@@ -88,6 +91,7 @@ _CHANGES = {  # by the first word of a fact
     "file": "it was rewritten, or a partition was truncated or detached",
     "seen": "a partition was detached and attached again",
     "publication": "the publication was changed",
+    "hidden": "it had changes under a name that is excluded or not permitted",
     "cluster": "its topic was mirrored or restored, and may lack the last rows",
 }
 
@@ -147,14 +151,23 @@ class Table:
         return all(part["is_full"] for part in self.leaves)
 
     @property
+    def has_virtual(self) -> bool:
+        return any(it["generated"] == "v" for it in self.attributes)
+
+    @property
     def is_publishable(self) -> bool:
         """Whether it can be published without making the application's updates fail."""
-        has_virtual = any(it["generated"] == "v" for it in self.attributes)
         has_key = self.key is not None and not self.is_deferrable
         return (self.kind == "r" or (self.kind == "p" and has_key)) and all(
-            part["is_logged"] and (not has_virtual if part["is_full"] else has_key and part["has_identity"])
+            part["is_logged"] and (not self.has_virtual if part["is_full"] else has_key and part["has_identity"])
             for part in self.parts
         )
+
+    @property
+    def is_repairable(self) -> bool:
+        """Whether it is sure to be publishable after the SQL that `problems` gives."""
+        is_table = self.kind == "r" or (self.kind == "p" and self.key is not None)
+        return is_table and not self.is_deferrable and not self.has_virtual
 
     @property
     def copied(self) -> list[dict[str, Any]]:
@@ -240,9 +253,15 @@ def entry_sql(publication: str, version: int, *, filtered: bool = False) -> str:
 
 
 class Inspector:
-    """Describes tables and types through one session."""
+    """Describes tables and types through one session.
 
-    def __init__(self, session: Session, publication: str, exclusions: Exclusions) -> None:
+    is_hidden   whether exclude_tables or the connection leaves out the table with this oid, schema and name
+    """
+
+    def __init__(
+        self, session: Session, publication: str, exclusions: Exclusions, is_hidden: Callable[[int, str, str], bool]
+    ) -> None:
+        self.is_hidden = is_hidden
         self._session, self._publication, self.exclusions = session, publication, exclusions
         self._types: dict[int, dict[str, Any] | None] = {}
 
@@ -259,6 +278,19 @@ class Inspector:
             return Type(f"{element.natural}[]", found["sql"], self._layout(oid, found), element.is_numeric)
         natural = types.duckdb_type(found["name"], modifier)
         return Type(natural, found["sql"], self._layout(oid, found), (found["name"], natural) == ("numeric", "VARCHAR"))
+
+    def secret_types(self, oids: Iterable[int]) -> set[int]:
+        """Those that are or contain the row type of a table that is hidden or has excluded columns."""
+        inside = [
+            (oid, table)
+            for oid in set(oids)
+            if (type := self.type(oid, -1)) and type.layout
+            for part in type.layout.walk()
+            for table in (self._types[part.oid] or {}).get("tables", ())
+        ]
+        if inside:
+            self.exclusions.refresh(table[0] for _, table in inside)
+        return {oid for oid, table in inside if self.exclusions.columns(table[0]) or self.is_hidden(*table)}
 
     def _layout(self, oid: int, found: dict[str, Any]) -> Layout | None:
         def layout_of(inner: int) -> Layout | None:
@@ -291,10 +323,11 @@ class Inspector:
         entry = entry_sql(self._publication, self._session.version)
         rows = self._session.rows(_TABLES.format(names=names, entry=entry, sends_generated=self._sends_generated()))
         self.exclusions.refresh(row["oid"] for row in rows)  # afterwards, so that it knows all those columns
+        secret = self.secret_types(it["type"] for row in rows for it in row["attributes"])
         for row in rows:
             excluded, named = self.exclusions.columns(row["oid"]), given[row["place"]].exclude
             for it in row["attributes"]:
-                it["is_excluded"] = it["number"] in excluded or it["name"] in named
+                it["is_excluded"] = it["number"] in excluded or it["name"] in named or it["type"] in secret
                 it["found"] = self.type(it["type"], it["modifier"]) or Type("VARCHAR", "text")
             table = Table(given[row.pop("place")], labels=labels, **row)
             tables[table.given.topic] = table
@@ -327,7 +360,7 @@ def problems(table: Table, others: Sequence[Table], user: str, version: int) -> 
             yield f"the changes of {part['sql']} are not in the WAL: ALTER TABLE {part['sql']} SET LOGGED;"
         if not part["has_identity"] and table.key is not None:
             yield f"the changes of {part['sql']} lack its primary key: ALTER TABLE {part['sql']} REPLICA IDENTITY FULL;"
-        if version >= 18 and part["is_full"] and any(it["generated"] == "v" for it in table.attributes):
+        if version >= 18 and part["is_full"] and table.has_virtual:
             yield f"a virtual column would make updates fail: ALTER TABLE {part['sql']} REPLICA IDENTITY DEFAULT;"
     for other in others:
         if other is not table and any(part["oid"] == table.oid for part in other.parts):
