@@ -1,5 +1,7 @@
 """A sink of many topics into each kind of target, and RECOPY of their tables."""
 
+import contextlib
+import re
 import threading
 
 import ottla
@@ -111,26 +113,26 @@ def test_a_sources_recopy_deletes_no_file_because_only_those_have_the_old_change
 
 
 @QUIET
-def test_deleting_the_topic_of_a_dropped_table_destroys_no_result_and_stalls_no_sink(kafka, db, monkeypatch):
-    monkeypatch.setattr("ottla.connectors.sink_topics.MISSING_SECONDS", 0.1)
+@pytest.mark.parametrize("tables", [["o*"], ["orders", "old"]])
+def test_deleting_the_topic_of_a_dropped_table_destroys_no_result_and_stalls_no_sink(kafka, db, tables):
     db(f"{ORDERS}; {ORDERS.replace('orders', 'old')}; CREATE SCHEMA copy")
-    source = started(kafka, db, "o*", prefix="shop_")
+    source = started(kafka, db, *tables, prefix="shop_")
     kafka.sql("CREATE TABLE total AS SELECT 1 AS one, sum(n) AS n FROM shop_old GROUP BY 1")
     sink = kafka.sink("shop_*", db.url, schema="copy")
     sink.wait()
     db("DROP TABLE old")
-    source.wait()
-    source.recopy(delete_topic=True)
-    source.wait()
+    with contextlib.nullcontext() if tables == ["o*"] else pytest.raises(ottla.Error, match="has no table old"):
+        source.wait()
     with pytest.raises(ottla.SqlError, match="no longer has the table of shop_old; first run DROP TABLE total"):
         source.recopy("old", delete_topic=True)
+    source.recopy(delete_topic=True)
+    with contextlib.nullcontext() if tables == ["o*"] else pytest.raises(ottla.Error, match="has no table old"):
+        source.wait()
     kafka.sql("DROP TABLE total")
     source.recopy("old", delete_topic=True)
-    source.wait()
-    with pytest.raises(ottla.Error, match="topic shop_old was deleted. Its target stays"):
-        sink.wait(20)
-    sink.resume()
-    sink.wait()
+    kafka.sql(f"PAUSE {source.name}")
+    sink.wait(20)
+    assert not sink.status().tables and "shop_old" not in kafka.topics()
     assert db("SELECT count(*) FROM copy.shop_old") == [(3,)]
 
 

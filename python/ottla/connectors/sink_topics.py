@@ -242,12 +242,15 @@ class Topics:
         position = self._positions[topic]
         recopy = self._recopy(position)
         if found is None:
+            if recopy is not None and recopy.is_final and all(it.topic != topic for it in self._sink.sources):
+                self._positions.store(removed=topic)
+                return None
             if self.is_being_replaced(topic):
                 raise Unavailable(f"it waits for the source to create topic {topic} again")
             self._on_missing(position)
             return None
         bounds = known(topic, bounds)
-        if recopy is not None and recopy.deleted != bounds.topic.id:
+        if recopy is not None and not recopy.is_final and recopy.deleted != bounds.topic.id:
             return self._start_again(position, recopy, bounds)
         return dataclasses.replace(position, missing=None)
 
@@ -265,7 +268,8 @@ class Topics:
     def is_being_replaced(self, topic: str) -> bool:
         """Whether a source's RECOPY is replacing the topic. Once the topic has no writer, no successor will come."""
         recopy = self._recopy(self._positions[topic])
-        return recopy is not None and bool(recopy.deleted) and bool(self._run.catalog.writers_of_topic(topic))
+        is_awaited = recopy is not None and bool(recopy.deleted) and not recopy.is_final
+        return is_awaited and bool(self._run.catalog.writers_of_topic(topic))
 
     def _recopy(self, position: Position) -> Recopy | None:
         """The last RECOPY that this table has not followed yet."""

@@ -8,7 +8,7 @@ import functools
 import logging
 import math
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Any
 
 from ottla._common.clock import monotonic
@@ -359,11 +359,13 @@ def _recopy_sink(context: Context, old: Connector, table: str | None, *, deletes
     return _ask_to_recopy(context, old, {topic: ""}, paused=False)
 
 
-def _ask_to_recopy(context: Context, old: Connector, deleted: Mapping[str, str], *, paused: bool) -> Connector:
+def _ask_to_recopy(
+    context: Context, old: Connector, deleted: Mapping[str, str], *, paused: bool, gone: Collection[str] = ()
+) -> Connector:
     """`deleted` has the fields of a `Recopy`: by topic, the id of the one that is about to be deleted."""
     revision = old.revision + 1
     kept = [it for it in old.recopies if it.topic not in deleted and "" not in deleted]
-    recopies = (*kept, *(Recopy(topic, revision, id) for topic, id in deleted.items()))
+    recopies = (*kept, *(Recopy(topic, revision, id, topic in gone) for topic, id in deleted.items()))
     new = dataclasses.replace(old, recopies=recopies, revision=revision, paused=paused)
     _change(context, old, new)
     worker.fence(context.link, old)
@@ -373,9 +375,9 @@ def _ask_to_recopy(context: Context, old: Connector, deleted: Mapping[str, str],
 
 
 def _topics_of_gone_tables(context: Context, source: Connector) -> set[str]:
-    """A table that is left out has a topic only if the database no longer has that table."""
+    """Those whose tables the database no longer had when the source last looked."""
     tasks = worker.task_statuses(context.catalog, source, context.local)
-    return {topic for task in tasks for _, state, _, topic in task.tables if state == "left_out" and topic}
+    return {topic for task in tasks for _, _, why, topic in task.tables if topic and why.startswith(postgres.GONE)}
 
 
 def _delete_topics(context: Context, source: Connector, own: list[str], gone: set[str]) -> None:
@@ -397,8 +399,8 @@ def _delete_topics(context: Context, source: Connector, own: list[str], gone: se
         context.pause(query)
     ids = {topic: found.id for topic, found in link.describe_all().items()}
     for reader in sinks:
-        if deleted := {it: ids.get(it, "missing") for it in topics if reader.reads(it) and it not in gone}:
-            _ask_to_recopy(context, reader, deleted, paused=_is_paused_by_user(context, reader))
+        if deleted := {it: ids.get(it, "missing") for it in topics if reader.reads(it)}:
+            _ask_to_recopy(context, reader, deleted, paused=_is_paused_by_user(context, reader), gone=gone)
     for definition in catalog.definitions():
         if definition.relation.topic in topics and not definition.is_query:
             catalog.change(definition.name, lambda: None)

@@ -202,6 +202,7 @@ class Recopy:
     topic: str  # empty for all
     revision: int  # of the sink, as of that statement
     deleted: str = ""  # the id of the topic that a source's RECOPY deletes. The sink waits for its successor
+    is_final: bool = later(False)  # no successor will come, so the sink keeps the target and forgets the topic
 
 
 @dataclasses.dataclass(frozen=True)

@@ -5,6 +5,9 @@ from __future__ import annotations
 from ottla.sql.database import literal, quote
 from ottla.sql.runtime.catalog import Connector
 
+GONE = NO_TABLE, DROPPED, ATTACHED = "the database has no table", "it was dropped or renamed", "it is now a partition"
+"""How the status of a table begins if no copy could fill its topic again."""
+
 
 def slot_of(source: Connector) -> str:
     """The name of its replication slot, and of its publication."""

@@ -11,7 +11,7 @@ import psycopg.errors
 
 from ottla.connectors import output, selection
 from ottla.connectors.endpoint import Endpoint
-from ottla.connectors.postgres import tables
+from ottla.connectors.postgres import ATTACHED, DROPPED, NO_TABLE, tables
 from ottla.connectors.postgres.exclusions import Exclusions
 from ottla.connectors.postgres.layout import OWN
 from ottla.connectors.postgres.position import Position
@@ -109,7 +109,7 @@ class Members:
         for member in readable:
             member.table = table = found.get(member.given.topic)
             if table is None:
-                member.problems, member.is_gone = [f"the database has no table {member.name}"], True
+                member.problems, member.is_gone = [f"{NO_TABLE} {member.name}"], True
                 continue
             member.problems += tables.problems(table, partitioned, self._server.user, self._server.version)
             member.problems += filter(None, [unpublishable.get(table.oid)])
@@ -171,7 +171,7 @@ class Members:
             if problem := self._topic_problem(given, owners):
                 member.has_topic = False
             elif row is None or parent:
-                problem = f"it is now a partition of {parent}" if parent else "it was dropped or renamed"
+                problem = f"{ATTACHED} of {parent}" if parent else DROPPED
                 member.is_gone = True
             elif row["is_target"] and not has_joined:
                 problem = f"a sink writes it, so a copy could loop; {_NAME_IT}"
