@@ -9,7 +9,7 @@ import pytest
 import readers
 from ottla.connectors.endpoint import Endpoint
 from processes import Processes
-from sourcing import ORDERS, QUIET, pause_reason, started
+from sourcing import ORDERS, QUIET, pause_reason, reported, started
 
 SHOP = """
     CREATE STREAM shop_clicks (id BIGINT); INSERT INTO shop_clicks VALUES (1), (2);
@@ -177,3 +177,19 @@ def test_a_zombie_does_not_empty_what_its_successor_has_copied_again(kafka, othe
     assert ended.wait(60)
     rows = db("SELECT id FROM shop_clicks") if system == "postgresql" else readers.read(url)
     assert len(rows) == 2, "the zombie has emptied the table"
+
+
+@QUIET
+def test_printed_statements_run_for_any_name(kafka, db):
+    names = ['"User"', '"a-b.c d"', '"order"', "p_order"]
+    db("; ".join(f"CREATE TABLE {name} (id int PRIMARY KEY, n int)" for name in names))
+    source = started(kafka, db, "*", prefix="p_", name="all")
+    db("; ".join(f"DROP TABLE {name}" for name in names[:3]))
+    source.wait()
+    for reason in reported(source, "left_out").values():
+        kafka.sql(reason.split("to delete it, run ")[1])
+        source.wait()
+    assert [topic for topic in kafka.topics() if topic.startswith("p_")] == ["p_p_order"]
+    source.pause()
+    kafka.sql(pause_reason(source).split("run ")[1])
+    assert source.status().state != "paused"

@@ -16,6 +16,7 @@ from ottla.connectors.handle import Connector
 from ottla.connectors.run import table_text
 from ottla.errors import Error, SqlError, TimedOutError
 from ottla.sql.context import Context
+from ottla.sql.database import quote_if_needed
 from ottla.sql.runtime import catalog, worker
 from ottla.sql.runtime.task import PAUSED, Status
 
@@ -115,7 +116,7 @@ class _Watcher:
             self._failed_at = now
         if failing is not None and self._gives_up and now > (self._failed_at or now) + _FAILURE_SECONDS:
             raise Error(ErrorCode.TIMED_OUT, f"connector {name} has failed for {_FAILURE_SECONDS} s: {failing}")
-        text = f"it is paused until RESUME {name}" if current.paused else tasks[0].progress or ""
+        text = f"it is paused until RESUME {quote_if_needed(name)}" if current.paused else tasks[0].progress or ""
         if tasks[0].worker not in ("", context.local.name):
             text = f"{tasks[0].worker} runs it now, and this process stands by"
         if text != self._said and (not text or now >= self._said_at + _PROGRESS_SECONDS):

@@ -16,6 +16,7 @@ from ottla._display.render import count
 from ottla.connectors.endpoint import Endpoint
 from ottla.connectors.positions import PositionLog
 from ottla.connectors.steps import StepLimit
+from ottla.sql.database import quote, quote_if_needed
 from ottla.sql.runtime.catalog import Catalog, Connector
 from ottla.sql.runtime.feed import Link
 from ottla.sql.runtime.snapshot import StateLog
@@ -31,6 +32,11 @@ _log = logging.getLogger("ottla.sql")
 def table_text(name: str, state: str, reason: str) -> str:
     text = f"table {name} is {'being copied' if state == 'copying' else state.replace('_', ' ')}"
     return f"{text}: {reason}" if reason else text
+
+
+def recopy_text(connector: Connector, topic: str) -> str:
+    """RECOPY reads a table's name as PostgreSQL does, so capitals need quotes."""
+    return f"RECOPY {quote_if_needed(connector.name)} {quote_if_needed(topic) if topic.islower() else quote(topic)}"
 
 
 class Run:

@@ -15,7 +15,7 @@ from ottla._common.clock import monotonic
 from ottla._display.render import count
 from ottla.connectors import sink_moves, sink_rows
 from ottla.connectors.endpoint import Endpoint, Unavailable
-from ottla.connectors.run import Run
+from ottla.connectors.run import Run, recopy_text
 from ottla.connectors.sink_position import Position, Positions, key_of
 from ottla.connectors.target import Destination, Refused, Step, Target
 from ottla.sql import database
@@ -65,8 +65,7 @@ def remedy(sink: Connector, topic: str) -> str:
     """The sentence that tells how to start a table anew."""
     if sink.splits_topics:
         return "Delete its target, drop the connector and create it again"
-    table = f" {topic if topic.isidentifier() and topic.islower() else database.quote(topic)}"
-    statement = f"RECOPY {quote_if_needed(sink.name)}{table if sink.has_many_topics else ''}"
+    statement = recopy_text(sink, topic) if sink.has_many_topics else f"RECOPY {quote_if_needed(sink.name)}"
     return f"To replace the rows in its target with those that the topic has now, run {statement}"
 
 

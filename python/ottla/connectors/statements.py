@@ -327,7 +327,8 @@ def recopy(context: Context, old: Connector, table: str | None, *, deletes_topic
         return _recopy_sink(context, old, table, deletes_topic=deletes_topic)
     if not old.reads_database:
         raise SqlError(f"connector {old.name} is a {describe(old)}; a source of files cannot recopy")
-    chosen = [it for it in old.tables if table in (None, it.name, f"{it.schema}.{it.name}", it.topic)]
+    chosen = [it for it in old.tables if it.topic == table]  # messages name the topic, which may be another's name
+    chosen = chosen or [it for it in old.tables if table in (None, it.name, f"{it.schema}.{it.name}", it.topic.lower())]
     if not chosen:
         raise SqlError(
             f"connector {old.name} has no table {table}{suggest(table or '', (it.name for it in old.tables))}"

@@ -82,4 +82,5 @@ def literal(text: str) -> str:
 
 
 def quote_if_needed(name: str) -> str:
-    return name if name.isidentifier() else quote(name)
+    """For a statement in a message. `RESUME all` would mean all queries."""
+    return name if name.isidentifier() and name.lower() != "all" else quote(name)

@@ -18,10 +18,10 @@ from ottla.connectors.postgres.position import Position, Serializer, TableState
 from ottla.connectors.postgres.records import Encoder, Field
 from ottla.connectors.postgres.session import lsn_text
 from ottla.connectors.postgres.tables import Table
-from ottla.connectors.run import Run
+from ottla.connectors.run import Run, recopy_text
 from ottla.errors import Error
 from ottla.sql import database
-from ottla.sql.database import literal, quote_if_needed
+from ottla.sql.database import literal
 from ottla.sql.model import Column, Kind, SourceTable
 from ottla.sql.runtime.pipeline import Paused
 from ottla.sql.runtime.task import is_denied
@@ -50,7 +50,7 @@ class Encoded(NamedTuple):
 
 
 def recopy_statement(run: Run, table: SourceTable) -> str:
-    return f"RECOPY {quote_if_needed(run.connector.name)} {quote_if_needed(table.topic)}"
+    return recopy_text(run.connector, table.topic)
 
 
 def failure_of(error: Exception) -> str | None:

@@ -11,13 +11,13 @@ from ottla._common.clock import monotonic
 from ottla.connectors.connections import target_table
 from ottla.connectors.endpoint import Endpoint, Unavailable
 from ottla.connectors.postgres.tables import STREAM_COLUMNS
+from ottla.connectors.run import recopy_text
 from ottla.connectors.verification import targets, values
 from ottla.connectors.verification.database import Database, Table
 from ottla.connectors.verification.result import TableVerification, Verdict
 from ottla.connectors.verification.rows import AFTER_LOOKUP, BEFORE_LOOKUP, BEFORE_TARGET, Rows
 from ottla.sql import database
 from ottla.sql.context import Context
-from ottla.sql.database import quote_if_needed
 from ottla.sql.model import Column, Relation, SourceTable
 from ottla.sql.runtime.catalog import Connector
 from ottla.sql.runtime.feed import Bounds
@@ -227,8 +227,7 @@ class Comparison:
     def _repair(self, found: TableVerification) -> str:
         """A new copy replaces each row of the topic. Only the sink's own removes a row that the topic never had."""
         connectors = [self.pair.source, self.pair.sink] if found.extra and self._key else [self.pair.source]
-        topic = quote_if_needed(self.pair.table.topic)
-        return "ottla sql " + shlex.quote("; ".join(f"RECOPY {quote_if_needed(it.name)} {topic}" for it in connectors))
+        return "ottla sql " + shlex.quote("; ".join(recopy_text(it, self.pair.table.topic) for it in connectors))
 
 
 def _integer(text: Any) -> int:

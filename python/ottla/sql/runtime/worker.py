@@ -27,6 +27,7 @@ from ottla._common.error_codes import ErrorCode
 from ottla._common.sync import run_blocking
 from ottla.connection import Connection
 from ottla.errors import ClosedError, Error, SqlError, TimedOutError, UnknownTopicError
+from ottla.sql.database import quote_if_needed
 from ottla.sql.model import SECOND, Relation
 from ottla.sql.runtime import evolution, snapshot
 from ottla.sql.runtime.catalog import TOPIC, Catalog, Connector, Definition, Job
@@ -679,7 +680,7 @@ def _why_paused(job: Job) -> str | None:
 def check_not_paused(job: Job, tasks: list[Status]) -> None:
     if job.paused:
         reason = next((task.reason for task in tasks if task.state == "paused"), _why_paused(job))
-        advice = f": {reason}" if reason else f"; run RESUME {job.name}"
+        advice = f": {reason}" if reason else f"; run RESUME {quote_if_needed(job.name)}"
         raise Error(ErrorCode.INVALID_STATE, f"{job.noun} {job.name} is paused{advice}")
 
 
