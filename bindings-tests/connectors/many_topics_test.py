@@ -193,3 +193,12 @@ def test_printed_statements_run_for_any_name(kafka, db):
     source.pause()
     kafka.sql(pause_reason(source).split("run ")[1])
     assert source.status().state != "paused"
+
+
+@QUIET
+def test_a_statement_of_another_process_does_not_call_a_running_connector_stopped(kafka, other, db):
+    db(ORDERS)
+    source = started(kafka, db, name="s")
+    for statement in "RECOPY s orders DELETE TOPIC", "PAUSE s; RESUME s", "RECOPY s", "PAUSE s; RECOPY s":
+        assert other.sql(statement).status().state != "stopped", statement
+        source.wait()

@@ -31,6 +31,7 @@ from ottla.sql.serialization.discovery import latest_schema
 
 _REPLACE = "--replace, replace=True or CREATE OR REPLACE"
 _REFRESH_SECONDS = 0.1  # between two reads of the catalog in `wait`
+_START_SECONDS = 3  # in which a process notices that its connector is resumed
 
 _log = logging.getLogger("ottla.sql")
 
@@ -314,17 +315,38 @@ def _has_paused_tables(context: Context, connector: Connector) -> bool:
 
 def resume(context: Context, old: Connector) -> None:
     """A new revision restarts the tasks, which then try their paused tables again."""
-    if not _has_paused_tables(context, old):
-        return context.resume(old)
-    _change(context, old, dataclasses.replace(old, revision=old.revision + 1, paused=False))
-    worker.fence(context.link, old)
-    if context.local is not None:
-        context.local.wake()
+    if _has_paused_tables(context, old):
+        _change(context, old, dataclasses.replace(old, revision=old.revision + 1, paused=False))
+        worker.fence(context.link, old)
+        if context.local is not None:
+            context.local.wake()
+    else:
+        context.resume(old)
+    if old.paused:
+        _await_start(context, old)
+
+
+def _is_stopped(context: Context, connector: Connector) -> bool:
+    return any(task.state == "stopped" for task in worker.task_statuses(context.catalog, connector, context.local))
+
+
+def _await_start(context: Context, connector: Connector) -> None:
+    """The process of a paused connector reports nothing, so until it has started the task, it seems to be absent."""
+    for _ in worker.attempts(monotonic() + _START_SECONDS):
+        context.catalog.refresh()
+        if not _is_stopped(context, context.catalog.current(connector) or connector):
+            return
 
 
 def recopy(context: Context, old: Connector, table: str | None, *, deletes_topic: bool) -> Connector:
-    if old.kind == "sink":
-        return _recopy_sink(context, old, table, deletes_topic=deletes_topic)
+    may_have_process = old.paused or not _is_stopped(context, old)
+    new = (_recopy_sink if old.kind == "sink" else _recopy_source)(context, old, table, deletes_topic=deletes_topic)
+    if may_have_process:
+        _await_start(context, new)
+    return new
+
+
+def _recopy_source(context: Context, old: Connector, table: str | None, *, deletes_topic: bool) -> Connector:
     if not old.reads_database:
         raise SqlError(f"connector {old.name} is a {describe(old)}; a source of files cannot recopy")
     chosen = [it for it in old.tables if it.topic == table]  # messages name the topic, which may be another's name

@@ -155,7 +155,7 @@ class _Supervisor:
             if key not in wanted or not task.definition.is_exactly(wanted[key][0]):
                 task.stopping.set()
             if not running.is_alive and (task.stopping.is_set() or task.status.state == "paused"):
-                self._retire(running)
+                self._retire(running, restarts=key in wanted and isinstance(task.definition, Connector))
                 del self._running[key]
                 wanted.pop(key, None)  # the catalog may have changed
                 self._wake.set()
@@ -204,7 +204,7 @@ class _Supervisor:
         fields = {**vars(running.published), "updated": time.time()}
         self._catalog.put_status(task.definition, task.index, fields)
 
-    def _retire(self, running: _Running) -> None:
+    def _retire(self, running: _Running, *, restarts: bool = False) -> None:
         """Reports how a task ended, unless another owner has reported since."""
         task = running.task
         stored = self._stored(task.definition, task.index)
@@ -216,7 +216,7 @@ class _Supervisor:
             self._publish(running)
             self._catalog.set_paused(task.definition, True)
         else:
-            task.status = dataclasses.replace(task.status, state="stopped", reason=None)
+            task.status = dataclasses.replace(task.status, state="starting" if restarts else "stopped", reason=None)
             if is_own:
                 self._publish(running)
             _log.info(
