@@ -202,3 +202,24 @@ def test_a_statement_of_another_process_does_not_call_a_running_connector_stoppe
     for statement in "RECOPY s orders DELETE TOPIC", "PAUSE s; RESUME s", "RECOPY s", "PAUSE s; RECOPY s":
         assert other.sql(statement).status().state != "stopped", statement
         source.wait()
+
+
+@QUIET
+def test_the_remedy_for_the_topics_of_a_dropped_source_is_complete(kafka, db):
+    db(f"{ORDERS}; {ORDERS.replace('orders', 'old')}; CREATE SCHEMA copy")
+    source = started(kafka, db, "*", prefix="shop_")
+    kafka.sql("CREATE TABLE a AS SELECT id, n FROM shop_old", run=False)
+    kafka.sql("CREATE TABLE b AS SELECT id, a.n FROM shop_old JOIN a USING (id)", run=False)
+    kafka.sink("shop_*", db.url, schema="copy", name="my-sink").wait()
+    source.drop()
+    db("DELETE FROM old WHERE id > 1")
+    with pytest.raises(ottla.SqlError, match="Then delete the sinks' copies") as caught:
+        kafka.source(db.url, "o*", prefix="shop_")
+    for statements in re.findall("delete it: (.*? DELETE TOPIC)", caught.value.reason):
+        kafka.sql(statements)
+    started(kafka, db, "o*", prefix="shop_")
+    with pytest.raises(ottla.SqlError, match="Delete that copy"):
+        kafka.sink("shop_*", db.url, schema="copy")
+    db("DROP TABLE copy.shop_old, copy.shop_orders")
+    kafka.sink("shop_*", db.url, schema="copy").wait()
+    assert db("SELECT * FROM copy.shop_old") == [(1, 1)]

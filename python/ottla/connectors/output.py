@@ -19,7 +19,7 @@ from ottla.sql import database, widening
 from ottla.sql.database import quote_if_needed
 from ottla.sql.model import Column, Kind, Relation
 from ottla.sql.runtime import evolution
-from ottla.sql.runtime.catalog import Catalog, Connector
+from ottla.sql.runtime.catalog import Catalog, Connector, Definition
 from ottla.sql.runtime.feed import ANY_TIMESTAMP, RECORD_SIZE_MAX, Link, TopicInfo, identity_of, topic_settings
 from ottla.sql.runtime.pipeline import Paused
 from ottla.sql.serialization import formats
@@ -90,11 +90,38 @@ def is_new(catalog: Catalog, connector: Connector, topic: str) -> bool:
     return stored is None or all(table.topic != topic for table in stored.tables)
 
 
-def check_unused(link: Link, topic: str, kind: Kind) -> None:
+def deletion(catalog: Catalog, topic: str, kind: Kind) -> str:
+    """The statements that delete a topic, after all that uses it. Those of several topics can run in turn."""
+    statements: dict[str, None] = {}
+
+    def drop(it: Definition) -> None:
+        verb = "TERMINATE" if it.is_insert else f"DROP {it.relation.kind.upper()} IF EXISTS"
+        statements[f"{verb} {quote_if_needed(it.name)}"] = None
+
+    @functools.cache
+    def drop_users(used: str) -> None:
+        for sink in (it for it in catalog.connectors() if it.reads(used)):
+            statements[f"DROP CONNECTOR IF EXISTS {quote_if_needed(sink.name)}"] = None
+        for it in catalog.definitions():
+            if any(source.topic == used for source in it.sources) or (it.is_insert and it.relation.topic == used):
+                if not it.is_insert:
+                    drop_users(it.relation.topic)
+                drop(it)
+
+    drop_users(topic)
+    for it in catalog.definitions():
+        if it.relation.topic == topic and (it.name != topic or it.relation.kind != kind or it.read_only):
+            drop(it)
+    return "; ".join([*statements, f"DROP {kind.upper()} {quote_if_needed(topic)} DELETE TOPIC"])
+
+
+def check_unused(link: Link, catalog: Catalog, topic: str, kind: Kind) -> None:
     """Raises Paused unless a source may take this topic."""
     if not link.has_topic(topic):
         return
-    instead = f"set a prefix, or delete it: DROP {kind.upper()} {quote_if_needed(topic)} DELETE TOPIC"
+    instead = f"set a prefix, or delete it: {(statements := deletion(catalog, topic, kind))}"
+    if "DROP CONNECTOR" in statements:
+        instead += ". Then delete the sinks' copies of it, and create again what you have dropped"
     _, starts, ends = run_blocking(link._offset_bounds(topic))
     if starts != ends:
         raise Paused(f"topic {topic} has records that this connector did not write; {instead}")
@@ -121,7 +148,7 @@ class Output:
         self._run, self._link, self._kind, self._remedy = run, run.link, kind, remedy
         self.topic, options = topic, run.connector.options
         if owned is None:
-            check_unused(run.link, topic, kind)
+            check_unused(run.link, run.catalog, topic, kind)
             settings = {**_SETTINGS[kind], **ANY_TIMESTAMP, "max.message.bytes": RECORD_SIZE_MAX}
             run.link.create_topic(
                 topic, options.partitions, replication_factor=options.replicas, settings=settings, exist_ok=True

@@ -58,7 +58,7 @@ def check(link: Link, catalog: Catalog, sink: Connector, endpoint: Endpoint, dri
             try:
                 destination = destination_of(sink, 0, endpoint, position, connection)
                 with driver.open_target(destination) as target:
-                    own_offsets(target, position, destination)
+                    own_offsets(target, position, destination, "Delete that copy, or choose another target")
                 return
             except Paused as failure:
                 failures.append(failure)

@@ -69,13 +69,12 @@ def remedy(sink: Connector, topic: str) -> str:
     return f"To replace the rows in its target with those that the topic has now, run {statement}"
 
 
-def own_offsets(target: Target, position: Position, destination: Destination) -> dict[str, int] | None:
-    """What the target has of this task's partitions."""
+def own_offsets(target: Target, position: Position, destination: Destination, again: str) -> dict[str, int] | None:
+    """What the target has of this task's partitions. `again` says what to do with the rows of an earlier topic."""
     if (offsets := target.offsets()) is None:
         return None
     topic = position.relation.topic
     if any(name.startswith(f"{topic}/") and name.split("/")[1] != position.topic_id for name in offsets):
-        again = remedy(destination.connector, topic)
         raise Paused(f"the target has the rows of another topic that was also named {topic}. {again}")
     if not position.has_steps and destination.endpoint.function is None:
         if others := {name.split("/")[0] for name in offsets} - {topic}:
@@ -158,7 +157,8 @@ class Table:
 
     def _reconciled(self, position: Position) -> Position:
         """The offsets in the target win. So a restored target catches up, and a recreated sink continues."""
-        stored, location = own_offsets(self._target, position, self._destination), self._destination.endpoint.location
+        stored = own_offsets(self._target, position, self._destination, self._remedy)
+        location = self._destination.endpoint.location
         if stored is None and position.has_steps and position.location != location:
             raise Paused(f"it has written to {position.location}, and {location} would lack those rows. {self._remedy}")
         position = dataclasses.replace(position, location=location, read_at=position.read_at or time.time())
@@ -256,7 +256,7 @@ class Table:
 
     def catch_up(self, bounds: Bounds) -> None:
         """Sets the goal for a `wait`, which must also notice that the target of an idle table has lost rows."""
-        if own_offsets(self._target, self.position, self._destination) not in (None, self.position.stored):
+        if own_offsets(self._target, self.position, self._destination, self._remedy) not in (None, self.position.stored):
             raise Unavailable("the offsets in its target have changed")
         self.goal = {at: bounds.ends[at] for at in self.next}
 

@@ -49,7 +49,7 @@ class _Position:
 
 def check(link: Link, catalog: Catalog, connector: Connector, endpoint: Endpoint) -> list[str]:
     if output.is_new(catalog, connector, topic := connector.tables[0].topic):
-        output.check_unused(link, topic, "stream")
+        output.check_unused(link, catalog, topic, "stream")
     return _list(Folder(endpoint), endpoint.system)[1]
 
 
@@ -91,8 +91,8 @@ class _Source:
         self._run, self._db, self._folder = run, db, Folder(run.endpoint)
         [self._table] = run.connector.tables
         position = run.position and typed(_Position, run.position)
-        name, stream = map(quote_if_needed, (run.connector.name, self._table.topic))
-        again = f"DROP CONNECTOR {name}; DROP STREAM {stream} DELETE TOPIC"
+        deletion = output.deletion(run.catalog, self._table.topic, "stream")
+        again = f"DROP CONNECTOR {quote_if_needed(run.connector.name)}; {deletion}"
         self._output = output.Output(run, self._table.topic, "stream", position and position.owned, again)
         is_free = run.connector.options.value_format is None and self._output.relation is None
         if position is None and is_free and run.endpoint.system != "parquet":  # Avro promotes no long to a decimal

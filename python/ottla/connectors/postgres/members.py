@@ -258,7 +258,7 @@ class Members:
             if writer := self._other_writer(given.topic):
                 yield f"{writer} already writes topic {given.topic}; set a prefix"
             else:
-                output.check_unused(self._link, given.topic, "table" if table.key else "stream")
+                output.check_unused(self._link, self._catalog, given.topic, "table" if table.key else "stream")
         except Exception as error:
             if (reason := failure_of(error)) is None:
                 raise
