@@ -13,8 +13,9 @@ from harness.waiting import eventually
 from ottla.connectors import Difference
 from ottla.connectors.verification.comparison import Comparison
 from ottla.connectors.verification.database import Database
+from ottla.sql.runtime.pipeline import Paused
 from processes import Processes
-from sourcing import ORDERS, QUIET, started
+from sourcing import ORDERS, QUIET, pause_reason, started
 
 pytestmark = QUIET
 
@@ -356,3 +357,29 @@ def test_it_finds_the_connectors_of_workers_and_works_with_asyncio(cluster, kafk
         with pytest.raises(ottla.SqlError, match="the sinks lake, other use several connections"):
             asyncio.run(verify())
         assert kafka.verify(db.url, f"jsonl+{tmp_path}/lake", sink="lake")
+
+
+def test_a_dropped_table_is_listed_once(kafka, db, tmp_path):
+    db(f"{ORDERS}; {ORDERS.replace('orders', 'old')}")
+    started(kafka, db, "*", prefix="")
+    kafka.sink("*", url := f"jsonl+{tmp_path}")
+    db("DROP TABLE old")
+    result = kafka.verify(db.url, url)
+    assert [(it.name, it.verdict) for it in result.tables] == [("old", "undecided"), ("orders", "equal")]
+    assert "it was dropped or renamed" in result["old"].notes[0]
+
+
+def test_a_source_that_is_killed_before_it_reports_a_copy_causes_no_false_alarm(kafka, other, db, monkeypatch):
+    def die(_):
+        raise Paused("killed")
+
+    db(f"{ORDERS}; CREATE SCHEMA copy")
+    source = started(other, db, "public.*", prefix="")
+    kafka.sink("*", db.url, schema="copy")
+    kafka.connector(source.name).wait()
+    monkeypatch.setattr("ottla.sql.runtime.worker._Supervisor._publish", lambda *_: None)
+    monkeypatch.setattr("ottla.connectors.postgres.source._Source._copy", die)
+    db(ORDERS.replace("orders", "later"))
+    pause_reason(source)
+    eventually(lambda: not db("SELECT FROM pg_replication_slots WHERE active"))
+    assert kafka.verify(db.url, db.url)["later"].verdict == "undecided"

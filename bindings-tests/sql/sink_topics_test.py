@@ -15,6 +15,7 @@ from ottla.connectors.run import Run
 from ottla.connectors.task import ConnectorTask
 from ottla.sql.model import Recopy
 from ottla.sql.runtime import feed, snapshot
+from ottla.sql.serialization.discovery import discover
 
 
 class Tables:
@@ -354,3 +355,17 @@ def test_a_wrong_list_says_what_would_be_right(kafka):
     for options, message in REFUSED.items():
         with pytest.raises(ottla.SqlError, match=message):
             kafka.sql(f"CREATE SINK CONNECTOR x WITH (connection = 'c', {options})")
+
+
+def test_a_topic_that_a_new_source_is_about_to_declare_gets_no_advice_to_declare_it(kafka, other, monkeypatch):
+    def discover_late(link, topic):
+        other.sql("CREATE SOURCE CONNECTOR IF NOT EXISTS db WITH (connection = 'c', tables = 'b', prefix = 'shop_')")
+        return discover(link, topic)
+
+    send(kafka, shop_a=[1])
+    sink = kafka.sink("shop_*", Tables())
+    sink.wait()
+    monkeypatch.setattr("ottla.connectors.sink_topics.discover", discover_late)
+    kafka.create_topic("shop_b")
+    sink.wait()
+    assert [table.reason for table in sink.status().tables] == ["it joins when connector db has declared it"]

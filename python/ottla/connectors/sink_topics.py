@@ -228,6 +228,7 @@ class Topics:
             if not is_permanent(error):
                 raise
             reason = error.reason if isinstance(error, SqlError) else str(error)
+            catalog.refresh()  # its writer may be as new as the topic
             if topic not in declarations and (writers := catalog.writers_of_topic(topic)):
                 reason = f"it joins when {writers[0].noun} {writers[0].name} has declared it"
             self._leave_out(topic, reason)

@@ -111,6 +111,7 @@ class _Source:
         if (oid := publication.oid()) is None:
             raise Paused(f"the publication {publication.name} does not exist; have a DBA create it, then RESUME")
         self._update(survey)
+        self._active.report_copies()
         if not needs_slot:
             return
 

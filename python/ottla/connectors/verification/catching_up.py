@@ -105,7 +105,9 @@ class CatchUp:
         answer = self.answer(comparison)
         source, [task] = answer.connector, answer.tasks
         is_copying = task.progress or task.table_counts.get("copying") or task.revision != source.revision
-        if answer.has_caught_up or not answer.is_idle or is_copying:
+        last = self._tools.context.catalog.statuses(source).get(0, {})
+        was_killed = last.get("state") not in ("stopped", "paused")  # so it may not have reported a copy
+        if answer.has_caught_up or not answer.is_idle or is_copying or was_killed:
             return answer.doubt
         if source.id not in self._changed:
             publication = quote(source.options.publication or slot_of(source))

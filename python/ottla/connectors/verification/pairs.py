@@ -92,7 +92,8 @@ def select(
 ) -> tuple[list[Pair], list[TableVerification], list[str]]:
     """Returns the pairs of the named tables or of all, the results of those that have no pair, and notes."""
     reasons = dict(it for source in sources for it in _left_out(context, source))
-    copied = {it.table.topic for it in pairs}
+    copied, paired = {it.table.topic for it in pairs}, {name_of(it.table) for it in pairs}
+    reasons = {name: reason for name, reason in reasons.items() if name not in paired}  # its comparison says why
     others = [table for source in sources for table in source.tables if table.topic not in copied]
     if not names:
         unread = [name_of(it) for it in others if name_of(it) not in reasons]

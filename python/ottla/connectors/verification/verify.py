@@ -158,8 +158,8 @@ class _Round:
         return self._outcomes
 
     def _begin(self, pair: Pair) -> None:
-        for connector in pair.source, pair.sink:
-            catching_up.look(self._tools, connector).check_table(pair.table.topic, ["paused"])
+        catching_up.look(self._tools, pair.source).check_table(pair.table.topic, ["paused", "left_out"])
+        catching_up.look(self._tools, pair.sink).check_table(pair.table.topic, ["paused"])
         self._opened.append(comparison := Comparison(self._tools, pair, len(self._opened)))
         comparison.read_database()
         self._active.append(comparison)
