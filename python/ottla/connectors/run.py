@@ -137,7 +137,9 @@ class Run:
         return {
             "warning": "; ".join(warnings) or None,
             "warning_count": len(self._warnings),
-            "tables": sorted(self._tables.values(), key=lambda it: (TABLE_STATES.index(it[1]), not it[3]))[:_TABLES_MAX],
+            "tables": sorted(self._tables.values(), key=lambda it: (TABLE_STATES.index(it[1]), not it[3]))[
+                :_TABLES_MAX
+            ],
             "table_counts": dict(collections.Counter(table[1] for table in self._tables.values())),
         }
 

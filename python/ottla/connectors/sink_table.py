@@ -256,7 +256,10 @@ class Table:
 
     def catch_up(self, bounds: Bounds) -> None:
         """Sets the goal for a `wait`, which must also notice that the target of an idle table has lost rows."""
-        if own_offsets(self._target, self.position, self._destination, self._remedy) not in (None, self.position.stored):
+        if own_offsets(self._target, self.position, self._destination, self._remedy) not in (
+            None,
+            self.position.stored,
+        ):
             raise Unavailable("the offsets in its target have changed")
         self.goal = {at: bounds.ends[at] for at in self.next}
 

@@ -82,5 +82,5 @@ def literal(text: str) -> str:
 
 
 def quote_if_needed(name: str) -> str:
-    """For a statement in a message. `RESUME all` would mean all queries."""
-    return name if name.isidentifier() and name.lower() != "all" else quote(name)
+    """For a statement in a message. The parser takes three words for keywords even where it expects a name."""
+    return name if name.isidentifier() and name.lower() not in ("all", "as", "extended") else quote(name)
