@@ -9,7 +9,11 @@ const STALE_MS = 7000; // a status of this age has no worker (python/ottla/sql/r
 /** @type {Record<string, "good" | "warn" | "bad" | "idle" | "info">} From the worst to the best. */
 const TONES = { paused: "warn", stopped: "bad", recovering: "warn", starting: "info", running: "good" };
 /** @type {Map<string, "warn" | "info">} */
-const TABLE_TONES = new Map([["paused", "warn"], ["recovering", "warn"], ["copying", "info"]]);
+const TABLE_TONES = new Map([
+  ["paused", "warn"],
+  ["recovering", "warn"],
+  ["copying", "info"],
+]);
 const TOPICS_MAX = 8; // A connector's summary names no more topics.
 
 // Any client may have written the topic, so no member has a type for certain.
@@ -47,12 +51,17 @@ function statusOf(query, now) {
 }
 
 /** @param {string} topic */
-const topicLink = (topic) => (topic.includes("*") ? topic : h("a", { href: link(["topics", topic, "records"]) }, topic));
+const topicLink = (topic) =>
+  topic.includes("*") ? topic : h("a", { href: link(["topics", topic, "records"]) }, topic);
 
 /** The tables of a connector that are not simply running. @param {any[]} tasks */
 function tablesOf(tasks) {
   const reported = tasks.flatMap((task) => (Array.isArray(task.tables) ? task.tables.filter(Array.isArray) : []));
-  const tables = reported.map(([name, state, reason]) => ({ name: text(name), state: text(state), reason: text(reason) }));
+  const tables = reported.map(([name, state, reason]) => ({
+    name: text(name),
+    state: text(state),
+    reason: text(reason),
+  }));
   return [...new Map(tables.map((it) => [it.name, it])).values()];
 }
 
