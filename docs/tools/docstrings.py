@@ -18,8 +18,9 @@ CODE = re.compile(
 )
 # `kafka.sql` returns these. No module exports them, because importing one imports DuckDB.
 SQL_CLASSES = (
-    "rows.Rows rows.Row rows.Message query.Query query.Status query.Changes aio.Query aio.Changes aio.Connector".split()
-)
+    "sql.rows.Rows sql.rows.Row sql.rows.Message sql.query.Query sql.query.Status sql.query.Changes sql.aio.Query "
+    "sql.aio.Changes connectors.aio.Connector"
+).split()
 log = logging.getLogger("mkdocs.docstrings")
 
 
@@ -34,7 +35,7 @@ def public_objects(package):
             target = final(module[name])
             if not any(target is other for other in found.values()):
                 found[f"{module.path}.{name}"] = target
-    found |= {f"{package.path}.sql.{name}": final(package[f"sql.{name}"]) for name in SQL_CLASSES}
+    found |= {f"{package.path}.{name}": final(package[name]) for name in SQL_CLASSES}
     for path, definition in list(found.items()):
         if definition.is_class and definition.name != "ErrorCode":
             found |= {f"{path}.{name}": final(member) for name, member in definition.members.items() if name[0] != "_"}
