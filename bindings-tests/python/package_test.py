@@ -230,7 +230,7 @@ def test_mypy_finds_wrong_use(mypy):
 @pytest.mark.slow
 def test_mypy_accepts_the_package_itself(mypy):
     """The tests of the connectors check the modules that need psycopg."""
-    options = "--exclude", "connectors/postgres/", "--cache-dir", ROOT / "build" / ".mypy_cache"
+    options = "--exclude", "connectors/(postgres|verification)/", "--cache-dir", ROOT / "build" / ".mypy_cache"
     run(sys.executable, "-m", "mypy", "--strict", "-p", "ottla", *options, cwd="/")
 
 
