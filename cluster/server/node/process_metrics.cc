@@ -23,6 +23,11 @@ void write_host_metrics(PrometheusPage& page, const HostStats& counts) {
            counts.rejected);
   page.one("ottla_sockets_accept_failures_total", "counter",
            "Connections that had to wait for lack of file descriptors or memory.", counts.accept_failed);
+  page.one("ottla_sockets_zero_copy_bytes_total", "counter",
+           "Bytes that sendfile passed from segment files to clients, without a copy in the node's memory.",
+           counts.zero_copy_size);
+  page.one("ottla_sockets_copied_bytes_total", "counter",
+           "Bytes sent to clients from the node's memory. With TLS, and on macOS, all bytes are.", counts.copied_size);
   page.one("ottla_turns_total", "counter", "Event loop iterations.", counts.turns);
   page.one("ottla_loop_busy_seconds_total", "counter", "Time for which the event loop has not been idle.",
            counts.loop_busy_time);

@@ -350,6 +350,8 @@ bool Host::send_to(ClientSocket& connection) {
   const size_t weight = weight_of(connection);
   const OutputQueue::Sent sent = connection.send(kSendMax / weight);
   served_size_ += sent.size * weight;
+  counts_.zero_copy_size += sent.zero_copy_size;
+  counts_.copied_size += sent.size - sent.zero_copy_size;
   if (sent.size != 0 && !connection.closing) {
     handler_.client_sent(connection.id(), sent.size);
     // The handler may want to read from this client again, or may have waited for this.

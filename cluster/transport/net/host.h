@@ -38,6 +38,9 @@ struct HostStats {
   uint64_t accepted = 0;
   uint64_t rejected = 0;       // their address or their listener had too many connections
   uint64_t accept_failed = 0;  // for lack of descriptors or memory
+  // The bytes that were sent to clients, by whether they passed through this process.
+  uint64_t zero_copy_size = 0;
+  uint64_t copied_size = 0;
   uint64_t turns = 0;
   Duration loop_busy_time;
 };

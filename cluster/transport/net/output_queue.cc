@@ -24,15 +24,16 @@ std::span<uint8_t> copy_buffer() {
 
 OutputQueue::Sent OutputQueue::send(int socket, size_t size_max) {
   size_t total = 0;
+  size_t zero_copy_size = 0;
   while (!empty()) {
-    if (total >= size_max) return {State::more, total};
+    if (total >= size_max) return {State::more, total, zero_copy_size};
     const bool slice = outputs_[first_].slice.file != nullptr;
-    const int64_t sent = slice ? send_slice(socket, size_max - total) : send_bytes(socket);
-    if (sent < 0) return {errno == EAGAIN ? State::blocked : State::broken, total};
+    const int64_t sent = slice ? send_slice(socket, size_max - total, zero_copy_size) : send_bytes(socket);
+    if (sent < 0) return {errno == EAGAIN ? State::blocked : State::broken, total, zero_copy_size};
     total += static_cast<size_t>(sent);
     consume(static_cast<size_t>(sent));
   }
-  return {State::empty, total};
+  return {State::empty, total, zero_copy_size};
 }
 
 // Sends as many outputs from memory as one call takes. If a slice follows, the bytes wait for it.
@@ -47,11 +48,12 @@ int64_t OutputQueue::send_bytes(int socket) {
   return os::send_parts(socket, {parts, count}, at < outputs_.size());
 }
 
-int64_t OutputQueue::send_slice(int socket, size_t size_max) {
+int64_t OutputQueue::send_slice(int socket, size_t size_max, size_t& zero_copy_size) {
   const FileSlice rest = outputs_[first_].slice.from(static_cast<int64_t>(skipped_));
   const size_t wanted = std::min(static_cast<size_t>(rest.size), size_max);
   const int file = rest.file->descriptor();
   int64_t sent = file < 0 ? -1 : os::send_file(socket, file, rest.position, wanted);
+  if (sent > 0) zero_copy_size += static_cast<size_t>(sent);
   if (file < 0 || (sent < 0 && errno == ENOSYS)) {
     const BytesView copy = next_bytes(copy_buffer().first(std::min(wanted, kCopiedMax)));
     sent = copy.empty() ? 0 : os::send_bytes(socket, copy.data(), copy.size());

@@ -23,7 +23,8 @@ class OutputQueue {
   };
   struct Sent {
     State state;
-    size_t size;  // bytes that this call sent
+    size_t size;                // bytes that this call sent
+    size_t zero_copy_size = 0;  // those of them that the system took straight from a file
   };
 
   void push(Output output) {
@@ -47,7 +48,7 @@ class OutputQueue {
 
  private:
   int64_t send_bytes(int socket);
-  int64_t send_slice(int socket, size_t size_max);
+  int64_t send_slice(int socket, size_t size_max, size_t& zero_copy_size);
   BytesView next_bytes(std::span<uint8_t> buffer) const;
   void consume(size_t size);
 

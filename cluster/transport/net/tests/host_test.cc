@@ -95,6 +95,9 @@ TEST(Host, sends_slices_of_files_between_bytes) {
   client.send("<F>FF?");
   const std::string slice = content.substr(1000, 3'000'000);
   EXPECT_EQ(client.receive(9'000'003), "<" + slice + ">" + slice + slice + "?");
+  const HostStats counts = host.on_loop([](Host& it, EchoHandler&) { return it.counts(); });
+  EXPECT_EQ(counts.zero_copy_size + counts.copied_size, 9'000'003U);
+  EXPECT_EQ(counts.zero_copy_size, OTTLA_PORTABLE ? 0U : 9'000'000U);
 }
 
 TEST(Host, closes_the_connection_when_a_file_is_shorter_than_its_slice) {
