@@ -17,7 +17,7 @@ constexpr std::array<std::string_view, 8> kNames = {"Empty",        "Ongoing",  
 std::string_view name_of(TransactionStatus status) { return kNames[static_cast<size_t>(status)]; }
 
 std::optional<TransactionStatus> transaction_status(std::string_view name) {
-  const auto* const found = std::find(kNames.begin(), kNames.end(), name);
+  const auto found = std::find(kNames.begin(), kNames.end(), name);
   if (found == kNames.end()) return std::nullopt;
   return static_cast<TransactionStatus>(found - kNames.begin());
 }

@@ -61,8 +61,8 @@ static_assert(
 std::span<const Setting> all_settings() { return kSettings; }
 
 const Setting* find_setting(SettingScope scope, std::string_view name) {
-  const auto* at = std::lower_bound(kByName.begin(), kByName.end(), name,
-                                    [](uint16_t row, std::string_view n) { return kSettings[row].name < n; });
+  auto at = std::lower_bound(kByName.begin(), kByName.end(), name,
+                             [](uint16_t row, std::string_view n) { return kSettings[row].name < n; });
   for (; at != kByName.end() && kSettings[*at].name == name; ++at) {
     if (kSettings[*at].in(scope)) return &kSettings[*at];
   }
