@@ -220,6 +220,7 @@ nav:
       - internals/simulator.md
       - internals/simulator-tables.md
       - internals/simulation-commands.md
+      - internals/playground.md
       - internals/benchmark.md
       - internals/benchmark/report.md
       - internals/scale/report.md
