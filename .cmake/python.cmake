@@ -60,6 +60,7 @@ if(OTTLA_PYTHON)
   install(PROGRAMS "$<TARGET_FILE:ottla>" DESTINATION ottla RENAME "$<TARGET_SONAME_FILE_NAME:ottla>" COMPONENT python)
   install(PROGRAMS "$<TARGET_FILE:cluster_cli>" DESTINATION ottla/bin COMPONENT python)
   install(FILES ${OTTLA_HEADERS} DESTINATION ottla/include/ottla COMPONENT python)
+  install(DIRECTORY cluster/server/console/web DESTINATION ottla COMPONENT python)
 
   # The wheel must contain the licences of all code that it distributes: what is compiled in, and the libraries that auditwheel adds.
   # Debian and conda have them by package. Elsewhere they are missing, which a test of the wheel reports. GCC's own libraries ask for none.
