@@ -221,6 +221,7 @@ nav:
       - internals/simulator-tables.md
       - internals/simulation-commands.md
       - internals/playground.md
+      - internals/lessons.md
       - internals/benchmark.md
       - internals/benchmark/report.md
       - internals/scale/report.md
