@@ -247,6 +247,28 @@ std::string Producer::last_error_text(std::string_view topic) const {
   return {};
 }
 
+std::vector<Producer::BatchStatus> Producer::batches() const {
+  using State = BatchStatus::State;
+  std::vector<BatchStatus> all;
+  for (const auto& [partition, queue] : queues_) {
+    const auto add = [&](const Batch& batch, State state, Instant waits_until) {
+      all.push_back({.number = batch.number,
+                     .partition = partition,
+                     .tokens = batch.tokens,
+                     .state = state,
+                     .node = batch.sent ? queue.sent_to : kNoBroker,
+                     .created = batch.created,
+                     .waits_until = waits_until,
+                     .retry_count = batch.retry_count,
+                     .last_error = queue.last_error.concerns(batch.created) ? queue.last_error.code : ErrorCode::none});
+    };
+    const State unsent = queue.not_before > network_.now() ? State::backing_off : State::ready;
+    for (const Batch& batch : queue.batches) add(batch, batch.sent ? State::in_flight : unsent, queue.not_before);
+    if (!queue.open.tokens.empty()) add(queue.open, State::open, queue.open.created + options_.linger);
+  }
+  return all;
+}
+
 void Producer::tick() {
   wants_tick_ = false;
   if (transactions_ != nullptr) {

@@ -142,6 +142,21 @@ class Producer {
   // is none. A `topic` limits it to the partitions of that topic.
   [[nodiscard]] std::string last_error_text(std::string_view topic = {}) const;
 
+  struct BatchStatus {
+    enum class State : uint8_t { open, ready, in_flight, backing_off };
+    uint64_t number = 0;
+    TopicPartition partition;
+    std::span<const uint64_t> tokens;  // valid until the producer changes
+    State state = State::open;
+    BrokerId node = kNoBroker;  // that has it while it is in flight
+    Instant created;
+    Instant waits_until;  // the end of the linger time if it is open, or of the backoff
+    int32_t retry_count = 0;
+    ErrorCode last_error = ErrorCode::none;  // of its partition, since the batch was created
+  };
+  // The batches that have no result yet. Those of a partition are together, the oldest first.
+  [[nodiscard]] std::vector<BatchStatus> batches() const;
+
  private:
   struct Batch;
   struct PartitionQueue;

@@ -110,6 +110,7 @@ SimClient& World::add_client(const std::string& name, std::vector<ClientEndpoint
 bool World::run_until(const std::function<bool()>& done, Duration at_most) {
   const Instant limit = clock_.now() + at_most;
   while (!done()) {
+    if (may_continue && !may_continue()) return false;
     if (clock_.run_next(limit)) continue;
     clock_.run_until(limit);
     return done();
@@ -195,6 +196,11 @@ void SimClient::connect(ClientConnectionId id, const ClientEndpoint& to) {
   }
   connections_.push_back({id, socket, to});
   ++connected_count_;
+  if (world_.on_connection) {
+    const std::vector<ClientEndpoint> addresses = world_.addresses();
+    const auto index = static_cast<size_t>(std::ranges::find(addresses, to) - addresses.begin());
+    world_.on_connection(*this, world_.id_of(index), socket);
+  }
   socket->to_client.on_arrival = [this] { wakeup(); };
   socket->to_broker.on_writable = [this] { wakeup(); };
   connected_.push_back(id);
@@ -209,6 +215,7 @@ void SimClient::take(Connection& connection) {
 
 void SimClient::turn() {
   turn_event_.reset();
+  ++turns_;
   client_.tick(world_.clock().now());
   for (const ClientConnectionId id : std::exchange(refused_, {})) client_.network().disconnected(id);
   for (const ClientConnectionId id : std::exchange(connected_, {})) client_.network().connected(id);

@@ -32,6 +32,8 @@ class SimClient {
   ~SimClient();
 
   Client& client() { return client_; }
+  [[nodiscard]] const std::string& name() const { return name_; }
+  [[nodiscard]] uint64_t turn_count() const { return turns_; }
   void wakeup();
   // Sends a request as ClientAdmin::call() does, and wakes the client. build(request, arena) fills in the request.
   template <class Request, class Response>
@@ -90,6 +92,7 @@ class SimClient {
   std::vector<ClientConnectionId> refused_;
   std::vector<ClientConnectionId> connected_;
   uint64_t connected_count_ = 0;
+  uint64_t turns_ = 0;
   std::optional<EventId> turn_event_;
   EventId timer_{};
   Instant paused_until_;
@@ -155,6 +158,10 @@ class World {
   SimConnectionPtr connect(const ClientEndpoint& to, const Principal& principal = Principal::anonymous());
   // Is called for each request that any client sends.
   std::function<void(BrokerId, const wire::Message&, const void* request, wire::Version)> on_request;
+  // Is called for each new connection of a SimClient, before any byte is written to it.
+  std::function<void(const SimClient& client, BrokerId node, const SimConnectionPtr& socket)> on_connection;
+  // Is called between any two events, before the clock moves on. If it returns false, run_until() gives up at once.
+  std::function<bool()> may_continue;
 
  private:
   void make_cluster();

@@ -189,6 +189,8 @@ void SimLinks::send(BrokerId from, PeerEnvelope envelope) {
   if (end.link == 0 && pair.initiator == nullptr) open(pair, end);
   const uint64_t link = end.link == 0 ? pair.link : end.link;
   Instant arrives = clock_.now() + latency(pair);
+  ++sent_;
+  if (on_departure) on_departure(sent_, from, envelope.to, envelope.message, arrives);
   if (bytes_per_second_ > 0) {
     const auto before = std::find_if(end.sent.rbegin(), end.sent.rend(), [&](const Packet& packet) {
       return packet.message.has_value() && channel_of(*packet.message) == channel_of(envelope.message);
@@ -210,7 +212,7 @@ void SimLinks::send(BrokerId from, PeerEnvelope envelope) {
   // A heartbeat must not wait for the seconds that a large message of another channel takes.
   if (bytes_per_second_ > 0 && place == end.sent.begin() && end.link != 0 && end.delivery.has_value())
     clock_.cancel(*std::exchange(end.delivery, std::nullopt));
-  end.sent.insert(place, {.link = link, .arrives = arrives, .message = std::move(envelope.message)});
+  end.sent.insert(place, {.link = link, .arrives = arrives, .message = std::move(envelope.message), .number = sent_});
   if (end.link != 0) deliver_later(pair, end);
 }
 
@@ -308,6 +310,7 @@ void SimLinks::deliver(NodePair& pair, Endpoint& from) {
   }
   const bool is_new = packet.message.has_value() && !std::exchange(packet.was_observed, true);
   if (is_new && on_arrival && on_arrival(from.node, to.node, *packet.message)) return deliver_later(pair, from);
+  if (on_end && packet.message.has_value()) on_end(packet.number, true);
   std::optional<PeerMessage> message = std::move(packet.message);
   from.sent.pop_front();
   if (message.has_value()) {
@@ -337,8 +340,12 @@ void SimLinks::time_out_later(NodePair& pair, Endpoint& end) {
   });
 }
 
-bool SimLinks::discard_packets(Endpoint& end, uint64_t up_to) {
-  return std::erase_if(end.sent, [&](const Packet& packet) { return packet.link <= up_to; }) > 0;
+bool SimLinks::discard_packets(Endpoint& end, uint64_t first_link, uint64_t last_link) {
+  const auto is_discarded = [&](const Packet& packet) { return packet.link >= first_link && packet.link <= last_link; };
+  for (const Packet& packet : end.sent) {
+    if (on_end && packet.message.has_value() && is_discarded(packet)) on_end(packet.number, false);
+  }
+  return std::erase_if(end.sent, is_discarded) > 0;
 }
 
 void SimLinks::cut(BrokerId from, BrokerId to) {
@@ -392,7 +399,7 @@ void SimLinks::process_ended(BrokerId node, bool closes_links) {
       time_out(pair, other);
     } else if (pair.initiator != nullptr) {
       // The next process may get the link that is being opened, but not what this one had queued for it.
-      std::erase_if(end.sent, [link = pair.link](const Packet& packet) { return packet.link == link; });
+      discard_packets(end, pair.link, pair.link);
     }
     if (!closes_links && other.link != 0 && other.link == end.link) time_out_later(pair, other);
     if (end.link != 0 && closes_links) {

@@ -60,6 +60,9 @@ class SimLinks {
   std::function<void(BrokerId to, const PeerMessage& message)> on_send;
   // Called once for a message that is about to be delivered. If it returns true, the events that are due now run first.
   std::function<bool(BrokerId from, BrokerId to, const PeerMessage& message)> on_arrival;
+  // These two follow each message by its number. It is `due` when it would arrive if nothing held it up.
+  std::function<void(uint64_t number, BrokerId from, BrokerId to, const PeerMessage& message, Instant due)> on_departure;
+  std::function<void(uint64_t number, bool has_arrived)> on_end;
 
   [[nodiscard]] bool has_link(BrokerId node, BrokerId peer) const;  // as `node` sees it
   [[nodiscard]] uint64_t delivered_count() const { return delivered_; }
@@ -73,6 +76,7 @@ class SimLinks {
     Instant arrives;
     std::optional<PeerMessage> message;  // none: the end of the link
     bool was_observed = false;
+    uint64_t number = 0;  // of its message
   };
   struct Endpoint {
     BrokerId node = kNoBroker;
@@ -113,7 +117,8 @@ class SimLinks {
   // it has nothing to send.
   void time_out_later(NodePair& pair, Endpoint& end);
   // Returns whether there was anything to forget.
-  static bool discard_packets(Endpoint& end, uint64_t up_to);
+  bool discard_packets(Endpoint& end, uint64_t up_to) { return discard_packets(end, 0, up_to); }
+  bool discard_packets(Endpoint& end, uint64_t first_link, uint64_t last_link);
 
   SimClock& clock_;
   Prng prng_;
@@ -122,6 +127,7 @@ class SimLinks {
   std::map<std::pair<BrokerId, BrokerId>, NodePair> pairs_;
   std::set<std::pair<BrokerId, BrokerId>> cuts_;  // from, to
   std::set<BrokerId> refusing_;
+  uint64_t sent_ = 0;
   uint64_t delivered_ = 0;
   int64_t bytes_per_second_ = 0;
   uint32_t slow_one_in_ = 200;

@@ -7,6 +7,7 @@ namespace ottla::sim {
 size_t SimPipe::write(BytesView bytes) {
   const size_t size = std::min(bytes.size(), free_space());
   bytes_.append(bytes.first(size).text());
+  if (on_write && size > 0) on_write(bytes.first(size));
   schedule_arrival();
   return size;
 }

@@ -35,6 +35,10 @@ class SimPipe {
   std::function<void()> on_arrival;   // bytes or the end have arrived
   std::function<void()> on_writable;  // a full pipe has space again
 
+  // --- For observers
+  std::function<void(BytesView bytes)> on_write;  // is called from inside write(), with the bytes that fit
+  [[nodiscard]] size_t in_flight_size() const { return bytes_.size() - arrived_; }
+
   // --- The writing end
   // Takes what fits, and returns how many bytes that were.
   size_t write(BytesView bytes);
