@@ -10,13 +10,10 @@ namespace ottla::sim {
 
 namespace {
 
-Client::Options options_of(const std::string& name, std::vector<ClientEndpoint> bootstrap, const World& world,
+Client::Options options_of(const std::string& name, Client::Options options, const World& world,
                            std::map<int16_t, SimClient::RequestStats>& requests) {
   const SimTrace& trace = world.trace();
-  Client::Options options;
-  options.network.bootstrap = std::move(bootstrap);
   options.network.connection.client_id = name;
-  options.network.connection.request_timeout = Duration::from_s(15);
   options.network.on_request = [&world, &trace, &requests, name](BrokerId node, const wire::Message& message,
                                                                  const void* request, wire::Version version) {
     ++requests[message.key].count;
@@ -104,7 +101,14 @@ void World::heal_clients() {
 }
 
 SimClient& World::add_client(const std::string& name, std::vector<ClientEndpoint> bootstrap) {
-  return clients_.emplace_back(*this, prng_.next(), name, std::move(bootstrap));
+  Client::Options options;
+  options.network.bootstrap = std::move(bootstrap);
+  options.network.connection.request_timeout = Duration::from_s(15);
+  return add_configured_client(name, std::move(options));
+}
+
+SimClient& World::add_configured_client(const std::string& name, Client::Options options) {
+  return clients_.emplace_back(*this, prng_.next(), name, std::move(options));
 }
 
 bool World::run_until(const std::function<bool()>& done, Duration at_most) {
@@ -135,8 +139,8 @@ SimConnectionPtr World::connect(const ClientEndpoint& to, const Principal& princ
   return (*found)->accept(socket, principal) ? socket : nullptr;
 }
 
-SimClient::SimClient(World& world, uint64_t seed, const std::string& name, std::vector<ClientEndpoint> bootstrap)
-    : world_(world), name_(name), prng_(seed), client_(options_of(name, std::move(bootstrap), world, requests_)) {
+SimClient::SimClient(World& world, uint64_t seed, const std::string& name, Client::Options options)
+    : world_(world), name_(name), prng_(seed), client_(options_of(name, std::move(options), world, requests_)) {
   client_.tick(world_.clock().now());  // its deadlines count from now
 }
 

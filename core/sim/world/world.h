@@ -28,7 +28,7 @@ class World;
 // turn. `on_turn` is called in every turn, after the client has taken what came in.
 class SimClient {
  public:
-  SimClient(World& world, uint64_t seed, const std::string& name, std::vector<ClientEndpoint> bootstrap);
+  SimClient(World& world, uint64_t seed, const std::string& name, Client::Options options);
   ~SimClient();
 
   Client& client() { return client_; }
@@ -137,6 +137,8 @@ class World {
   SimClient& add_client(const std::string& name = "sim") { return add_client(name, addresses()); }
   // With these bootstrap servers.
   SimClient& add_client(const std::string& name, std::vector<ClientEndpoint> bootstrap);
+  // With these options, except that its name is its client id.
+  SimClient& add_configured_client(const std::string& name, Client::Options options);
   const std::list<SimClient>& clients() const { return clients_; }
   std::list<SimClient>& clients() { return clients_; }
 

@@ -98,6 +98,7 @@ bool SimMachine::start() {
   options.turn_work_max = options_.turn_work_max;
   options.files_open_max = options_.files_open_max;
   options.schema_parser = &toy_parser();
+  options.make_interceptor = options_.make_interceptor;
   options.boot_id = "boot " + std::to_string(boots_);
   if (cluster_.has_value()) cluster_->configure(options);
   has_power_ = true;
@@ -183,10 +184,10 @@ void SimMachine::kill() {
   end_process();
 }
 
-void SimMachine::stop(Duration drain) {
+void SimMachine::stop(Duration drain, Broker::Stop what) {
   stopping_ = true;
   trace("gets SIGTERM");
-  broker_->stop(drain);
+  broker_->stop(drain, what);
   wake();
 }
 

@@ -81,6 +81,7 @@ class SimMachine {
     Duration turn_delay_min = Duration::from_us(1);
     Duration turn_delay_max = Duration::from_us(50);
     const SimTrace* trace = nullptr;  // outlives the machine
+    decltype(BrokerOptions::make_interceptor) make_interceptor = nullptr;
   };
 
   // What a call to a disk adds to the work of a turn, in the units of turn_budget.h. A sync also adds its price.
@@ -106,7 +107,8 @@ class SimMachine {
   std::function<void()> on_power_lost;
   void replace_disks();                                      // by empty ones; the power is cut
   void restore_disks(const std::vector<DiskImage>& copies);  // the same with these files
-  void stop(Duration drain);                                 // running() becomes false when it is done
+  // running() becomes false when it is done.
+  void stop(Duration drain, Broker::Stop what = Broker::Stop::one_node);
   void pause(Duration duration);  // the process is stopped and continued; what comes in meanwhile waits
   void resume();                  // before the time is up
   // These two last beyond a restart. A slow process reacts to everything up to `delay` later; 0 ends that.
