@@ -54,17 +54,24 @@ bool SimPages::dirty() const {
 
 void SimPages::read(int64_t position, std::span<uint8_t> out) {
   if (out.empty()) return;
+  peek(position, out);
+  const auto start = static_cast<size_t>(position);
+  for (size_t i = start / kPageSize; i <= (start + out.size() - 1) / kPageSize; ++i) load(pages_[i]);
+}
+
+void SimPages::peek(int64_t position, std::span<uint8_t> out) const {
+  if (out.empty()) return;
   OTTLA_ASSERT(position >= 0 && position + static_cast<int64_t>(out.size()) <= size_, position, out.size(), size_);
   auto at = static_cast<size_t>(position);
   while (!out.empty()) {
-    Page& page = pages_[at / kPageSize];
-    load(page);
+    const Page& page = pages_[at / kPageSize];
+    const PagePtr& bytes = page.in_cache ? page.cached : page.medium;
     const size_t within = at % kPageSize;
     const size_t count = std::min(out.size(), kPageSize - within);
-    if (page.cached == nullptr) {
+    if (bytes == nullptr) {
       std::memset(out.data(), 0, count);
     } else {
-      std::memcpy(out.data(), page.cached->data() + within, count);
+      std::memcpy(out.data(), bytes->data() + within, count);
     }
     at += count;
     out = out.subspan(count);

@@ -59,6 +59,8 @@ class SimPages {
 
   // Reads bytes below size(), and brings their pages into the cache.
   void read(int64_t position, std::span<uint8_t> out);
+  // Like read(), but the cache stays as it is.
+  void peek(int64_t position, std::span<uint8_t> out) const;
   [[nodiscard]] bool in_cache(int64_t position, size_t size) const;
 
   void write(int64_t position, BytesView bytes);  // position <= size()

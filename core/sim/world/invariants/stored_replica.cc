@@ -51,6 +51,28 @@ void for_each_stored_batch(SimMachine& machine, const std::string& folder, const
   }
 }
 
+void peek_stored_batches(SimMachine& machine, const TopicPartition& partition, const BatchVisitor& visit, Offset first,
+                         int64_t position) {
+  for (size_t disk = 0; disk < machine.disk_count(); ++disk) {
+    const SimNode* folder = machine.disk(disk).root().find(partition.text());
+    if (folder == nullptr || !folder->is_directory()) continue;
+    std::map<Offset, const SimDirectory::Names::value_type*> segments;
+    for (const auto& entry : folder->directory->names()) {
+      const auto name = parse_offset_file_name(entry.first);
+      if (name.has_value() && name->suffix == kLogSuffix && name->state.empty()) segments[name->base] = &entry;
+    }
+    for (auto at = segments.lower_bound(first); at != segments.end(); ++at) {
+      const auto& [name, node] = *at->second;
+      const int64_t start = at->first == first ? std::min(position, node.file->pages.size()) : 0;
+      std::vector<uint8_t> bytes(static_cast<size_t>(node.file->pages.size() - start));
+      node.file->pages.peek(start, bytes);
+      const auto next = std::next(at);
+      read_segment(BytesView(bytes), next == segments.end() ? Offset(INT64_MAX) : next->first,
+                   {.disk = disk, .path = partition.text() + "/" + name, .position = start}, visit);
+    }
+  }
+}
+
 std::optional<LogManifest> read_stored_manifest(Disk& disk, const TopicPartition& partition) {
   Marks marks;
   const auto entries = disk.list("");

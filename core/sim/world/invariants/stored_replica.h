@@ -26,6 +26,10 @@ using BatchVisitor = std::function<void(const BatchView&, const BatchPlace&)>;
 // Calls visit for each batch of the replica, in order. The view is valid during the call.
 void for_each_stored_batch(SimMachine& machine, const TopicPartition& partition, const BatchVisitor& visit);
 void for_each_stored_batch(SimMachine& machine, const std::string& folder, const BatchVisitor& visit);
+// Like for_each_stored_batch(), but the disks do not notice it: their caches and their hashes stay as they are. It
+// begins at `position` in the segment with the base offset `first`.
+void peek_stored_batches(SimMachine& machine, const TopicPartition& partition, const BatchVisitor& visit,
+                         Offset first = Offset(0), int64_t position = 0);
 
 // What a start would find in the journal of this disk; nothing if that does not know the partition.
 std::optional<LogManifest> read_stored_manifest(Disk& disk, const TopicPartition& partition);
