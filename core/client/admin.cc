@@ -211,9 +211,17 @@ void ClientAdmin::create_topic(NewTopic topic, Duration timeout, TopicDone done)
           configs[index].name = std::string_view(name);
           configs[index++].value = std::string_view(value);
         }
+        const auto assignments = arena.array<wire::CreateTopicsRequest::Assignment>(topic.assignment.size());
+        for (size_t i = 0; i < assignments.size(); ++i) {
+          const auto ids = arena.array<int32_t>(topic.assignment[i].size());
+          for (size_t at = 0; at < ids.size(); ++at) ids[at] = topic.assignment[i][at].value();
+          assignments[i].partition_index = static_cast<int32_t>(i);
+          assignments[i].broker_ids = ids;
+        }
         entry[0].name = std::string_view(topic.name);
-        entry[0].num_partitions = topic.partition_count;
-        entry[0].replication_factor = topic.replication_factor;
+        entry[0].num_partitions = assignments.empty() ? topic.partition_count : -1;
+        entry[0].replication_factor = assignments.empty() ? topic.replication_factor : int16_t{-1};
+        entry[0].assignments = assignments;
         entry[0].configs = configs;
         request.topics = entry;
         request.timeout_ms = ms_of(timeout);

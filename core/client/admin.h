@@ -29,6 +29,8 @@ struct NewTopic {
   int32_t partition_count = 1;
   int16_t replication_factor = -1;
   std::map<std::string, std::string> settings{};
+  // The replicas of each partition, with its leader first. They replace the two numbers above.
+  std::vector<std::vector<BrokerId>> assignment{};
 };
 
 struct TopicOutcome {

@@ -291,6 +291,7 @@ void Fetcher::on_response(BrokerId broker, const ClientResponse& raw_response, c
                            PartitionIndex(data.partition_index)};
       fetched.error = error_from_wire(data.error_code);
       fetched.checks_crcs = options_.checks_crcs;
+      fetched.source = broker;
       fetched.high_watermark = Offset(data.high_watermark);
       fetched.log_start = Offset(data.log_start_offset);
       if (fetched.error == ErrorCode::none && data.diverging_epoch.end_offset >= 0) {

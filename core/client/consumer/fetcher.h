@@ -65,7 +65,8 @@ struct CompletedFetch {
   std::vector<FetchedAbortedTransaction> aborted{};  // only with read_committed
   bool is_drained = false;  // there are no batches from `position` on, and no limit has cut the response short
   Bytes records;
-  bool checks_crcs = true;  // in for_each_record()
+  bool checks_crcs = true;      // in for_each_record()
+  BrokerId source = kNoBroker;  // the leader, or the preferred read replica
 
   // The offset after everything that was fetched, transaction markers and aborted records included.
   [[nodiscard]] Offset next() const;
