@@ -177,6 +177,15 @@ void SimClient::drop_connections_to(const SimMachine& machine) {
   drop_connections([&](const Connection& connection) { return connection.to == address; });
 }
 
+bool SimClient::has_unread_bytes(const SimMachine& machine) const {
+  const ClientEndpoint address{machine.options().host, machine.options().port};
+  return std::ranges::any_of(connections_, [&](const Connection& connection) {
+    const SimPipe& pipe = connection.socket->to_broker;
+    const bool has_bytes = !connection.unsent.empty() || pipe.in_flight_size() > 0 || !pipe.readable().empty();
+    return connection.to == address && !connection.socket->lost && has_bytes;
+  });
+}
+
 // The network loses the connections. Neither side gets anything that was in flight.
 void SimClient::drop_connections(const std::function<bool(const Connection&)>& which) {
   connections_.remove_if([&](Connection& connection) {

@@ -53,6 +53,8 @@ class SimClient {
   void resume() { pause_until(Instant()); }  // before the time is up
   void drop_connections();                   // all
   void drop_connections_to(const SimMachine& machine);
+  // Whether it has sent bytes that the machine's broker has yet to read.
+  [[nodiscard]] bool has_unread_bytes(const SimMachine& machine) const;
   [[nodiscard]] uint64_t connection_count() const { return connected_count_; }  // that it has ever had
   struct RequestStats {
     uint64_t count = 0;
