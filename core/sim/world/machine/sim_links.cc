@@ -176,6 +176,11 @@ bool SimLinks::has_link(BrokerId node, BrokerId peer) const {
   return pair != pairs_.end() && pair->second.ends[node < peer ? 0 : 1].link != 0;
 }
 
+Duration SimLinks::added_latency(BrokerId first, BrokerId second) const {
+  const auto pair = pairs_.find(std::minmax(first, second));
+  return pair == pairs_.end() ? Duration() : pair->second.added_latency;
+}
+
 Duration SimLinks::latency(const NodePair& pair) {
   const Duration usual = Duration::from_us(prng_.between(20, 500));
   return pair.added_latency + (slow_one_in_ > 0 && prng_.chance(1, slow_one_in_) ? usual * 100 : usual);

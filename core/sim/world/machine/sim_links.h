@@ -65,6 +65,7 @@ class SimLinks {
   std::function<void(uint64_t number, bool has_arrived)> on_end;
 
   [[nodiscard]] bool has_link(BrokerId node, BrokerId peer) const;  // as `node` sees it
+  [[nodiscard]] Duration added_latency(BrokerId first, BrokerId second) const;
   [[nodiscard]] uint64_t delivered_count() const { return delivered_; }
 
  private:

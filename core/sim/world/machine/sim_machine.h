@@ -125,6 +125,8 @@ class SimMachine {
   [[nodiscard]] bool running() const { return broker_ != nullptr; }
   [[nodiscard]] bool has_power() const { return has_power_; }
   [[nodiscard]] bool is_slow() const { return slow_by_ > Duration(); }
+  [[nodiscard]] Duration slow_by() const { return slow_by_; }
+  [[nodiscard]] bool has_full_disks() const { return has_full_disks_; }
   [[nodiscard]] bool stopping() const { return stopping_; }
   [[nodiscard]] bool ready() const { return broker_ != nullptr && broker_->ready(); }
   // No job runs, no turn is due, and all output is sent.
