@@ -11,7 +11,6 @@ import json
 import re
 import signal
 import subprocess
-import sys
 import threading
 
 import confluent_kafka
@@ -75,7 +74,7 @@ def test_every_page_is_accessible_when_it_is_empty_and_when_it_is_busy(tmp_path,
         ]:
             tab.go(path).lacks("Loading…")
             tab.audit()
-        assert tab.page.get_by_role("link", name="Simulation").count() == tab.page.locator(".faults").count() == 0
+        assert tab.page.get_by_role("link", name="Playground").count() == tab.page.locator(".faults").count() == 0
         with shop(kafka, Api(nodes[1].console), nodes.address):
             for path, text in PAGES.values():
                 tab.go(path).sees(text).lacks("Loading…")
@@ -425,33 +424,6 @@ def test_users_log_in_and_see_what_their_acls_allow(tmp_path, open_tab):
         )
 
 
-def test_a_simulation_goes_back_in_time_and_takes_other_steps(open_tab):
-    sim = ottla.Simulation(seed=7)
-    sim.create_topic("orders", replication_factor=3)
-    sim.writer("orders")
-    sim.run(ms=60)
-    first = sim.leader("orders")
-    first.kill()
-    sim.run(ms=140)
-    tab = open_tab(sim.console().url).sees(sim.explain("orders"), f"led by node {sim.leader('orders').number}").audit()
-    assert "link=" not in tab.page.url
-    tab.page.get_by_label("Time in ms").fill("30")
-    tab.sees(sim.at(30).explain("orders"), f"led by node {first.number}").sees("leads orders-0", within=".future")
-    follower = first.number % 3 + 1
-    tab.click(f"Cut off node {follower}").sees(f"cut {follower} {first.number}").lacks(f"kill {first.number}")
-    tab.click("Play").sees("230 ms of 230", within="output").sees("cannot reach")
-    tab.click(f"Heal node {follower}").sees(f"heal {follower}")
-    tab.fill("form", step="melt").click("Take").sees('there is no command "melt"', within="#toasts")
-    tab.click("Run 200 ms more").sees("630 ms of 630").lacks("cannot reach")
-    tab.page.reload()
-    tab.sees(f"heal {follower}", "no acknowledged record lost").audit()
-    words = tab.page.locator(".command code").inner_text().removeprefix("ottla ")
-    printed = subprocess.run(
-        f"{sys.executable} -m ottla {words}", shell=True, capture_output=True, text=True, check=True
-    )
-    tab.sees(printed.stdout.strip().splitlines()[-1])
-
-
 # --- Hostile cases
 
 
@@ -597,7 +569,7 @@ def test_a_remote_notebook_shows_the_console_through_its_proxy_or_says_how(clust
     ):
         threading.Thread(target=jupyter.serve_forever, daemon=True).start()
         page = context.new_page()
-        for console, title in ((named.console(), "Cluster"), (ottla.Simulation().console(), "Simulation")):
+        for console, title in ((named.console(), "Cluster"), (ottla.Simulation().console(), "Playground")):
             show(jupyter.server_port, console._repr_html_())
             page.frame_locator("iframe[src*=proxy]").get_by_role("heading", name=title, level=1).wait_for()
 

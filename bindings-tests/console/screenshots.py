@@ -39,7 +39,7 @@ def main(folder, looks):
         with shop(cluster, Api(cluster.console().url), cluster.bootstrap_servers):
             for name, (path, text) in [*PAGES.items()][::-1]:
                 take(f"busy-{name}", path, text)
-            take("busy-simulation", "/simulation", "Node 1")
+            take("busy-playground", "/simulation", "Node 1")
             cluster.leader("orders").kill()
             take("busy-failover", "/topics/orders", "Writes go on")
             take("busy-degraded", "/", "degraded", "left the ISR")

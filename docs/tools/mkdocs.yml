@@ -115,6 +115,7 @@ nav:
       - guides/schemas-in-the-shell.md
       - guides/schema-validation.md
       - guides/embedding.md
+      - guides/playground.md
       - guides/simulation.md
       - guides/from-apache-kafka.md
       - guides/from-confluent-kafka.md

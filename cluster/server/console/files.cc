@@ -13,10 +13,11 @@ HttpResponse file_response(std::string_view target, const std::string& folder) {
   if (path.empty()) path = "index.html";
   const auto file = std::ranges::find(web_files(), path, &WebFile::path);
   if (file == web_files().end()) return plain_error(404, "there is no such file; the console is at /");
-  HttpResponse response{.content_type = path.ends_with(".html")  ? "text/html; charset=utf-8"
-                                        : path.ends_with(".css") ? "text/css; charset=utf-8"
-                                        : path.ends_with(".svg") ? "image/svg+xml"
-                                                                 : "text/javascript; charset=utf-8",
+  HttpResponse response{.content_type = path.ends_with(".html")   ? "text/html; charset=utf-8"
+                                        : path.ends_with(".css")  ? "text/css; charset=utf-8"
+                                        : path.ends_with(".svg")  ? "image/svg+xml"
+                                        : path.ends_with(".json") ? "application/json"
+                                                                  : "text/javascript; charset=utf-8",
                         .body = std::string(file->content)};
   if (folder.empty()) return response;
   auto read = read_user_file(folder + "/" + std::string(path), limits::kHttpBodySizeMax);

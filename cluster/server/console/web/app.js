@@ -10,9 +10,9 @@ import cluster from "./pages/cluster.js";
 import { group, groups } from "./pages/groups.js";
 import mirrors from "./pages/mirrors.js";
 import moves from "./pages/moves.js";
+import playground from "./pages/playground.js";
 import queries from "./pages/queries.js";
 import { subject, subjects } from "./pages/schemas.js";
-import simulation from "./pages/simulation.js";
 import topic from "./pages/topic.js";
 import topics from "./pages/topics.js";
 import transactions from "./pages/transactions.js";
@@ -50,9 +50,9 @@ const SECTIONS = [
   { path: "access", title: "Access", icon: "M4.5 9h11v8h-11zM7 9V6a3 3 0 0 1 6 0v3", list: access },
   {
     path: "simulation",
-    title: "Simulation",
+    title: "Playground",
     icon: "M3 10a7 7 0 1 0 14 0a7 7 0 1 0-14 0M8.5 7l4.5 3l-4.5 3z",
-    list: simulation,
+    list: playground,
   },
 ];
 

@@ -43,7 +43,7 @@ export function render(parent, ...children) {
 
 /** @param {Child | undefined} child @param {number} index */
 function identity(child, index) {
-  if (child == null || typeof child === "string") return `text ${index}`;
+  if (child == null || typeof child === "string") return `#text ${index}`;
   return child.attributes.key === undefined ? `${child.tag} ${index}` : `${child.tag} key ${child.attributes.key}`;
 }
 

@@ -21,7 +21,7 @@ const OPERATIONS = { isolate: "cut", heal: "reconnect" };
  * @param {{id: number, state: string, cutFrom: number[]}[]} nodes
  * @param {(fault: string, id: number) => void} inject
  */
-export function faultBar(nodes, inject, denied = "") {
+function faultBar(nodes, inject, denied = "") {
   return h(
     "section.faults",
     { "aria-label": "Faults" },

@@ -1,6 +1,9 @@
 // Numbers, times and commands as text. An offset may be a string of digits (api.js), so offsets are computed as BigInt.
 
 import { session, splitJson } from "./api.js";
+import { quote, sentence } from "./playground/words.js";
+
+export { quote, sentence };
 
 export const NONE = "–";
 
@@ -46,19 +49,9 @@ export function time(ms, withMs = false) {
   return (date.toDateString() === new Date().toDateString() ? "" : day) + clock + fraction;
 }
 
-/** @param {string} text */
-export const sentence = (text) => text.charAt(0).toUpperCase() + text.slice(1) + (/[.?]$/.test(text) ? "" : ".");
-
 /** "node 3", "nodes 1 and 2". @param {number[]} ids */
 export const nodes = (ids) =>
   ids.length === 1 ? `node ${ids[0]}` : `nodes ${ids.slice(0, -1).join(", ")} and ${ids.at(-1)}`;
-
-/** A word for a shell. @param {any} word */
-export function quote(word) {
-  const text = String(word);
-  if (/^[\w@%+=:,./-]+$/.test(text)) return text;
-  return `'${text.replaceAll("'", "'\\''")}'`;
-}
 
 const FLAGS = /^--(json|raw|cancel|pause|resume)$/;
 const OPTIONS = /^--(partitions?|replicas|replication-factor|set|to|start|group|host|reference)$/;

@@ -1,5 +1,4 @@
 // The replica picture of a partition: a bar for each replica's log, and marks for the offsets that matter to clients.
-// A real cluster and a simulation both use it.
 
 import { h } from "./dom.js";
 import * as format from "./format.js";

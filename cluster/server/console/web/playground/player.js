@@ -1,0 +1,227 @@
+// What is below the picture: the caption, the timer that is running out, and the controls for the time.
+
+import { h } from "../dom.js";
+import { button, entries, icon, table } from "./parts.js";
+import { list, moment, parties, party, records, span } from "./words.js";
+
+/** @typedef {import("./playground.js").Scene} Scene */
+
+const SLIDER_MAX = 1000;
+const MARKS_MAX = 60;
+const SPEEDS = [0.5, 1, 2, 4];
+
+/** @type {Record<string, string>} What a message does, in plain words. TO is its receiver, and THEM its records. */
+const PHRASES = {
+  Produce: "sends THEM to TO",
+  "Produce response": "acknowledges THEM to TO",
+  Replicate: "copies THEM to TO",
+  "Replicate response": "reports its progress to TO",
+  Fetch: "asks TO for records",
+  "Fetch response": "returns THEM to TO",
+  Metadata: "asks TO who leads the partitions",
+  "Metadata response": "names the leaders to TO",
+  OffsetCommit: "commits its offsets at TO",
+  Vote: "asks TO for a vote",
+};
+
+/** Messages that differ only in their receiver share a sentence. @param {Scene} scene */
+function messageSentences({ timeline, states, at }) {
+  const sentences = new Map();
+  for (const { message, fate } of timeline.flights(at)) {
+    if (fate === "held") continue;
+    const { kind, response, error, from, to } = message;
+    const labels = states.labels(message.records);
+    let phrase = PHRASES[response ? `${kind} response` : kind];
+    if (error) phrase = `answers the ${kind} of TO with ${error}`;
+    else if (!phrase || (phrase.includes("THEM") && labels.length === 0))
+      phrase = response ? `answers the ${kind} of TO` : `sends ${kind} to TO`;
+    const key = JSON.stringify([from, phrase, labels]);
+    sentences.set(key, { from, phrase, labels, ends: new Set([...(sentences.get(key)?.ends ?? []), to]) });
+  }
+  return [...sentences.values()].map(({ from, phrase, labels, ends }) => {
+    const words = (/** @type {string} */ word) => (word === "TO" ? parties([...ends]) : records(labels));
+    return `${typeof from === "number" ? `Node ${from}` : from} ${phrase.replace(/\b(TO|THEM)\b/g, words)}.`;
+  });
+}
+
+/** What the lab says about the part of the cluster that the layers are about. @param {Scene} scene */
+function explanation({ state, layers }) {
+  const parts = [
+    layers.includes("groups") && !layers.includes("replication") && state.groups,
+    layers.includes("batches") && state.producers,
+    state.partitions,
+  ];
+  const texts = parts.map((part) => entries(part || {}).flatMap(([, one]) => one.explanation?.split("\n") ?? []));
+  return [...new Set(texts.find((some) => some.length > 0))].slice(0, 2).join(" ");
+}
+
+/**
+ * A sentence about each message would change too fast to be read. So while the run plays, the caption keeps the latest
+ * event, and explains the state only in a break.
+ * @param {Scene} scene
+ */
+export function captionOf(scene) {
+  const { timeline, recording, at, isPlaying } = scene;
+  const events = timeline.latestEvents(at);
+  const messages = isPlaying || events[0]?.at === at ? [] : messageSentences(scene);
+  const isInBreak = timeline.breaks.some(({ start, end }) => start <= at && at < end);
+  const detail = !isPlaying || isInBreak ? explanation(scene) : "";
+  if (messages.length > 0) return { time: null, tone: "info", text: messages.slice(0, 2).join(" "), detail };
+  if (events.length === 0) {
+    const text = at === timeline.start && !isPlaying ? "Press Play, or go through the run step by step." : "";
+    return { time: null, tone: "idle", text, detail: text ? "" : detail };
+  }
+  const note = recording.notes?.find((/** @type {any} */ note) => note.at === events[0].at && timeline.shows(note));
+  const texts = events.slice(0, 3).map(({ text }) => text);
+  return { time: events[0].at, tone: toneOf(events[0]), text: texts.join(" "), detail, note: note?.text };
+}
+
+/** @param {any} event */
+const toneOf = ({ tone }) => (tone === "good" || tone === "bad" ? tone : "info");
+
+/** @param {Scene} scene */
+function timer({ state, timeline, at }) {
+  const [next] = entries(state.timers)
+    .map(([, timer]) => timer)
+    .filter((timer) => timeline.shows(timer) && timer.end > at)
+    .sort((left, right) => left.end - right.end);
+  if (!next) return null;
+  const passed = Math.max(0, (at - next.start) / (next.end - next.start));
+  return h(
+    "div.timer",
+    h("span", next.text),
+    h(
+      "svg.meter.warn",
+      { "aria-hidden": "true" },
+      h("rect.track", { width: "100%", height: "100%", rx: 3 }),
+      h("rect", { width: `${100 * (1 - passed)}%`, height: "100%", rx: 3 }),
+    ),
+    h("b", `${span(next.end - at)} left`),
+  );
+}
+
+/** The events and the breaks, on the slider's scale. @param {Scene} scene */
+function marks({ timeline, width }) {
+  const percent = (/** @type {number} */ ms) => (100 * timeline.position(ms)) / (timeline.length || 1);
+  const labelPercent = (100 * 46) / Math.max(200, width < 640 ? width - 50 : width - 450);
+  let free = labelPercent / 4;
+  const breaks = timeline.breaks.slice(0, MARKS_MAX).map(({ start, end }) => {
+    const [from, to] = [percent(start), percent(end)];
+    const x = Math.min((from + to) / 2, 100 - labelPercent / 4);
+    const fits = x >= free;
+    if (fits) free = x + labelPercent;
+    return [
+      h("line.break", { x1: `${from}%`, x2: `${to}%`, y1: 10, y2: 10 }),
+      fits && h("text", { x: `${x}%`, y: 29 }, span(end - start)),
+    ];
+  });
+  return h(
+    "svg.marks",
+    { "aria-hidden": "true" },
+    h("line.rail", { x1: 0, x2: "100%", y1: 10, y2: 10 }),
+    breaks,
+    timeline.events
+      .slice(0, MARKS_MAX)
+      .map((event) => h("circle", { class: toneOf(event), cx: `${percent(event.at)}%`, cy: 10, r: 4 })),
+  );
+}
+
+/** @param {Scene} scene */
+function controls(scene) {
+  const { timeline, at, isPlaying, speed, actions } = scene;
+  const step = (/** @type {any} */ name, /** @type {string} */ label, /** @type {() => void} */ act) =>
+    button(icon(name), act, { class: "square", title: label, "aria-label": label });
+  const onkeydown = (/** @type {KeyboardEvent} */ event) => {
+    const direction = { ArrowLeft: -1, ArrowDown: -1, ArrowRight: 1, ArrowUp: 1 }[event.key];
+    if (direction) actions.step(direction);
+    else if (event.key === " ") actions.playOrPause();
+    else return;
+    event.preventDefault();
+  };
+  return h(
+    "div.controls",
+    h(
+      "div.buttons",
+      button([icon(isPlaying ? "pause" : "play"), isPlaying ? "Pause" : "Play"], actions.playOrPause, {
+        class: "primary",
+      }),
+      step("back", "Step back", () => actions.step(-1)),
+      step("forward", "Step forwards", () => actions.step(1)),
+      step("end", "Skip to the end", () => actions.seek(timeline.end)),
+    ),
+    h(
+      "div.slider",
+      marks(scene),
+      h("input", {
+        type: "range",
+        min: 0,
+        max: SLIDER_MAX,
+        value: Math.round((SLIDER_MAX * timeline.position(at)) / (timeline.length || 1)),
+        "aria-label": "Time",
+        "aria-valuetext": isPlaying ? "playing" : moment(at),
+        onkeydown,
+        oninput: (/** @type {any} */ event) =>
+          actions.seek(timeline.time((event.target.value / SLIDER_MAX) * timeline.length)),
+      }),
+    ),
+    h("span.clock", moment(at)),
+    button(`${speed}×`, () => actions.setSpeed(SPEEDS[(SPEEDS.indexOf(speed) + 1) % SPEEDS.length]), {
+      class: "small quiet speed",
+      title: "Speed",
+      "aria-label": `Speed ${speed}×`,
+    }),
+  );
+}
+
+/** The fields of the messages that are on their way. @param {Scene} scene */
+export function messageTable({ timeline, states, at }) {
+  const rows = timeline
+    .flights(at)
+    .slice(0, 20)
+    .map(({ message, fate }) => {
+      const fields = [
+        ["partitions", message.partitions?.join(", ")],
+        ["records", message.records?.length && list(states.labels(message.records.slice(0, 20)))],
+        ["error", message.error],
+      ].filter(([, value]) => value);
+      return [
+        h("b", message.response ? `${message.kind} response` : message.kind),
+        `${party(message.from)} to ${party(message.to)}${fate ? `, ${fate}` : ""}`,
+        h(
+          "div.pairs",
+          [...fields, ...entries(message.fields)].map(([name, value]) => h("span", h("small", name), ` ${value}`)),
+        ),
+      ];
+    });
+  return rows.length > 0 && table("Messages on their way", ["Message", "Way", "Fields"], rows);
+}
+
+/** @param {Scene} scene */
+export function player(scene) {
+  const { timeline, at, isPlaying, isInspecting, actions } = scene;
+  const { time, tone, text, detail, note } = captionOf(scene);
+  const canInspect = !isPlaying && scene.tab === "Picture" && timeline.flights(at).length > 0;
+  return [
+    h(
+      "div.caption",
+      { class: tone },
+      h(
+        "div.sentences",
+        h(
+          "p.headline",
+          time !== null && h("time", moment(time)),
+          text,
+          canInspect &&
+            button(isInspecting ? "Hide fields" : "Show fields", () => actions.inspect(!isInspecting), {
+              class: "link",
+              "aria-expanded": String(isInspecting),
+            }),
+        ),
+        h("p.detail", note && time === at ? note : detail || note),
+      ),
+      timer(scene),
+    ),
+    controls(scene),
+    canInspect && isInspecting && h("div.inspector", messageTable(scene)),
+  ];
+}
