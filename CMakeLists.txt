@@ -107,7 +107,8 @@ ottla_module(core/sim/world
   TEST_USES core/storage/cleanup)
 ottla_module(core/sim/lab
   USES core/foundation/{base,model,io} core/protocol/{wire,record} core/storage/log core/metadata
-       core/replication/replica core/coordinators/{group,transaction} core/client core/broker core/sim core/sim/world)
+       core/replication/replica core/coordinators/{group,transaction} core/client core/broker/{runtime,connection}
+       core/broker core/sim core/sim/world)
 
 # Sockets, threads and schema formats
 ottla_module(cluster/transport/net

@@ -1225,9 +1225,9 @@ OTTLA_API void ottla_decoded_destroy(ottla_decoded* decoded) OTTLA_NOEXCEPT;
  * passes and what breaks. The same options, seed and commands always give byte-identical results.
  *
  *   ottla_simulation_execute(simulation, "topic orders replication_factor=3", &result);
- *   ottla_simulation_execute(simulation, "writer orders acks=all every_ms=1", &result);   "writer-1"
+ *   ottla_simulation_execute(simulation, "producer orders acks=all every_ms=1", &result);   "producer-1"
  *   ottla_simulation_execute(simulation, "run 60", &result);
- *   ottla_simulation_execute(simulation, "kill 1", &result);
+ *   ottla_simulation_execute(simulation, "kill leader", &result);
  *   ottla_simulation_execute(simulation, "explain orders", &result);   "The high watermark is at ..."
  *   ottla_simulation_export(simulation, "history orders", &stream);
  *

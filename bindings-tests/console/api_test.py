@@ -397,10 +397,10 @@ def test_a_node_that_is_cut_off_does_not_bring_its_old_metadata_into_a_page(node
 def test_a_simulation_is_replayed_to_the_last_record():
     sim = ottla.Simulation(seed=2**63 + 1, min_insync_replicas=2)
     sim.create_topic("orders", replication_factor=3)
-    sim.writer("orders", acks=1)
+    sim.producer("orders", acks=1)
     sim.run(ms=20.5)
     sim.create_topic("later", replication_factor=3)  # it ends between two microseconds
-    with sim.cut(sim.leader("orders").number):
+    with sim.leader("orders").isolate():
         sim.run(ms=30)
         sim.leader("orders").power_cut()
         sim.run(ms=3000)

@@ -147,10 +147,10 @@ def failover():
     """An isolated leader appends 20 records, dies, and restarts after another one is elected."""
     sim = ottla.Simulation(seed=7, nodes=3, broker_session_timeout_ms=100, broker_heartbeat_interval_ms=20)
     sim.create_topic("orders", replication_factor=3)
-    sim.writer("orders", every_ms=5, records=5)
+    sim.producer("orders", every_ms=5, records=5)
     sim.run(ms=60)
     leader = sim.leader("orders")
-    with sim.cut(leader.number):
+    with leader.isolate():
         sim.run(ms=20)
         leader.kill()
         sim.run(ms=100)
@@ -193,8 +193,8 @@ def test_histories_can_be_plotted(failover, pyplot):
     sim = ottla.Simulation(seed=1)
     sim.create_topic("orders", partitions=2)
     sim.create_topic("invoices")
-    writer = sim.writer("orders")
-    worker = sim.worker("orders", "invoices", group="billing")
+    producer = sim.producer("orders")
+    worker = sim.worker("orders", "invoices", group_id="billing")
     sim.run(ms=200)
     assert [label.get_text() for label in sim.history(group="billing").plot().get_yticklabels()] == [
         "orders-0",
@@ -205,4 +205,4 @@ def test_histories_can_be_plotted(failover, pyplot):
         f"log_end, node {node}" for node in (1, 2, 3)
     ]
     with pytest.raises(TypeError, match="cannot plot a table with the columns record, "):
-        writer.deliveries.plot()
+        producer.deliveries.plot()

@@ -64,11 +64,11 @@ def test_many_nodes_get_the_descriptors_that_the_process_may_have():
 def test_a_simulation_has_a_hundred_nodes():
     sim = ottla.Simulation(seed=3, nodes=100)
     sim.create_topic("orders", partitions=20, replication_factor=3)
-    writer = sim.writer("orders", every_ms=5)
+    producer = sim.producer("orders", every_ms=5)
     sim.run(ms=100)
     leader = sim.leader("orders")
     leader.kill()
     sim.run(ms=1000)
     assert sim.leader("orders") != leader
-    assert len(writer.deliveries) > 100 and len(sim.lost()) == 0
+    assert len(producer.deliveries) > 100 and len(sim.lost()) == 0
     assert len(set(sim.history("orders")["node"])) == 3

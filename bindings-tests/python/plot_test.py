@@ -127,10 +127,10 @@ def test_a_record_is_late_from_the_end_of_its_window(kafka, name):
 def test_group_shows_the_assignment_the_total_lag_and_events():
     sim = ottla.Simulation()
     sim.create_topic("orders", partitions=2)
-    sim.writer("orders", every_ms=5)
-    reader = sim.reader("orders", group="billing")
+    sim.producer("orders", every_ms=5)
+    consumer = sim.consumer("orders", group_id="billing")
     sim.run(ms=300)
-    reader.kill()
+    consumer.kill()
     sim.run(ms=200)
     history = sim.history(group="billing")
     above, below = drawn(ottla.plot.group(history, events={"crash": 300}, start_ms=100)).figure.axes
@@ -150,14 +150,14 @@ def test_replicas_shows_what_only_an_isolated_leader_has():
     leader = sim.leader("orders")
 
     def write_until(count):
-        writer = sim.writer("orders", acks=1, every_ms=20, records=5)
+        producer = sim.producer("orders", acks=1, every_ms=20, records=5)
         while len(sim.log("orders")) < count:
             sim.run(ms=1)
-        writer.stop()
+        producer.stop()
         sim.run(ms=50)
 
     write_until(5)
-    sim.cut(leader.number)
+    leader.isolate()
     write_until(10)
     leader.kill()
     sim.run(ms=1)
@@ -183,9 +183,9 @@ def test_a_log_shows_records_markers_and_the_last_stable_offset():
     sim.create_topic("orders")
     sim.create_topic("invoices")
     assert not drawn(sim.log("invoices").plot()).patches
-    worker = sim.worker("orders", "invoices", batch=2)
+    worker = sim.worker("orders", "invoices", max_poll_records=2)
     sim.run(ms=200)
-    sim.writer("orders", every_ms=50, records=2)
+    sim.producer("orders", every_ms=50, records=2)
     while len(worker.handled) < 4:
         sim.run(ms=1)
     worker.kill(before="commit")

@@ -148,7 +148,7 @@ static void run_scenario(ottla_options* options, char** steps) {
 }
 
 static void simulate(ottla_options* options) {
-  const char* const lines[] = {"topic orders replication_factor=3", "writer orders acks=all every_ms=1", "run 60",
+  const char* const lines[] = {"topic orders replication_factor=3", "producer orders acks=all every_ms=1", "run 60",
                                "kill 1", "run 200"};
   ottla_simulation* simulation = NULL;
   ottla_simulation* then = NULL;

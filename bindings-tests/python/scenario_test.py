@@ -116,7 +116,7 @@ def test_c_gets_the_results(in_c, servers, name):
 def test_a_simulation_is_the_same_in_both(in_c):
     sim = ottla.Simulation(seed=7, nodes=3)
     sim.create_topic("orders", replication_factor=3)
-    sim.writer("orders", acks="all", every_ms=1)
+    sim.producer("orders", acks="all", every_ms=1)
     sim.run(ms=60)
     sim.node(1).kill()
     sim.run(ms=200)

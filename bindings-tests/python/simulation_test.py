@@ -11,15 +11,17 @@ import pytest
 from helpers import ROOT
 from ottla._commands import sim as sim_command
 
+SHORT_SESSIONS = {"group.consumer.session.timeout.ms": 1000, "group.consumer.heartbeat.interval.ms": 100}
+
 
 def begin(**writing):
     sim = ottla.Simulation(seed=7, nodes=3)
     sim.create_topic("orders", replication_factor=3)
-    return sim, sim.writer("orders", every_ms=1, **writing)
+    return sim, sim.producer("orders", every_ms=1, linger_ms=0, **writing)
 
 
 def test_a_leader_dies_and_nothing_is_lost():
-    sim, writer = begin(acks="all")
+    sim, producer = begin(acks="all")
     sim.run(ms=60)
     assert sim.ms == 60.0
     old = sim.leader("orders")
@@ -30,7 +32,7 @@ def test_a_leader_dies_and_nothing_is_lost():
     assert sim.leader("orders") != old
     assert "The high watermark is at " in sim.explain("orders")
     assert len(sim.lost()) == len(sim.duplicates()) == 0
-    deliveries = writer.deliveries
+    deliveries = producer.deliveries
     assert deliveries["record"][:2] == ["order 1", "order 2"]
     assert (
         0 < deliveries["sent_ms"][0] < 1 < deliveries["sent_ms"][1] < 2
@@ -66,7 +68,7 @@ def test_one_goes_back_and_continues_without_the_kill():
     assert then.history("orders") == before
     then.run(ms=100)
     assert all(node.alive for node in then.nodes)
-    assert len(then.writers[0].deliveries) == 160
+    assert len(then.producers[0].deliveries) == 160
 
 
 def test_going_back_to_the_time_of_a_row_shows_that_row():
@@ -83,6 +85,45 @@ def test_a_setting_without_effect_is_refused():
         ottla.Simulation(controller_quorum_fetch_timeout_ms=100)
 
 
+def test_clients_take_kafkas_settings_as_keywords_or_by_their_names():
+    sim = ottla.Simulation()
+    sim.create_topic("orders", partitions=2, replicas=[2, 3])
+    producer = sim.producer("orders", count=0, keys=("ann",), acks=-1, settings={"linger.ms": 50})
+    consumer = sim.consumer("orders", group_id="billing", enable_auto_commit=False)
+    sim.run(ms=1000)
+    producer.send(2)
+    sim.run(ms=40)
+    assert producer.request_count == 0
+    sim.run(ms=1000)
+    assert consumer.handled["key"] == ["ann", "ann"]
+    assert set(sim.history(group="billing")["committed"]) == {0}
+    assert sim.owner("orders", 1).name == consumer.name
+    assert (sim.leader("orders", 1), sim.follower("orders", 1)) == (sim.node(3), sim.node(2))
+    with pytest.raises(ottla.SettingError, match=r"there is no commit.ms here; did you mean auto.commit.interval.ms\?"):
+        sim.consumer("orders", commit_ms=100)
+    with pytest.raises(ottla.SettingError, match="linger.ms is a setting of producers"):
+        sim.consumer("orders", linger_ms=5)
+
+
+def test_a_node_is_isolated_refuses_and_stops():
+    sim, _ = begin()
+    sim.consumer("orders")
+    sim.run(ms=20)
+    leader, controller, coordinator = sim.leader("orders"), sim.controller(), sim.coordinator()
+    with leader.isolate():
+        controller.refuse()
+    coordinator.stop()
+    assert (coordinator.state, coordinator.alive) == ("stopping", True)
+    sim.run(ms=2000)
+    assert (coordinator.state, coordinator.alive) == ("stopped", False)
+    assert sim.coordinator() != coordinator
+    assert sim.steps["step"][-4:-1] == [
+        f"isolate {leader.number}",
+        f"refuse {controller.number}",
+        f"heal {leader.number}",
+    ]
+
+
 def test_a_seed_gives_the_same_history_on_every_machine():
     """A change of what brokers or clients do may change the sum. Another compiler, processor or system must not."""
     sim, _ = begin()
@@ -94,7 +135,7 @@ def test_a_seed_gives_the_same_history_on_every_machine():
 
 
 def test_a_cut_heals_at_the_end_of_its_block():
-    sim, writer = begin()
+    sim, producer = begin()
     sim.run(ms=20)
     leader = sim.leader("orders").number
     other = leader % 3 + 1
@@ -104,18 +145,18 @@ def test_a_cut_heals_at_the_end_of_its_block():
         assert re.search(
             f"node {other}, which node {leader} cannot reach, is in the ISR and (cannot report that it )?has", stood
         ), stood
-        assert "is waiting for" in sim.explain(writer)
+        assert "is waiting for" in sim.explain(producer)
     sim.run(ms=200)
     assert sim.explain("orders") != stood
 
 
 def test_a_group_rebalances_when_a_member_joins_or_dies():
-    sim = ottla.Simulation(seed=3)
+    sim = ottla.Simulation(seed=3, settings=SHORT_SESSIONS)
     sim.create_topic("orders", partitions=2)
-    sim.writer("orders", every_ms=2)
-    first = sim.reader("orders", group="billing")
+    sim.producer("orders", every_ms=2)
+    first = sim.consumer("orders", group_id="billing")
     sim.run(ms=1_000)
-    second = sim.reader("orders", group="billing")
+    second = sim.consumer("orders", group_id="billing")
     sim.run(ms=2_000)
     members = {row.partition: row.member for row in sim.history(group="billing")}
     assert sorted(members.values()) == ["billing-1", "billing-2"]
@@ -131,14 +172,14 @@ def test_a_group_rebalances_when_a_member_joins_or_dies():
 def test_tables_go_to_every_tool_that_reads_arrow():
     duckdb = pytest.importorskip("duckdb", reason="duckdb could not be fetched: the package registry does not answer")
     polars = pytest.importorskip("polars", reason="polars could not be fetched: the package registry does not answer")
-    sim, writer = begin()
+    sim, producer = begin()
     sim.run(ms=5)
     history = sim.history("orders")
     assert "<td" in history._repr_html_() and "high_watermark" in str(history)
     frame = polars.DataFrame(history)
     assert frame.columns == history.columns
     assert [tuple(row) for row in history] == frame.rows()
-    deliveries = writer.deliveries
+    deliveries = producer.deliveries
     assert polars.DataFrame(deliveries)["error"].to_list() == [None] * 5
     assert duckdb.sql("select max(log_end) from history where node = 1").fetchall() == [
         (max(history.where(node=1)["log_end"]),)
@@ -164,22 +205,22 @@ def test_an_error_says_what_is_expected():
 
 
 def test_a_worker_makes_each_invoice_once_although_it_dies():
-    sim = ottla.Simulation(seed=2)
+    sim = ottla.Simulation(seed=2, settings=SHORT_SESSIONS)
     sim.create_topic("orders")
     sim.create_topic("invoices")
-    writer = sim.writer("orders", every_ms=5)
-    worker = sim.worker("orders", "invoices", group="billing")
+    producer = sim.producer("orders", every_ms=5)
+    worker = sim.worker("orders", "invoices", group_id="billing")
     sim.run(ms=500)
     worker.kill(before="commit")
     sim.run(ms=500)
     assert "so read_committed consumers stop at" in sim.explain(transaction="billing-1")
     worker.restart()
-    writer.stop()
+    producer.stop()
     sim.run(ms=5_000)
     log = sim.log("invoices")
     assert {"commit", "abort", "record"} == set(log["kind"])
     assert sorted(log.where(kind="record", state="committed")["record"]) == sorted(
-        f"invoice for {record}" for record in writer.deliveries["record"]
+        f"invoice for {record}" for record in producer.deliveries["record"]
     )
     assert {"open", "committed", "aborted"} <= set(sim.history(transaction="billing-1")["state"])
 
@@ -187,11 +228,11 @@ def test_a_worker_makes_each_invoice_once_although_it_dies():
 @pytest.mark.thorough
 def test_a_new_group_never_falls_behind_its_first_transaction():
     for seed in range(1, 41):
-        sim = ottla.Simulation(seed=seed, nodes=3)
+        sim = ottla.Simulation(seed=seed, nodes=3, settings=SHORT_SESSIONS)
         sim.create_topic("orders")
         sim.create_topic("invoices")
-        worker = sim.worker("orders", "invoices", group="billing", batch=3)
-        sim.writer("orders", every_ms=50, records=3)
+        worker = sim.worker("orders", "invoices", group_id="billing", max_poll_records=3)
+        sim.producer("orders", every_ms=50, records=3)
         while not any(row.kind == "commit" for row in sim.log("invoices")):
             sim.run(ms=1)
         worker.kill()
@@ -203,10 +244,10 @@ def test_a_new_group_never_falls_behind_its_first_transaction():
 
 def test_events_give_no_length_for_a_pause_that_waits_for_resume():
     sim, _ = begin()
-    reader = sim.reader("orders", group="billing")
+    consumer = sim.consumer("orders", group_id="billing")
     sim.run(ms=60)
     sim.leader("orders").pause()
-    reader.pause()
+    consumer.pause()
     sim.run(ms=10)
     pauses = [what for what in sim.events()["what"] if what.startswith("is paused")]
     assert pauses == ["is paused until it is resumed"] * 2
@@ -245,9 +286,9 @@ def test_the_examples_of_the_commands_docstring_print_a_line_for_each_event():
     dies, explained, run = (
         shell(line.split("   ")[0]) for line in re.findall(r"^    (ottla sim .*)", sim_command.__doc__, re.M)
     )
-    assert re.search(r"^> kill leader=orders\n +60\.000 .* is killed$", dies, re.M) and "> lost\n0 rows" in dies
+    assert re.search(r"^> kill leader\n +60\.000 .* is killed$", dies, re.M) and "> lost\n0 rows" in dies
     assert "The high watermark is at" in explained
-    assert shell("ottla sim -", "topic orders\nwriter orders\n# a remark\nrun 60\nexplain orders\n") == explained
+    assert shell("ottla sim -", "topic orders\nproducer orders\n# a remark\nrun 60\nexplain orders\n") == explained
     # The guide for contributors has the same run as a line of Python.
     events = eval(re.search(r"`(ottla.Simulation\(workload=.*?)`", (ROOT / "docs/guides/simulation.md").read_text())[1])
     *lines, verdict = run.splitlines()
@@ -280,37 +321,33 @@ def test_a_replication_factor_without_a_workload_is_refused():
         ottla.Simulation(nodes=3, replication_factor=2)
 
 
-def waits_ms(writer, start, end):
+def waits_ms(producer, start, end):
     """How long the records waited for their acknowledgements that were sent in this time."""
-    return [row.acknowledged_ms - row.sent_ms for row in writer.deliveries if start <= row.sent_ms < end]
-
-
-def a_follower(sim):
-    return next(node for node in sim.nodes if node != sim.leader("orders"))
+    return [row.acknowledged_ms - row.sent_ms for row in producer.deliveries if start <= row.sent_ms < end]
 
 
 def test_latency_delays_acks_all_by_a_round_trip_until_it_is_healed():
-    sim, writer = begin(acks="all")
-    quick = sim.writer("orders", acks=1)
+    sim, producer = begin(acks="all")
+    quick = sim.producer("orders", acks=1, linger_ms=0)
     sim.run(ms=50)
-    with sim.latency(a_follower(sim).number, ms=20):
+    with sim.latency(sim.follower("orders").number, ms=20):
         sim.run(ms=150)
     sim.run(ms=200)
-    assert min(waits_ms(writer, 50, 150)) >= 40
-    assert max(waits_ms(quick, 50, 150) + waits_ms(writer, 300, 350)) < 10
+    assert min(waits_ms(producer, 50, 150)) >= 40
+    assert max(waits_ms(quick, 50, 150) + waits_ms(producer, 300, 350)) < 10
     assert list(sim.at(ms=400).history("orders")) == list(sim.history("orders"))
 
 
 def test_a_slow_follower_holds_the_high_watermark_back():
-    sim, writer = begin(acks="all")
+    sim, producer = begin(acks="all")
     sim.run(ms=50)
-    slow = a_follower(sim)
+    slow = sim.follower("orders")
     with slow.slow(ms=40):
         sim.run(ms=100)
         assert f"node {slow.number}, which is slow, is in the ISR" in sim.explain("orders")
     sim.run(ms=100)
-    assert max(waits_ms(writer, 50, 150)) > 35
-    assert max(waits_ms(writer, 180, 230)) < 10
+    assert max(waits_ms(producer, 50, 150)) > 35
+    assert max(waits_ms(producer, 180, 230)) < 10
     with pytest.raises(ottla.Error, match="slow: expects a non-negative number of milliseconds"):
         slow.slow(ms=-1)
 
@@ -331,13 +368,13 @@ def test_a_leader_with_a_full_disk_hands_over_and_rejoins_the_isr():
 def test_a_single_full_disk_refuses_writes_also_after_a_restart():
     sim = ottla.Simulation(nodes=1)
     sim.create_topic("orders")
-    writer, node = sim.writer("orders", every_ms=20), sim.node(1)
+    producer, node = sim.producer("orders", every_ms=20), sim.node(1)
     with node.full_disk():
         sim.run(ms=100)
         node.kill()
         node.restart()
         sim.run(ms=1000)
         assert len(sim.log("orders")) == 0
-        assert sim.explain(writer).endswith("orders-0 refuses writes. The disk of sim on node 1 is full.")
+        assert sim.explain(producer).endswith("orders-0 refuses writes. The disk of sim on node 1 is full.")
     sim.run(ms=2000)
     assert sim.log("orders")["record"][:2] == ["order 1", "order 2"]

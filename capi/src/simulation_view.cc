@@ -185,7 +185,8 @@ class Replay {
   void note_names(const std::string& line) {
     sim::Step step(line);
     if (step.command() == "topic") topics_.insert(step.word("a name"));
-    if (step.command() == "reader" || step.command() == "worker") groups_.insert(step.text("group", "readers"));
+    if (step.command() == "consumer" || step.command() == "worker")
+      groups_.insert(step.text("group.id", step.command() + "s"));
   }
   template <class Visit>
   void for_each_partition(Visit visit) {

@@ -270,9 +270,9 @@ def group(history: Table, *, events: Mapping[str, float] | None = None, start_ms
 
     >>> sim = ottla.Simulation()
     >>> sim.create_topic("orders", partitions=2)
-    >>> writer, reader = sim.writer("orders", every_ms=5), sim.reader("orders", group="billing")
+    >>> producer, consumer = sim.producer("orders", every_ms=5), sim.consumer("orders", group_id="billing")
     >>> sim.run(ms=200)
-    >>> reader.kill()
+    >>> consumer.kill()
     >>> sim.run(ms=100)
     >>> axes = ottla.plot.group(sim.history(group="billing"), events={"crash": 200})
     """
@@ -306,7 +306,7 @@ def replicas(history: Table, moments: Mapping[str, float]) -> Any:
 
     >>> sim = ottla.Simulation()
     >>> sim.create_topic("orders")
-    >>> writer = sim.writer("orders")
+    >>> producer = sim.producer("orders")
     >>> sim.run(ms=50)
     >>> sim.leader("orders").kill()
     >>> sim.run(ms=10)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any, Literal, NoReturn
 
 from ottla import _native
@@ -10,11 +10,19 @@ from ottla._client.settings import SettingValue, pairs_of
 from ottla._cluster.console import Console
 from ottla._display.table import Table
 
-__all__ = ["Reader", "SimulatedFault", "SimulatedNode", "Simulation", "Worker", "Writer"]
+__all__ = [
+    "SimulatedConsumer",
+    "SimulatedFault",
+    "SimulatedMember",
+    "SimulatedNode",
+    "SimulatedProducer",
+    "SimulatedWorker",
+    "Simulation",
+]
 
 
 def _line(command: str, *words: object, **named: object) -> str:
-    """A line as the library reads it: `writer orders acks=all`. Values that are None are left out."""
+    """A line as the library reads it: `producer orders acks=all`. Values that are None are left out."""
     parts = [command, *(_text(command, word, " =") for word in words)]
     parts += [f"{name}={_text(name, value)}" for name, value in named.items() if value is not None]
     return " ".join(parts)
@@ -25,6 +33,8 @@ def _text(what: str, value: object, unwanted: str = " ") -> str:
         return "true" if value else "false"
     if isinstance(value, float):
         return f"{value:.3f}"
+    if isinstance(value, (list, tuple)):
+        return ",".join(_text(what, item, " ,") for item in value)
     text = str(value)
     if not text or text.split() != [text] or any(character in text for character in unwanted):
         raise ValueError(f"{what}: expects a single word without spaces, not {text!r}")
@@ -54,13 +64,13 @@ class SimulatedNode:
 
     @property
     def state(self) -> str:
-        """One of "running", "paused", "killed" and "powered off"."""
+        """One of "running", "paused", "stopping", "stopped", "killed" and "powered off"."""
         return self._simulation._do("state", self.number)
 
     @property
     def alive(self) -> bool:
         """Whether its process exists, even if it is paused."""
-        return self.state in ("running", "paused")
+        return self.state in ("running", "paused", "stopping")
 
     def kill(self) -> None:
         """Kills the process, like `kill -9`. Whatever it held in memory is lost, and its files are unchanged."""
@@ -70,8 +80,12 @@ class SimulatedNode:
         """Kills the process, and also loses whatever the disk had not synced."""
         self._simulation._do("power-cut", self.number)
 
+    def stop(self) -> None:
+        """Begins a clean shutdown, as SIGTERM does. The node first hands over its partitions, which takes some time."""
+        self._simulation._do("stop", self.number)
+
     def restart(self) -> None:
-        """Starts the node again after kill() or power_cut()."""
+        """Starts the node again after kill(), power_cut() or stop()."""
         self._simulation._do("restart", self.number)
 
     def pause(self) -> None:
@@ -82,13 +96,21 @@ class SimulatedNode:
         """Resumes a paused node."""
         self._simulation._do("resume", self.number)
 
+    def isolate(self) -> SimulatedFault:
+        """Cuts the node off from all other nodes. Clients can still reach it."""
+        return SimulatedFault(self._simulation, _line("isolate", self.number), _line("heal", self.number))
+
+    def refuse(self) -> None:
+        """Makes the node refuse its next Produce request with NOT_ENOUGH_REPLICAS, which producers retry."""
+        self._simulation._do("refuse", self.number)
+
     def slow(self, ms: float) -> SimulatedFault:
         """Makes the node react up to `ms` later to each request, message and timer, like an overloaded machine."""
-        return SimulatedFault(self._simulation, [_line("slow", self.number, ms)], [_line("slow", self.number, 0)])
+        return SimulatedFault(self._simulation, _line("slow", self.number, ms), _line("slow", self.number, 0))
 
     def full_disk(self) -> SimulatedFault:
         """Fills the node's disk. Its partitions continue without it if they can, and otherwise reject writes."""
-        return SimulatedFault(self._simulation, [_line("full-disk", self.number)], [_line("free-disk", self.number)])
+        return SimulatedFault(self._simulation, _line("full-disk", self.number), _line("free-disk", self.number))
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, SimulatedNode) and (self._simulation, self.number) == (other._simulation, other.number)
@@ -114,15 +136,15 @@ class _Client:
         return f"<ottla.{type(self).__name__} {self.name}>"
 
 
-class Writer(_Client):
-    """A producer that writes as simulated time passes, created by `Simulation.writer`.
+class SimulatedProducer(_Client):
+    """A producer that sends records as simulated time passes, created by `Simulation.producer`.
 
     name   its name in the simulation's tables and explanations
     """
 
     @property
     def deliveries(self) -> Table:
-        """Returns the outcome of each record: record, partition, sent_ms, acknowledged_ms, offset, error."""
+        """Returns the outcome of each record: record, key, partition, sent_ms, acknowledged_ms, offset, error."""
         return self._simulation._table("deliveries", self.name)
 
     @property
@@ -130,8 +152,12 @@ class Writer(_Client):
         """How many Produce requests it has sent."""
         return int(self._simulation._do("requests", self.name))
 
+    def send(self, count: int = 1) -> None:
+        """Sends so many records now, in addition to those that it sends by itself."""
+        self._simulation._do("send", self.name, count)
+
     def stop(self) -> None:
-        """Stops writing. Records that it has already written are still delivered."""
+        """Stops sending. The records in its buffer are still delivered."""
         self._simulation._do("stop", self.name)
 
     def drop_connections(self) -> None:
@@ -139,16 +165,31 @@ class Writer(_Client):
         self._simulation._do("drop", self.name)
 
 
-class Member(_Client):
-    """A consumer that reads as a member of a group as simulated time passes."""
+class SimulatedMember(_Client):
+    """What consumers and workers share: they read as members of a group as simulated time passes.
+
+    name   its name in the simulation's tables and explanations
+    """
 
     @property
     def handled(self) -> Table:
-        """Returns one row for each time that it processed a record: ms, record, partition, offset."""
+        """Returns one row for each time that it processed a record: ms, record, key, partition, offset, node.
+
+        `node` is the one that it fetched the record from.
+        """
         return self._simulation._table("handled", self.name)
 
+    @property
+    def error(self) -> str | None:
+        """The Kafka name of the error that ended one of its processes, such as a fenced zombie."""
+        return self._simulation._do("error", self.name) or None
+
+    def kill(self) -> None:
+        """Kills it without leaving the group. The group removes it when its session times out."""
+        self._simulation._do("kill", self.name)
+
     def close(self) -> None:
-        """Leaves the group, which rebalances immediately."""
+        """Leaves the group, which rebalances immediately. With enable.auto.commit, it commits first."""
         self._simulation._do("stop", self.name)
 
     def restart(self) -> None:
@@ -164,23 +205,17 @@ class Member(_Client):
         self._simulation._do("resume", self.name)
 
 
-class Reader(Member):
-    """A group member that only reads, and spends some time on each record. Created by `Simulation.reader`.
+class SimulatedConsumer(SimulatedMember):
+    """A group member that only reads, and spends some time on each record. Created by `Simulation.consumer`.
 
     name   its name in the simulation's tables and explanations
     """
 
-    def kill(self) -> None:
-        """Kills it without leaving the group. The group removes it when its session times out."""
-        self._simulation._do("kill", self.name)
 
+class SimulatedWorker(SimulatedMember):
+    """A group member that writes "invoice for order 17" for each order that it reads. Created by `Simulation.worker`.
 
-class Worker(Member):
-    """A member of a group that writes "invoice for order 17" for each order that it reads, and then commits its offset.
-
-    With `exactly_once` it does both in a transaction, whose id is its name.
-
-    name   its name in the simulation's tables and explanations
+    name   its name in the simulation's tables and explanations, and its transactional id
     """
 
     def kill(self, *, before: Literal["read", "write", "commit"] | None = None) -> None:
@@ -194,26 +229,20 @@ class Worker(Member):
         """
         super().restart()
 
-    @property
-    def error(self) -> str | None:
-        """The Kafka name of the error that ended one of its processes, such as a fenced zombie."""
-        return self._simulation._do("error", self.name) or None
-
 
 class SimulatedFault:
     """A fault of a simulation, which lasts until heal() or the end of the `with` block."""
 
-    def __init__(self, simulation: Simulation, steps: list[str], healing_steps: list[str]) -> None:
+    def __init__(self, simulation: Simulation, step: str, healing_step: str) -> None:
         self._simulation = simulation
-        self._healing_steps = healing_steps
-        for step in steps:
-            simulation._native.call(step)
+        self._healing_step: str | None = healing_step
+        simulation.step(step)
 
     def heal(self) -> None:
         """Ends the fault. A second call does nothing."""
-        for step in self._healing_steps:
-            self._simulation._native.call(step)
-        self._healing_steps = []
+        if self._healing_step is not None:
+            self._simulation.step(self._healing_step)
+        self._healing_step = None
 
     def __enter__(self) -> SimulatedFault:
         return self
@@ -243,7 +272,7 @@ class Simulation:
 
     >>> sim = ottla.Simulation(seed=7, nodes=3)
     >>> sim.create_topic("orders", replication_factor=3)
-    >>> writer = sim.writer("orders", acks="all", every_ms=1)
+    >>> producer = sim.producer("orders", acks="all", every_ms=1)
     >>> sim.run(ms=60)
     >>> sim.leader("orders").kill()
     >>> sim.run(ms=200)
@@ -300,6 +329,18 @@ class Simulation:
         """Advances time. Clients and nodes run during that time."""
         self._native.run(_line("run", ms))
 
+    def step(self, line: str) -> str:
+        """Takes a step, or answers a query whose result is a text, in the words of `ottla sim`.
+
+        >>> sim = ottla.Simulation(nodes=3)
+        >>> sim.create_topic("orders", replicas=[2, 3, 1])
+        >>> sim.step("kill leader")
+        ''
+        >>> sim.step("state 2")
+        'killed'
+        """
+        return self._native.call(line)
+
     def at(self, ms: float) -> Simulation:
         """Returns a new simulation that replays the same steps up to this time. This simulation is unchanged.
 
@@ -331,15 +372,34 @@ class Simulation:
         """
         return self.nodes[int(self._do("leader", topic, partition=partition)) - 1]
 
-    def cut(self, node: int, *others: int) -> SimulatedFault:
-        """Cuts a node off from the given nodes, or from all other nodes. Clients can still reach it.
+    def follower(self, topic: str, partition: int = 0) -> SimulatedNode:
+        """Returns the first running follower in a partition's ISR. It is the controller only if there is no other."""
+        return self.nodes[int(self._do("node", "follower", topic=topic, partition=partition)) - 1]
+
+    def controller(self) -> SimulatedNode:
+        """Returns the node that leads the metadata quorum."""
+        return self.nodes[int(self._do("node", "controller")) - 1]
+
+    def coordinator(self) -> SimulatedNode:
+        """Returns the node that coordinates all groups."""
+        return self.nodes[int(self._do("node", "coordinator")) - 1]
+
+    def owner(self, topic: str, partition: int = 0, *, group: str | None = None) -> SimulatedMember:
+        """Returns the member that reads a partition for a group, by default for the first group."""
+        name = self._do("member", "owner", topic=topic, partition=partition, group=group)
+        members: list[SimulatedMember] = [*self.consumers, *self.workers]
+        return next(member for member in members if member.name == name)
+
+    def cut(self, node: int, other: int, *others: int) -> SimulatedFault:
+        """Cuts the links between a node and the others that are given. `node.isolate()` cuts all of its links.
 
         >>> sim = ottla.Simulation(nodes=3)
         >>> sim.create_topic("orders")
         >>> with sim.cut(1, 3):
         ...     sim.run(ms=50)
         """
-        return SimulatedFault(self, self._for_links("cut", node, others), self._for_links("heal", node, others))
+        peers = (other, *others)
+        return SimulatedFault(self, _line("cut", node, peers), _line("heal", node, peers))
 
     def latency(self, node: int, *others: int, ms: float) -> SimulatedFault:
         """Adds `ms` to each message between a node and the given nodes, or all other nodes, in both directions.
@@ -351,15 +411,8 @@ class Simulation:
         >>> with sim.latency(3, ms=20):
         ...     sim.run(ms=50)
         """
-        return SimulatedFault(
-            self, self._for_links("latency", node, others, ms), self._for_links("latency", node, others, 0)
-        )
-
-    def _for_links(self, command: str, node: int, others: tuple[int, ...], *words: object) -> list[str]:
-        peers = others or [peer.number for peer in self.nodes if peer.number != node]
-        if not peers and command == "latency":
-            raise ValueError("latency: a single node has no links; use slow() to delay its responses to clients")
-        return [_line(command, node, peer, *words) for peer in peers]
+        peers = others or "all"
+        return SimulatedFault(self, _line("latency", node, peers, ms), _line("latency", node, peers, 0))
 
     def create_topic(
         self,
@@ -367,152 +420,146 @@ class Simulation:
         *,
         partitions: int = 1,
         replication_factor: int | None = None,
+        replicas: Sequence[int] | None = None,
         settings: Mapping[str, SettingValue] | None = None,
         **keywords: SettingValue,
     ) -> None:
         """Creates a topic, and returns when all its replicas are in sync.
 
-        The default replication factor is 3, if there are enough nodes.
+        replication_factor   by default 3, if there are enough nodes
+        replicas             the nodes that hold it. The first leads partition 0, the second partition 1, and so on
         """
-        named = dict(pairs_of(None, settings, keywords))
-        self._do("topic", name, partitions=partitions, replication_factor=replication_factor, **named)
+        own = {
+            "partitions": partitions,
+            "replication_factor": replication_factor,
+            "replicas": None if replicas is None else list(replicas),
+        }
+        self._do("topic", name, **own, **dict(pairs_of(None, settings, keywords)))
 
     # --- Clients
 
-    def writer(
+    def producer(
         self,
         topic: str,
         *,
-        acks: int | Literal["all"] = "all",
-        every_ms: float = 1,
-        records: int = 1,
-        linger_ms: float = 0,
-        idempotent: bool | None = None,
-        retries: bool = True,
-    ) -> Writer:
-        """Creates a client that writes "order 1", "order 2" and so on, to all partitions in turn.
+        every_ms: float | None = None,
+        records: int | None = None,
+        count: int | None = None,
+        keys: int | Sequence[str] | None = None,
+        value_bytes: int | None = None,
+        wait: bool | None = None,
+        settings: Mapping[str, SettingValue] | None = None,
+        **keywords: SettingValue,
+    ) -> SimulatedProducer:
+        """Creates a client that sends "order 1", "order 2" and so on.
 
-        acks         "all": all replicas in the ISR have the record; 1: the leader has it; 0: there is no response
-        every_ms     how often it writes
-        records      how many records it writes each time
-        linger_ms    how long it waits for more records before it sends a batch
-        idempotent   whether a resent record is stored only once; the default with acks="all"
-        retries      whether it resends records that got no response
+        every_ms      how often it sends; by default every millisecond
+        records       how many records it sends each time; by default one
+        count         how many records it sends in all. With 0, it sends only when you call send()
+        keys          the keys that the records take in turn. A number means "a", "b", "c" and so on
+        value_bytes   the size to which it pads each value
+        wait          whether it waits for the result of each record before it sends the next
+        settings      Kafka's settings of producers. Keywords also work: acks=1, linger_ms=20. A setting that has no
+                      effect raises a SettingError
 
         >>> sim = ottla.Simulation(nodes=3)
         >>> sim.create_topic("orders")
-        >>> writer = sim.writer("orders", every_ms=10)
+        >>> producer = sim.producer("orders", count=3, keys=["ann", "bob"], linger_ms=0)
         >>> sim.run(ms=25)
-        >>> writer.deliveries["record"]
-        ['order 1', 'order 2', 'order 3']
+        >>> producer.deliveries["record"], producer.deliveries["key"]
+        (['order 1', 'order 2', 'order 3'], ['ann', 'bob', 'ann'])
         """
-        named = {
-            "acks": acks,
+        own = {
             "every_ms": every_ms,
             "records": records,
-            "linger_ms": linger_ms,
-            "idempotent": idempotent,
-            "retries": retries,
+            "count": count,
+            "keys": keys if keys is None or isinstance(keys, (int, str)) else list(keys),
+            "value_bytes": value_bytes,
+            "wait": wait,
         }
-        return Writer(self, self._do("writer", topic, **named))
+        return SimulatedProducer(self, self._do("producer", topic, **own, **dict(pairs_of(None, settings, keywords))))
 
-    def reader(
+    def consumer(
         self,
         topic: str,
         *,
-        group: str = "readers",
-        protocol: Literal["consumer", "classic"] = "consumer",
-        record_ms: float = 0,
-        commit_ms: float = 100,
-        poll_ms: float = 5000,
-    ) -> Reader:
-        """Creates a member of a consumer group.
+        record_ms: float | None = None,
+        settings: Mapping[str, SettingValue] | None = None,
+        **keywords: SettingValue,
+    ) -> SimulatedConsumer:
+        """Creates a member of a consumer group, by default of the group "consumers".
 
-        protocol    "consumer", in which the coordinator assigns the partitions, or "classic", in which the members do
-        record_ms   how long it spends on each record
-        commit_ms   how often it commits its offsets
-        poll_ms     the maximum time between two records; if it takes longer, it leaves the group
+        record_ms   how long it spends on each record; by default no time
+        settings    Kafka's settings of consumers. Keywords also work: group_id="billing", max_poll_records=10
 
-        A member that sends no heartbeats is removed after the session timeout: 1 s, unless the simulation sets
-        group.consumer.session.timeout.ms.
+        A member that sends no heartbeats is removed after its session timeout. That is 45 s, unless the simulation
+        sets group.consumer.session.timeout.ms, or a member of a classic group sets session.timeout.ms.
 
         >>> sim = ottla.Simulation(nodes=3)
         >>> sim.create_topic("orders")
-        >>> writer, reader = sim.writer("orders"), sim.reader("orders", group="billing")
+        >>> producer, consumer = sim.producer("orders"), sim.consumer("orders", group_id="billing")
         >>> sim.run(ms=1000)
-        >>> reader.handled["record"][0]
+        >>> consumer.handled["record"][0]
         'order 1'
         """
-        named = {
-            "group": group,
-            "protocol": protocol,
-            "record_ms": record_ms,
-            "commit_ms": commit_ms,
-            "poll_ms": poll_ms,
-        }
-        return Reader(self, self._do("reader", topic, **named))
+        named = dict(pairs_of(None, settings, keywords))
+        return SimulatedConsumer(self, self._do("consumer", topic, record_ms=record_ms, **named))
 
     def worker(
         self,
         source: str,
         target: str,
         *,
-        group: str = "workers",
-        exactly_once: bool = True,
-        batch: int = 5,
-        every_ms: float = 5,
-        protocol: Literal["consumer", "classic"] = "consumer",
-    ) -> Worker:
+        commit: Literal["transaction", "last", "first"] | None = None,
+        every_ms: float | None = None,
+        settings: Mapping[str, SettingValue] | None = None,
+        **keywords: SettingValue,
+    ) -> SimulatedWorker:
         """Creates a client that reads orders from one topic, and writes an invoice for each to another topic.
 
-        exactly_once   whether it writes and commits in one transaction; otherwise it writes first and then commits
-        batch          how many records it processes at a time
-        every_ms       the time between two of its steps: read, write, commit
+        commit     whether it commits its offsets in one "transaction" with the invoices, which is the default, "last"
+                   after it has written them, or "first" before it writes them
+        every_ms   the time between two of its steps, which are read, write and commit; by default 5 ms
+        settings   Kafka's settings of consumers and producers. Keywords also work. The default group is "workers"
 
         >>> sim = ottla.Simulation(nodes=3)
         >>> sim.create_topic("orders")
         >>> sim.create_topic("invoices")
-        >>> writer, worker = sim.writer("orders", every_ms=10), sim.worker("orders", "invoices")
+        >>> producer, worker = sim.producer("orders", every_ms=10), sim.worker("orders", "invoices")
         >>> sim.run(ms=1000)
         >>> sim.log("invoices").where(state="committed")["record"][0]
         'invoice for order 1'
         """
-        named = {
-            "group": group,
-            "exactly_once": exactly_once,
-            "batch": batch,
-            "every_ms": every_ms,
-            "protocol": protocol,
-        }
-        return Worker(self, self._do("worker", source, target, **named))
+        named = dict(pairs_of(None, settings, keywords))
+        return SimulatedWorker(self, self._do("worker", source, target, commit=commit, every_ms=every_ms, **named))
 
     @property
-    def workers(self) -> list[Worker]:
+    def workers(self) -> list[SimulatedWorker]:
         """All workers."""
-        return [Worker(self, name) for name in self._table("clients").where(kind="worker")["name"]]
+        return [SimulatedWorker(self, name) for name in self._table("clients").where(kind="worker")["name"]]
 
     @property
-    def readers(self) -> list[Reader]:
-        """All readers."""
-        return [Reader(self, name) for name in self._table("clients").where(kind="reader")["name"]]
+    def consumers(self) -> list[SimulatedConsumer]:
+        """All consumers."""
+        return [SimulatedConsumer(self, name) for name in self._table("clients").where(kind="consumer")["name"]]
 
     @property
-    def writers(self) -> list[Writer]:
-        """All writers."""
-        return [Writer(self, name) for name in self._table("clients").where(kind="writer")["name"]]
+    def producers(self) -> list[SimulatedProducer]:
+        """All producers."""
+        return [SimulatedProducer(self, name) for name in self._table("clients").where(kind="producer")["name"]]
 
     # --- Queries
 
     def explain(
         self,
-        about: str | Writer | Member | None = None,
+        about: str | SimulatedProducer | SimulatedMember | None = None,
         *,
         partition: int | None = None,
         group: str | None = None,
         transaction: str | None = None,
     ) -> str:
         """Explains the current state: where a topic's high watermark is, why it has no leader, what a client is doing
-        or waiting for, who reads what in a group, or what holds back the readers of a transaction. For a workload, it
+        or waiting for, who reads what in a group, or what holds back the consumers of a transaction. For a workload, it
         says whether every invariant held.
         """
         if self._workload_result is not None:
@@ -547,7 +594,9 @@ class Simulation:
         return Table(self._native.table(_query("history", topic, partition, group, transaction)))
 
     def log(self, topic: str, *, partition: int = 0, node: int | None = None) -> Table:
-        """Returns the log of a node (by default the leader): offset, kind, record, producer, producer_epoch, state.
+        """Returns the log of a node (by default the leader): offset, kind, record, key, producer, producer_epoch, state.
+
+        It lacks the records that retention or compaction has removed.
 
         `state` is that of the record's transaction: "open", "committed" or "aborted". A record outside a transaction
         is "committed" even above the high watermark; `history` has the high watermark.
@@ -555,7 +604,7 @@ class Simulation:
         return self._table("log", topic, partition=partition, node=node)
 
     def lost(self, topic: str | None = None) -> Table:
-        """Returns acknowledged records that no reader will get: record, topic, partition, offset, acknowledged_ms."""
+        """Returns acknowledged records that no consumer will get: record, topic, partition, offset, acknowledged_ms."""
         return self._table("lost", *([topic] if topic is not None else []))
 
     def duplicates(self, topic: str | None = None) -> Table:

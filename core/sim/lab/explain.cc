@@ -88,22 +88,23 @@ std::string explain_partition(LabWorld& world, const TopicPartition& partition, 
   return explain_high_watermark(world, partition, image, *replica) + (full.empty() ? "" : " " + full);
 }
 
-std::string explain_writer(LabWorld& world, const LabWriter& writer) {
-  const auto& records = writer.records();
+std::string explain_producer(LabWorld& world, const LabProducer& producer) {
+  const auto& records = producer.records();
   const auto waits = std::ranges::find_if(records, [](const auto& record) { return !record.completed.has_value(); });
   if (waits == records.end()) {
-    return writer.name() + " is not waiting for anything: it has a response for each of its " +
+    return producer.name() + " is not waiting for anything: it has a response for each of its " +
            std::to_string(records.size()) + " records.";
   }
-  const std::string value = writer.value(static_cast<size_t>(waits - records.begin()));
-  const int acks = writer.options().producer.acks;
-  std::string text = writer.name() + " is waiting for \"" + value +
+  const std::string value = producer.value(static_cast<size_t>(waits - records.begin()));
+  const int acks = producer.options().producer.acks;
+  std::string text = producer.name() + " is waiting for \"" + value +
                      "\" with acks=" + (acks < 0 ? std::string("all") : std::to_string(acks)) + ". ";
   const TopicImage* topic = world.image()->find_topic(waits->partition.topic);
   if (topic == nullptr) return text + "Its topic was deleted.";
+  if (waits->partition.partition < PartitionIndex(0)) return text + "It has no metadata for its topic yet.";
   const PartitionImage& image = *topic->find(waits->partition.partition);
   if (image.leader != kNoBroker && world.state(image.leader) == NodeState::running) {
-    const auto stored = read_stored_log(world.machine(image.leader), waits->partition);
+    const auto stored = read_stored_log(world, image.leader, waits->partition);
     const auto found = std::ranges::find(stored, value, &StoredRecord::value);
     if (found == stored.end()) {
       if (const std::string full = explain_full_disk(world, waits->partition, image.leader); !full.empty())
@@ -129,11 +130,11 @@ using State = LabMember::State;
 std::string for_ms(Duration time) { return Step::text_of(time) + " ms"; }
 
 // A member that sends no heartbeats keeps its partitions until its session times out.
-std::string explain_absence(const LabWorld& world, const LabMember& member, const GroupHistory& group) {
+std::string explain_absence(const LabMember& member, const GroupHistory& group) {
   const std::vector<std::string> known = group.members();
   const bool is_evicted = std::ranges::find(known, member.name()) == known.end();
   if (is_evicted) return "the group has removed it";
-  return "the group still counts it as a member, and will wait until its " + for_ms(world.session()) +
+  return "the group still counts it as a member, and will wait until its " + for_ms(member.session()) +
          " session times out";
 }
 
@@ -144,11 +145,12 @@ std::string explain_member(LabWorld& world, const LabMember& member, const Group
   const std::string since = for_ms(world.now() - member.since()) + " ago";
   switch (member.state()) {
     case State::not_started: return name + " starts with the first run.";
-    case State::killed: return name + " was killed " + since + ", and " + explain_absence(world, member, group) + ".";
+    case State::killed: return name + " was killed " + since + ", and " + explain_absence(member, group) + ".";
+    case State::failed: return name + " ended " + since + " with an error: " + member.error_text();
     case State::has_left: return name + " left the group " + since + ".";
     case State::paused:
       return name + " has been paused since t = " + for_ms(member.since()) + ", and " +
-             explain_absence(world, member, group) + ".";
+             explain_absence(member, group) + ".";
     case State::running: break;
   }
   if (std::string work = member.activity(); !work.empty()) return work;
@@ -191,7 +193,7 @@ std::string explain_group(LabWorld& world, const GroupHistory& group) {
     } else {
       text += ": " + before->name() + " had it" +
               (before->state() == State::has_left ? " and left" : " and was killed") + "; " +
-              explain_absence(world, *before, group) + ".";
+              explain_absence(*before, group) + ".";
     }
   }
   return text;

@@ -1,4 +1,4 @@
-// Explains the state in words: why the high watermark is where it is, why there is no leader, what a writer waits
+// Explains the state in words: why the high watermark is where it is, why there is no leader, what a producer waits
 // for. Each sentence follows from what the nodes know at this moment.
 #pragma once
 
@@ -6,12 +6,12 @@
 
 #include "core/sim/lab/group_history.h"
 #include "core/sim/lab/lab_world.h"
-#include "core/sim/lab/lab_writer.h"
+#include "core/sim/lab/lab_producer.h"
 
 namespace ottla::sim {
 
 std::string explain_partition(LabWorld& world, const TopicPartition& partition, const PartitionImage& image);
-std::string explain_writer(LabWorld& world, const LabWriter& writer);
+std::string explain_producer(LabWorld& world, const LabProducer& producer);
 std::string explain_member(LabWorld& world, const LabMember& member, const GroupHistory& group);
 std::string explain_group(LabWorld& world, const GroupHistory& group);
 

@@ -3,12 +3,14 @@
 #include <algorithm>
 
 #include "core/foundation/base/assert.h"
+#include "core/foundation/base/parse_integer.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/settings.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/protocol/wire/messages/10_find_coordinator.h"
 #include "core/sim/lab/explain.h"
-#include "core/sim/lab/lab_reader.h"
+#include "core/sim/lab/lab_consumer.h"
+#include "core/sim/lab/lab_settings.h"
 #include "core/sim/lab/lab_worker.h"
 #include "core/sim/lab/stored_log.h"
 #include "core/sim/world/workloads/workloads.h"
@@ -16,6 +18,10 @@
 namespace ottla::sim {
 
 namespace {
+
+// Commands that people try, and that look nothing like the right ones.
+constexpr std::pair<std::string_view, std::string_view> kLikelyCommands[] = {
+    {"writer", "producer"}, {"reader", "consumer"}, {"start", "restart"}, {"crash", "kill"}, {"close", "stop"}};
 
 template <class Reply>
 LabResult<Reply> dispatch(Lab& lab, const auto& entries, std::string_view line) {
@@ -25,8 +31,12 @@ LabResult<Reply> dispatch(Lab& lab, const auto& entries, std::string_view line) 
     if (entry.name == step.command()) return (lab.*(entry.function))(step);
     names.emplace_back(entry.name);
   }
-  return Failure(LabError{ErrorCode::invalid_argument,
-                          "there is no command \"" + step.command() + "\"; the commands are " + join_list(names)});
+  std::string_view meant = step.command();
+  for (const auto& [likely, right] : kLikelyCommands) {
+    if (meant == likely) meant = right;
+  }
+  return Failure(LabError{ErrorCode::invalid_argument, "there is no command \"" + step.command() + "\"" +
+                                                           suggest(meant, names, "the commands are")});
 }
 
 // If no item has the name, rejects the step with a list of the names that exist, or with `hint` if there are none.
@@ -38,7 +48,7 @@ Item* find_named(Step& step, std::list<Item>& items, auto name_of, const char* w
     if (names.emplace_back(std::invoke(name_of, item)) == name) return &item;
   }
   step.reject("there is no " + std::string(what) + " " + name +
-              (names.empty() ? hint : "; available: " + join_list(names)));
+              (names.empty() ? hint : suggest(name, names, "available:")));
   return nullptr;
 }
 
@@ -49,9 +59,31 @@ LabError workload_has_only_events() {
           "workload"};
 }
 
+// Reads replicas=1,2,3. Each partition begins the list one node later than the one before.
+void read_replicas(Step& step, size_t node_count, NewTopic& topic) {
+  const std::string given = step.text("replicas", "");
+  if (!step.has("replicas")) return;
+  std::vector<BrokerId> replicas;
+  for (const std::string& item : split_list(given)) {
+    const size_t number = parse_integer<size_t>(item).value_or(0);
+    const BrokerId node(static_cast<int32_t>(number));
+    if (number < 1 || number > node_count || std::ranges::find(replicas, node) != replicas.end()) {
+      return step.reject("replicas expects a list of different nodes from 1 to " + std::to_string(node_count) +
+                         ", not " + given);
+    }
+    replicas.push_back(node);
+  }
+  if (topic.replication_factor > 0 && topic.replication_factor != std::ssize(replicas))
+    step.reject("replication_factor differs from the number of replicas; remove it");
+  for (int32_t i = 0; i < topic.partition_count; ++i) {
+    topic.assignment.push_back(replicas);
+    std::ranges::rotate(replicas, replicas.begin() + 1);
+  }
+}
+
 }  // namespace
 
-LabResult<std::unique_ptr<Lab>> Lab::open(const LabOptions& options) {
+LabResult<std::unique_ptr<Lab>> Lab::open(const LabOptions& options, const std::function<void(Lab&)>& before_start) {
   if (options.node_count < 1 || options.node_count > limits::kProcessNodesMax) {
     return Failure(LabError{ErrorCode::invalid_argument, "a simulation has 1 to " +
                                                              std::to_string(limits::kProcessNodesMax) + " nodes, not " +
@@ -63,7 +95,13 @@ LabResult<std::unique_ptr<Lab>> Lab::open(const LabOptions& options) {
     const std::string warning = setting == nullptr ? "" : setting_warning(*setting, name);
     if (!warning.empty()) return Failure(LabError{ErrorCode::unsupported_setting, warning});
   }
+  if (options.settings.contains("broker.rack")) {
+    return Failure(LabError{ErrorCode::unsupported_setting,
+                            "broker.rack cannot be set: in a simulated cluster, node 1 is in rack-1, and so on"});
+  }
   std::unique_ptr<Lab> lab(new Lab(options));
+  lab->world_.on_stopped = [&self = *lab] { self.sample_histories(); };
+  if (before_start) before_start(*lab);
   OTTLA_TRY_DONE(lab->world_.start());
   for (size_t i = 0; i < options.node_count; ++i) {
     lab->world_.world().machine(i).on_turn = [&self = *lab, id = BrokerId(static_cast<int32_t>(i) + 1)] {
@@ -78,8 +116,8 @@ LabResult<std::unique_ptr<Lab>> Lab::open(const LabOptions& options) {
 LabResult<std::string> Lab::execute(std::string_view line) {
   static constexpr Entry<Command> kCommands[] = {
       {"topic", &Lab::create_topic},
-      {"writer", &Lab::add_writer},
-      {"reader", &Lab::add_reader},
+      {"producer", &Lab::add_producer},
+      {"consumer", &Lab::add_consumer},
       {"worker", &Lab::add_worker},
       {"run", &Lab::run},
       {"kill", &Lab::kill},
@@ -88,15 +126,20 @@ LabResult<std::string> Lab::execute(std::string_view line) {
       {"pause", &Lab::pause},
       {"resume", &Lab::start},
       {"cut", &Lab::cut},
+      {"isolate", &Lab::isolate},
       {"heal", &Lab::heal},
       {"slow", &Lab::slow},
       {"latency", &Lab::latency},
       {"full-disk", &Lab::fill_disk},
       {"free-disk", &Lab::free_disk},
+      {"refuse", &Lab::refuse},
+      {"send", &Lab::send},
       {"stop", &Lab::stop},
       {"drop", &Lab::drop},
       {"explain", &Lab::explain},
       {"leader", &Lab::leader},
+      {"node", &Lab::node},
+      {"member", &Lab::member_name},
       {"state", &Lab::state},
       {"requests", &Lab::requests},
       {"now", &Lab::time},
@@ -143,28 +186,8 @@ LabResult<std::unique_ptr<Lab>> Lab::replay(const LabOptions& options, Duration 
   return lab;
 }
 
-BrokerId Lab::node(Step& step) {
-  if (const std::string topic = step.text("leader", ""); !topic.empty()) {
-    const PartitionImage* image = world_.find(step, {topic, PartitionIndex(0)});
-    if (image != nullptr && image->leader != kNoBroker) return image->leader;
-    step.reject("topic " + topic + " has no leader at this moment", ErrorCode::leader_not_available);
-    return BrokerId(1);
-  }
-  const std::string word = step.word("a node number");
-  const size_t count = world_.node_count();
-  for (size_t i = 1; i <= count; ++i) {
-    if (word == std::to_string(i)) return BrokerId(static_cast<int32_t>(i));
-  }
-  step.reject("there is no node " + word + "; " +
-              (count == 1 ? std::string("the only one is node 1") : "the nodes are 1 to " + std::to_string(count)));
-  return BrokerId(1);
-}
-
-std::pair<BrokerId, BrokerId> Lab::link(Step& step) {
-  const BrokerId first = node(step);
-  const BrokerId second = node(step);
-  if (first == second) step.reject("expects two nodes, not node " + std::to_string(first.value()) + " twice");
-  return {first, second};
+Roles Lab::roles(Step& step) {
+  return {world_, histories_.empty() ? std::string() : histories_.front().partition().topic, groups_, step};
 }
 
 TopicPartition Lab::partition(Step& step) {
@@ -175,8 +198,8 @@ TopicPartition Lab::partition(Step& step) {
   return found;
 }
 
-LabWriter* Lab::writer(Step& step) {
-  return find_named(step, writers_, &LabWriter::name, "writer", step.word("a writer"), "");
+LabProducer* Lab::producer(Step& step) {
+  return find_named(step, producers_, &LabProducer::name, "producer", step.word("a producer"), "");
 }
 
 LabMember* Lab::member(std::string_view name) {
@@ -184,20 +207,43 @@ LabMember* Lab::member(std::string_view name) {
   return found == members_.end() ? nullptr : found->get();
 }
 
+bool Lab::names_producer(const Step& step) {
+  return step.peek_word().starts_with("producer-") && member(step.peek_word()) == nullptr;
+}
+
+LabMember* Lab::optional_member(Step& step) {
+  if (step.peek_word() == "owner") return member(roles(step).owner());
+  return member(step.peek_word()) == nullptr ? nullptr : member(step.word("a member"));
+}
+
+LabMember* Lab::required_member(Step& step) {
+  if (LabMember* found = optional_member(step)) return found;
+  const std::string name = step.word("a consumer or a worker");
+  step.reject("there is no consumer or worker " + name +
+              (members_.empty() ? std::string() : suggest(name, member_names(), "available:")));
+  return nullptr;
+}
+
+std::vector<std::string> Lab::member_names() const {
+  std::vector<std::string> names{"owner"};
+  for (const auto& member : members_) names.push_back(member->name());
+  return names;
+}
+
 GroupHistory* Lab::group(Step& step, const std::string& name) {
-  return find_named(step, groups_, &GroupHistory::group, "group", name, "; a reader creates one");
+  return find_named(step, groups_, &GroupHistory::group, "group", name, "; a consumer creates one");
 }
 
 TransactionHistory* Lab::transaction(Step& step, const std::string& id) {
   return find_named(step, transactions_, &TransactionHistory::id, "transactional id", id,
-                    "; a worker with exactly_once has one");
+                    "; a worker with commit=transaction has one");
 }
 
 // --- Steps: commands that change the simulation
 
 LabResult<> Lab::record_step(Step& step) {
   OTTLA_TRY_DONE(step.end());
-  recorded_steps_.push_back({world_.now(), !world_.has_begun(), step.line()});
+  recorded_steps_.push_back({world_.now(), !world_.has_begun(), step.line(), step.resolved_line()});
   return {};
 }
 
@@ -210,7 +256,7 @@ void Lab::run_to(Duration time) {
   if (!world_.has_begun()) {
     world_.begin();
     sample_histories();
-    for (LabWriter& writer : writers_) writer.begin();
+    for (LabProducer& producer : producers_) producer.begin();
     for (const auto& member : members_) member->begin();
   }
   world_.world().run(time - world_.now());
@@ -227,7 +273,8 @@ LabResult<std::string> Lab::create_topic(Step& step) {
   NewTopic topic{.name = step.word("a name")};
   topic.partition_count = static_cast<int32_t>(step.integer("partitions", 1, 1, 100));
   topic.replication_factor = static_cast<int16_t>(step.integer("replication_factor", -1, 1, INT16_MAX));
-  topic.settings = step.settings();
+  read_replicas(step, world_.node_count(), topic);
+  topic.settings = read_topic_settings(step);
   OTTLA_TRY_DONE(record_step(step));
   const auto outcome =
       std::make_shared<std::optional<TopicOutcome>>();  // the response may come after a rewind has stopped
@@ -254,34 +301,18 @@ LabResult<std::string> Lab::create_topic(Step& step) {
   return std::string();
 }
 
-LabResult<std::string> Lab::add_writer(Step& step) {
-  const TopicPartition first{step.word("a topic"), PartitionIndex(0)};
-  (void)world_.find(step, first);
-  LabWriter::Options options{.topic = first.topic};
-  options.every = step.ms("every_ms", Duration::from_ms(1));
-  if (options.every == Duration()) step.reject("every_ms must be above 0");
-  options.records = step.integer("records", 1, 1, 10'000);
-  const std::string acks = step.choice("acks", {"all", "1", "0"});
-  options.producer.acks = acks == "all" ? int16_t{-1} : acks == "1" ? int16_t{1} : int16_t{0};
-  options.producer.idempotent = step.boolean("idempotent", acks == "all");
-  options.producer.linger = step.ms("linger_ms", Duration());
-  if (!step.boolean("retries", true)) options.producer.retries_max = 0;
-  if (options.producer.idempotent && acks != "all") step.reject("idempotent=true needs acks=all");
+LabResult<std::string> Lab::add_producer(Step& step) {
+  LabProducer::Options options = LabProducer::read_options(step, world_);
   OTTLA_TRY_DONE(record_step(step));
-  options.partition_count = static_cast<int32_t>(world_.image()->find_topic(options.topic)->partitions.size());
-  LabWriter& writer = writers_.emplace_back(world_, writers_.size() + 1, std::move(options));
-  if (world_.has_begun()) writer.begin();
-  return writer.name();
+  LabProducer& producer = producers_.emplace_back(world_, producers_.size() + 1, std::move(options));
+  if (world_.has_begun()) producer.begin();
+  return producer.name();
 }
 
-LabMember::Membership Lab::membership(Step& step) {
+LabMember::Membership Lab::membership(Step& step, std::string default_group) {
   const TopicPartition first{step.word("a topic"), PartitionIndex(0)};
   (void)world_.find(step, first);
-  return {.topic = first.topic,
-          .group = step.text("group", "readers"),
-          .classic = step.choice("protocol", {"consumer", "classic"}) == "classic",
-          .commit = step.ms("commit_ms", Duration::from_ms(100)),
-          .poll = step.ms("poll_ms", Duration::from_s(5))};
+  return {.topic = first.topic, .group = std::move(default_group)};
 }
 
 std::string Lab::next_name(const std::string& group) {
@@ -331,27 +362,23 @@ std::string Lab::add_member(std::unique_ptr<LabMember> new_member) {
   return member.name();
 }
 
-LabResult<std::string> Lab::add_reader(Step& step) {
-  LabMember::Membership config = membership(step);
+LabResult<std::string> Lab::add_consumer(Step& step) {
+  LabMember::Membership config = membership(step, "consumers");
   const Duration each = step.ms("record_ms", Duration());
+  config.configure(step, read_client_settings(step, world_, ClientKind::consumer));
   OTTLA_TRY_DONE(record_step(step));
   if (members_.empty()) create_coordinator_topics();
   std::string name = next_name(config.group);
-  return add_member(std::make_unique<LabReader>(world_, std::move(name), std::move(config), each));
+  return add_member(std::make_unique<LabConsumer>(world_, std::move(name), std::move(config), each));
 }
 
 LabResult<std::string> Lab::add_worker(Step& step) {
-  LabMember::Membership config = membership(step);
-  LabWorker::Options options{.target = step.word("a topic to write to")};
-  (void)world_.find(step, {options.target, PartitionIndex(0)});
-  options.exactly_once = step.boolean("exactly_once", true);
-  options.batch = static_cast<size_t>(step.integer("batch", 5, 1, 1'000));
-  options.every = step.ms("every_ms", Duration::from_ms(5));
+  LabMember::Membership config = membership(step, "workers");
+  LabWorker::Options options = LabWorker::read_options(step, world_, config);
   OTTLA_TRY_DONE(record_step(step));
   if (members_.empty()) create_coordinator_topics();
-  options.partition_count = static_cast<int32_t>(world_.image()->find_topic(options.target)->partitions.size());
   std::string name = next_name(config.group);
-  if (options.exactly_once) transactions_.emplace_back(world_, name, options.target);
+  if (options.commit == LabWorker::Commit::transaction) transactions_.emplace_back(world_, name, options.target);
   return add_member(std::make_unique<LabWorker>(world_, std::move(name), std::move(config), std::move(options)));
 }
 
@@ -363,10 +390,12 @@ LabResult<std::string> Lab::change(Step& step, LabMember& member, LabWorld::Node
   const bool replaces = step.command() == "restart" && (!is_paused || member.can_be_replaced());
   const bool wakes = step.command() == "resume" && (is_paused || member.has_zombie());
   const bool fits = state == NodeState::running  ? (replaces && !runs) || wakes
-                    : state == NodeState::paused ? runs
-                                                 : runs || is_paused;
+                    : state == NodeState::killed ? runs || is_paused
+                                                 : runs;
   const std::string before = state == NodeState::killed ? step.text("before", "") : "";
-  if (member.state() == LabMember::State::not_started) {
+  if (state == NodeState::lost_power) {
+    step.reject("expects a node; to end " + member.name() + ", use kill");
+  } else if (member.state() == LabMember::State::not_started) {
     step.reject(member.name() + " starts with the first run");
   } else if (!before.empty() && !member.has_step(before)) {
     step.reject("before expects a step of a worker: read, write or commit");
@@ -381,6 +410,8 @@ LabResult<std::string> Lab::change(Step& step, LabMember& member, LabWorld::Node
     wakes ? member.resume() : member.begin();
   } else if (state == NodeState::paused) {
     member.pause();
+  } else if (state == NodeState::stopping) {
+    member.leave();
   } else {
     before.empty() ? member.kill() : member.kill_before(before);
   }
@@ -389,65 +420,89 @@ LabResult<std::string> Lab::change(Step& step, LabMember& member, LabWorld::Node
 }
 
 LabResult<std::string> Lab::change(Step& step, LabWorld::NodeState state) {
-  if (LabMember* target = member(step.peek_word())) {
-    (void)step.word("a client");
-    return change(step, *target, state);
+  if (LabMember* target = optional_member(step)) return change(step, *target, state);
+  if (names_producer(step)) step.reject("a producer can only take the steps send, stop and drop");
+  const auto applies = [&](BrokerId node) {
+    const bool is_paused = world_.state(node) == LabWorld::NodeState::paused;
+    if (state == LabWorld::NodeState::running && is_paused != (step.command() == "resume")) return false;
+    return world_.check_change(node, state).ok();
+  };
+  std::vector<std::string> clients = member_names();
+  for (const LabProducer& producer : producers_) {
+    if (state == LabWorld::NodeState::stopping) clients.push_back(producer.name());
   }
-  const BrokerId which = node(step);
+  const std::vector<BrokerId> nodes = roles(step).nodes(applies, clients);
   OTTLA_TRY_DONE(record_step(step));
-  OTTLA_TRY_DONE(world_.change(which, state));
+  const auto changed = world_.change(nodes, state);
   sample_histories();
-  return std::string();
-}
-
-LabResult<std::string> Lab::cut(Step& step, bool is_cut) {
-  const auto [first, second] = link(step);
-  OTTLA_TRY_DONE(record_step(step));
-  world_.cut(first, second, is_cut);
-  return std::string();
-}
-
-LabResult<std::string> Lab::slow(Step& step) {
-  const BrokerId which = node(step);
-  const Duration delay = step.ms_word();
-  OTTLA_TRY_DONE(record_step(step));
-  world_.machine(which).set_slow(delay);
-  return std::string();
-}
-
-LabResult<std::string> Lab::latency(Step& step) {
-  const auto [first, second] = link(step);
-  const Duration added = step.ms_word();
-  OTTLA_TRY_DONE(record_step(step));
-  world_.world().links().set_latency(first, second, added);
-  return std::string();
-}
-
-LabResult<std::string> Lab::set_disk(Step& step, bool is_full) {
-  const BrokerId which = node(step);
-  OTTLA_TRY_DONE(record_step(step));
-  world_.machine(which).set_disks_full(is_full);
+  OTTLA_TRY_DONE(changed);
   return std::string();
 }
 
 LabResult<std::string> Lab::stop(Step& step) {
-  if (LabMember* target = member(step.peek_word())) {
-    (void)step.word("a client");
-    if (target->state() != LabMember::State::running)
-      step.reject(target->name() + " is not running", ErrorCode::invalid_state);
-    OTTLA_TRY_DONE(record_step(step));
-    target->leave();
-    sample_histories();
-    return std::string();
-  }
-  LabWriter* which = writer(step);
+  if (!names_producer(step)) return change(step, LabWorld::NodeState::stopping);
+  LabProducer* which = producer(step);
   OTTLA_TRY_DONE(record_step(step));
   which->stop();
   return std::string();
 }
 
+LabResult<std::string> Lab::set_links(Step& step, const Roles::Links& links, bool is_cut) {
+  OTTLA_TRY_DONE(record_step(step));
+  for (const auto& [first, second] : links) {
+    if (world_.is_cut(first, second) != is_cut) world_.cut(first, second, is_cut);
+  }
+  return std::string();
+}
+
+LabResult<std::string> Lab::heal(Step& step) {
+  return set_links(step, step.words_left() > 1 ? roles(step).links() : roles(step).links_to_all(), false);
+}
+
+LabResult<std::string> Lab::slow(Step& step) {
+  const std::vector<BrokerId> nodes = roles(step).nodes();
+  const Duration delay = step.ms_word();
+  OTTLA_TRY_DONE(record_step(step));
+  for (const BrokerId node : nodes) world_.machine(node).set_slow(delay);
+  return std::string();
+}
+
+LabResult<std::string> Lab::latency(Step& step) {
+  const Roles::Links links = roles(step).links();
+  const Duration added = step.ms_word();
+  OTTLA_TRY_DONE(record_step(step));
+  for (const auto& [first, second] : links) world_.world().links().set_latency(first, second, added);
+  return std::string();
+}
+
+LabResult<std::string> Lab::set_disk(Step& step, bool is_full) {
+  const std::vector<BrokerId> nodes = roles(step).nodes();
+  OTTLA_TRY_DONE(record_step(step));
+  for (const BrokerId node : nodes) world_.machine(node).set_disks_full(is_full);
+  return std::string();
+}
+
+LabResult<std::string> Lab::refuse(Step& step) {
+  const std::vector<BrokerId> nodes = roles(step).nodes();
+  OTTLA_TRY_DONE(record_step(step));
+  for (const BrokerId node : nodes) world_.refuse_produce(node);
+  return std::string();
+}
+
+LabResult<std::string> Lab::send(Step& step) {
+  LabProducer* which = producer(step);
+  const std::string given = step.optional_word().value_or("1");
+  const int64_t count = parse_integer<int64_t>(given).value_or(0);
+  if (which != nullptr && (count < 1 || count > which->records_at_once_max()))
+    step.reject("expects 1 to " + std::to_string(which->records_at_once_max()) + " records, not " + given);
+  OTTLA_TRY_DONE(record_step(step));
+  OTTLA_ASSERT(which != nullptr);
+  which->send(count);
+  return std::string();
+}
+
 LabResult<std::string> Lab::drop(Step& step) {
-  LabWriter* which = writer(step);
+  LabProducer* which = producer(step);
   OTTLA_TRY_DONE(record_step(step));
   which->client().drop_connections();
   return std::string();
@@ -459,7 +514,7 @@ namespace {
 
 using Kind = Table::Kind;
 
-// A writer with acks=0 counts a record as delivered when it has sent it. The record reaches the leader a little later.
+// A producer with acks=0 counts a record as delivered when it has sent it. The record reaches the leader a little later.
 constexpr Duration kInFlightTime = Duration::from_ms(10);
 
 }  // namespace
@@ -476,10 +531,10 @@ LabResult<std::string> Lab::explain(Step& step) {
     return explain_group(world_, *which);
   }
   const std::string subject = step.word("a topic or a client");
-  for (const LabWriter& writer : writers_) {
-    if (writer.name() != subject) continue;
+  for (const LabProducer& producer : producers_) {
+    if (producer.name() != subject) continue;
     OTTLA_TRY_DONE(step.end());
-    return explain_writer(world_, writer);
+    return explain_producer(world_, producer);
   }
   if (const LabMember* target = member(subject)) {
     OTTLA_TRY_DONE(step.end());
@@ -500,20 +555,28 @@ LabResult<std::string> Lab::leader(Step& step) {
   return Failure(LabError{ErrorCode::leader_not_available, explain_partition(world_, which, image)});
 }
 
+LabResult<std::string> Lab::node(Step& step) {
+  const BrokerId which = roles(step).node();
+  OTTLA_TRY_DONE(step.end());
+  return std::to_string(which.value());
+}
+
 LabResult<std::string> Lab::state(Step& step) {
-  const BrokerId which = node(step);
+  const BrokerId which = roles(step).node();
   OTTLA_TRY_DONE(step.end());
   switch (world_.state(which)) {
     case LabWorld::NodeState::running: return std::string("running");
     case LabWorld::NodeState::paused: return std::string("paused");
     case LabWorld::NodeState::killed: return std::string("killed");
     case LabWorld::NodeState::lost_power: return std::string("powered off");
+    case LabWorld::NodeState::stopping: return std::string("stopping");
+    case LabWorld::NodeState::stopped: return std::string("stopped");
   }
   OTTLA_UNREACHABLE("a state without a text");
 }
 
 LabResult<std::string> Lab::requests(Step& step) {
-  const LabWriter* which = writer(step);
+  const LabProducer* which = producer(step);
   OTTLA_TRY_DONE(step.end());
   return std::to_string(which->request_count());
 }
@@ -526,27 +589,30 @@ LabResult<std::string> Lab::time(Step& step) {
 LabResult<Table> Lab::clients(Step& step) {
   OTTLA_TRY_DONE(step.end());
   Table table({{"name", Kind::text}, {"kind", Kind::text}, {"topic", Kind::text}});
-  for (const LabWriter& writer : writers_) table.add(writer.name(), "writer", writer.options().topic);
+  for (const LabProducer& producer : producers_) table.add(producer.name(), "producer", producer.options().topic);
   for (const auto& member : members_) table.add(member->name(), member->kind(), member->membership().topic);
   return table;
 }
 
 LabResult<std::string> Lab::last_error(Step& step) {
-  const std::string name = step.word("a worker");
-  const LabMember* which = member(name);
-  if (which == nullptr) step.reject("there is no client " + name);
+  const LabMember* which = required_member(step);
   OTTLA_TRY_DONE(step.end());
   OTTLA_ASSERT(which != nullptr);
   return which->last_error() == ErrorCode::none ? std::string() : std::string(error_name(which->last_error()));
 }
 
 LabResult<Table> Lab::handled(Step& step) {
-  const std::string name = step.word("a reader");
-  const LabMember* which = member(name);
-  if (which == nullptr) step.reject("there is no reader " + name);
+  const LabMember* which = required_member(step);
   OTTLA_TRY_DONE(step.end());
   OTTLA_ASSERT(which != nullptr);
   return which->handled();
+}
+
+LabResult<std::string> Lab::member_name(Step& step) {
+  const LabMember* which = required_member(step);
+  OTTLA_TRY_DONE(step.end());
+  OTTLA_ASSERT(which != nullptr);
+  return which->name();
 }
 
 LabResult<Table> Lab::history(Step& step) {
@@ -566,7 +632,7 @@ LabResult<Table> Lab::history(Step& step) {
 }
 
 LabResult<Table> Lab::deliveries(Step& step) {
-  const LabWriter* which = writer(step);
+  const LabProducer* which = producer(step);
   OTTLA_TRY_DONE(step.end());
   return which->deliveries();
 }
@@ -579,7 +645,7 @@ BrokerId Lab::serving_node(const TopicPartition& partition) {
   BrokerId best = image.replicas().front();
   size_t most = 0;
   for (const BrokerId candidate : electable) {
-    const size_t count = read_stored_log(world_.machine(candidate), partition).size();
+    const size_t count = read_stored_log(world_, candidate, partition).size();
     if (count > most) best = candidate;
     most = std::max(most, count);
   }
@@ -590,7 +656,7 @@ LabResult<Table> Lab::log(Step& step) {
   const TopicPartition which = partition(step);
   const auto id = static_cast<int32_t>(step.integer("node", 0, 1, static_cast<int64_t>(world_.node_count())));
   OTTLA_TRY_DONE(step.end());
-  return table_of(read_stored_log(world_.machine(id == 0 ? serving_node(which) : BrokerId(id)), which));
+  return table_of(read_stored_log(world_, id == 0 ? serving_node(which) : BrokerId(id), which));
 }
 
 std::vector<TopicPartition> Lab::partitions(Step& step) {
@@ -613,15 +679,15 @@ LabResult<Table> Lab::lost(Step& step) {
                {"acknowledged_ms", Kind::decimal}});
   for (const TopicPartition& partition : where) {
     std::set<std::string> stored_values;
-    for (StoredRecord& stored : read_stored_log(world_.machine(serving_node(partition)), partition)) {
+    for (StoredRecord& stored : read_stored_log(world_, serving_node(partition), partition)) {
       stored_values.insert(std::move(stored.value));
     }
-    for (const LabWriter& writer : writers_) {
-      for (size_t i = 0; i < writer.records().size(); ++i) {
-        const LabWriter::Record& record = writer.records()[i];
+    for (const LabProducer& producer : producers_) {
+      for (size_t i = 0; i < producer.records().size(); ++i) {
+        const LabProducer::Record& record = producer.records()[i];
         if (record.partition != partition || !record.completed || record.error != ErrorCode::none) continue;
-        const bool is_in_flight = writer.options().producer.acks == 0 && record.sent + kInFlightTime > world_.now();
-        const std::string value = writer.value(i);
+        const bool is_in_flight = producer.options().producer.acks == 0 && record.sent + kInFlightTime > world_.now();
+        const std::string value = producer.value(i);
         if (is_in_flight || stored_values.contains(value)) continue;
         table.add(value, partition.topic, partition.partition,
                   record.offset >= Offset(0) ? std::optional(record.offset.value()) : std::nullopt,
@@ -642,7 +708,7 @@ LabResult<Table> Lab::duplicates(Step& step) {
                {"first_offset", Kind::integer}});
   for (const TopicPartition& partition : where) {
     std::map<std::string, Offset> first;
-    for (const StoredRecord& record : read_stored_log(world_.machine(serving_node(partition)), partition)) {
+    for (const StoredRecord& record : read_stored_log(world_, serving_node(partition), partition)) {
       if (record.kind != StoredRecord::Kind::record || record.status == StoredRecord::Status::aborted) continue;
       const auto [before, is_new] = first.emplace(record.value, record.offset);
       if (!is_new) table.add(record.value, partition.topic, partition.partition, record.offset, before->second);
@@ -669,7 +735,7 @@ LabResult<std::string> Lab::run_workload(Step& step) {
   if (run_workload == nullptr) {
     std::vector<std::string> names;
     for (const Workload& known : all_workloads()) names.emplace_back(known.name);
-    step.reject("there is no workload " + workload.name + "; available: " + join_list(names));
+    step.reject("there is no workload " + workload.name + suggest(workload.name, names, "available:"));
   }
   if (!options_.settings.empty()) step.reject("a workload takes no settings, because they are derived from its seed");
   OTTLA_TRY_DONE(step.end());

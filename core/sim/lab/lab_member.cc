@@ -1,43 +1,82 @@
 #include "core/sim/lab/lab_member.h"
 
+#include "core/sim/lab/stored_log.h"
+
 namespace ottla::sim {
 
+namespace {
+
+constexpr size_t kPollRecordsDefault = 500;  // as in Java's client and in Python's poll()
+
+}  // namespace
+
+void LabMember::Membership::configure(Step& step, const ClientSettings& settings) {
+  if (step.has_error()) return;
+  if (settings.is_set("group.id")) group = settings.default_group();
+  if (group.empty()) step.reject("group.id must not be empty", ErrorCode::bad_setting);
+  if (group == "producer") step.reject("the members of this group would have the names of producers; choose another");
+  client = settings.client();
+  consumer = settings.group_consumer();
+  poll_records_max = settings.is_set("max.poll.records") ? settings.poll_records_max() : kPollRecordsDefault;
+}
+
+Duration LabMember::session() const {
+  const MemberOptions& member = membership_.consumer.member;
+  return member.classic ? member.session_timeout : world_.session();
+}
+
 GroupConsumerOptions LabMember::next_options() {
-  GroupConsumerOptions options{
-      .member = {.group = membership_.group, .id = {}, .topics = {membership_.topic}},
-      .fetcher = {.read_committed = true},
-  };
+  GroupConsumerOptions options = membership_.consumer;
+  options.member.group = membership_.group;
+  options.member.topics = {membership_.topic};
   options.member.id = name_ + "-" + std::to_string(++processes_);
-  options.member.classic = membership_.classic;
-  options.member.session_timeout = world_.session();
-  options.member.heartbeat_interval = world_.session() / 10;
-  options.member.rebalance_timeout = membership_.poll;
-  options.commit_interval = membership_.commit;
-  options.poll_interval_max = membership_.poll;
+  options.wall_clock = [&world = world_] { return world.wall_time(); };
   return options;
 }
 
-std::deque<LabMember::ProcessedRecord> LabMember::next_records(GroupConsumer& consumer) {
-  for (GroupConsumer::PollResult taken; consumer.poll(taken);) {
-    std::deque<ProcessedRecord> records;
+LabResult<std::deque<LabMember::ProcessedRecord>> LabMember::next_records(GroupConsumer& consumer) {
+  std::deque<ProcessedRecord> records;
+  for (GroupConsumer::PollResult taken; records.empty() && consumer.poll(taken);) {
+    const CompletedFetch& fetched = taken.fetched;
+    if (fetched.error != ErrorCode::none) {
+      return Failure(LabError{fetched.error, "cannot read " + fetched.partition.text() + " at offset " +
+                                                 std::to_string(fetched.position.value()) + ": " +
+                                                 std::string(error_info(fetched.error).description)});
+    }
     std::vector<int64_t> offsets;
-    const auto read = for_each_record(taken.fetched, scratch_, [&](const BatchView&, const RecordView& record) {
+    std::optional<Offset> rest;
+    const auto read = for_each_record(fetched, scratch_, [&](const BatchView&, const RecordView& record) {
+      if (records.size() == membership_.poll_records_max) {
+        if (!rest) rest = record.offset();
+        return;
+      }
       offsets.push_back(record.offset().value());
-      records.push_back({.partition = taken.fetched.partition,
+      records.push_back({.partition = fetched.partition,
                          .offset = record.offset(),
-                         .value = std::string(record.value().value_or(BytesView()).text())});
+                         .key = key_of(record),
+                         .value = unpadded(record.value().value_or(BytesView())),
+                         .source = fetched.source});
     });
     OTTLA_ASSERT(read.ok());  // nothing is damaged in a lab
-    if (consumer.deliver(offsets) && !records.empty()) return records;
+    if (!(rest ? consumer.deliver_below(*rest, offsets) : consumer.deliver(offsets))) records.clear();
   }
-  return {};
+  consumer.set_waiting(records.empty());
+  // The consumer repeats by itself what has failed with a retriable error.
+  ConsumerError error = consumer.take_error();
+  if (error.code == ErrorCode::none || is_retriable(error.code)) return records;
+  return Failure(LabError{error.code, std::move(error.text)});
 }
 
 Table LabMember::handled() const {
   using Kind = Table::Kind;
-  Table table({{"ms", Kind::decimal}, {"record", Kind::text}, {"partition", Kind::integer}, {"offset", Kind::integer}});
+  Table table({{"ms", Kind::decimal},
+               {"record", Kind::text},
+               {"key", Kind::text},
+               {"partition", Kind::integer},
+               {"offset", Kind::integer},
+               {"node", Kind::integer}});
   for (const ProcessedRecord& record : processed_)
-    table.add(ms_of(record.at), record.value, record.partition.partition, record.offset);
+    table.add(ms_of(record.at), record.value, record.key, record.partition.partition, record.offset, record.source);
   return table;
 }
 

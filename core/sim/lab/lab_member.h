@@ -1,11 +1,13 @@
-// What all clients share that read as members of a group: LabReader, which only reads, and LabWorker, which writes too.
+// What all members of a group share: LabConsumer, which only reads, and LabWorker, which also writes.
 #pragma once
 
 #include <deque>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "core/client/client_settings.h"
 #include "core/sim/lab/lab_world.h"
 #include "core/sim/lab/table.h"
 
@@ -16,16 +18,22 @@ class LabMember {
   struct Membership {
     std::string topic;
     std::string group;
-    bool classic = false;  // the protocol in which the members assign the partitions themselves
-    Duration commit{};     // between two commits
-    Duration poll{};       // the longest that it may take between two records
+    Client::Options client{};
+    GroupConsumerOptions consumer{};
+    size_t poll_records_max = 0;
+
+    // Takes everything but the topic from the settings, unless the step has an error. `group` is the default.
+    void configure(Step& step, const ClientSettings& settings);
   };
-  enum class State : uint8_t { not_started, running, paused, killed, has_left };
+  // A member that has failed has ended by itself after an error, without leaving its group.
+  enum class State : uint8_t { not_started, running, paused, killed, has_left, failed };
   struct ProcessedRecord {
     Duration at{};
     TopicPartition partition;
     Offset offset{};
-    std::string value;
+    std::optional<std::string> key{};
+    std::string value;            // without padding
+    BrokerId source = kNoBroker;  // the node that it was fetched from
   };
 
   virtual ~LabMember() = default;
@@ -38,7 +46,10 @@ class LabMember {
   [[nodiscard]] State state() const { return state_; }
   [[nodiscard]] Duration since() const { return since_; }  // that it is in this state
   // The error that ended one of its processes, such as a fenced zombie; `none` if there was none.
-  [[nodiscard]] virtual ErrorCode last_error() const { return ErrorCode::none; }
+  [[nodiscard]] ErrorCode last_error() const { return last_error_.code; }
+  [[nodiscard]] const std::string& error_text() const { return last_error_.text; }
+  // The group removes the member after this time without a heartbeat.
+  [[nodiscard]] Duration session() const;
   // begin() may follow while it is paused, and resume() then wakes the process that it had before.
   [[nodiscard]] virtual bool can_be_replaced() const { return false; }
   [[nodiscard]] virtual bool has_zombie() const { return false; }
@@ -47,6 +58,7 @@ class LabMember {
   // What it is doing, as a sentence; empty if it waits for records.
   [[nodiscard]] virtual std::string activity() const = 0;
   // Each record that it has dealt with, as often as it did.
+  [[nodiscard]] const std::vector<ProcessedRecord>& processed() const { return processed_; }
   [[nodiscard]] Table handled() const;
   std::function<void()> on_turn;  // after each of its turns
 
@@ -69,11 +81,12 @@ class LabMember {
   }
   // For the next process of this member.
   GroupConsumerOptions next_options();
-  // Polls until the consumer delivers some records. Empty if it has none at the moment.
-  std::deque<ProcessedRecord> next_records(GroupConsumer& consumer);
+  // Polls once, as an application does. The records are of one partition, and there are none if it has to wait.
+  LabResult<std::deque<ProcessedRecord>> next_records(GroupConsumer& consumer);
 
   LabWorld& world_;
   std::vector<ProcessedRecord> processed_;
+  LabError last_error_{ErrorCode::none, {}};
 
  private:
   const std::string name_;

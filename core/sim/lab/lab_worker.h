@@ -1,5 +1,5 @@
 // A member of a group that makes something of each record: it reads an order, writes "invoice for order 17", and
-// commits its offset. Either all of that happens in a transaction, or one after the other.
+// commits its offset. It commits before it writes, after it has written, or in one transaction with what it writes.
 //
 // A worker that is paused and is started again has two processes. The former one does not know that it was replaced
 // until it resumes and is fenced.
@@ -17,22 +17,26 @@ namespace ottla::sim {
 
 class LabWorker final : public LabMember {
  public:
+  enum class Commit : uint8_t { transaction, last, first };
   struct Options {
     std::string target;
     int32_t partition_count = 1;  // of the target
-    bool exactly_once = true;
-    size_t batch = 1;  // records that it deals with at a time
+    Commit commit = Commit::transaction;
     Duration every{};  // between two of its steps
+    ProducerOptions producer{};
+    Duration transaction_timeout{};
   };
   // What it does, again and again.
   enum class Phase : uint8_t { read, write, commit };
 
+  // Reads the options from the step "worker", after its first topic. They are valid unless the step has an error.
+  static Options read_options(Step& step, LabWorld& world, Membership& membership);
   LabWorker(LabWorld& world, std::string name, Membership membership, Options options);
 
   [[nodiscard]] const char* kind() const override { return "worker"; }
   [[nodiscard]] const GroupConsumer* consumer() const override;
   [[nodiscard]] std::string activity() const override;
-  [[nodiscard]] ErrorCode last_error() const override { return last_error_; }
+  [[nodiscard]] const Options& options() const { return options_; }
   void begin() override;
   void kill() override;
   [[nodiscard]] bool has_step(std::string_view step) const override;
@@ -51,8 +55,7 @@ class LabWorker final : public LabMember {
     GroupConsumer* consumer = nullptr;
     Producer* producer = nullptr;
     Phase next = Phase::read;
-    std::deque<ProcessedRecord> waiting{};  // of one partition: read, and not dealt with yet
-    std::vector<ProcessedRecord> pending{};
+    std::deque<ProcessedRecord> pending{};  // of the last poll
     size_t unacknowledged = 0;           // records that it has written, and that have no delivery report yet
     std::optional<ErrorCode> outcome{};  // of the last commit
     bool is_busy = false;                // with a commit, or with a pause between two steps
@@ -64,7 +67,8 @@ class LabWorker final : public LabMember {
   void write(Process& process);
   void commit(Process& process);
   void committed(Process& process, ErrorCode error);
-  void schedule(Process& process, Phase next);
+  void fail(Process& process, LabError error);
+  void schedule_next(Process& process);
   void end(Process& process);
   static void wake(const Process& process) {
     process.client->wakeup();
@@ -75,7 +79,6 @@ class LabWorker final : public LabMember {
   const Options options_;
   std::list<Process> processes_;  // the newest is the last one
   std::optional<Phase> kill_before_;
-  ErrorCode last_error_ = ErrorCode::none;
   std::vector<Delivery> deliveries_;  // reused
 };
 

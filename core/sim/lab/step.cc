@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "core/foundation/base/ascii.h"
 #include "core/foundation/base/parse_integer.h"
 #include "core/foundation/base/split.h"
+#include "core/foundation/model/edit_distance.h"
 
 namespace ottla::sim {
 
@@ -16,6 +18,40 @@ std::string join_list(const std::vector<std::string>& items, const char* last) {
   return text;
 }
 
+std::vector<std::string> split_list(std::string_view text) {
+  std::vector<std::string> items(1);
+  for (const char c : text) {
+    if (c == ',') {
+      items.emplace_back();
+    } else {
+      items.back() += c;
+    }
+  }
+  return items;
+}
+
+std::string nearest_name(std::string_view wrong, const std::vector<std::string>& names) {
+  const auto normalized = [](std::string_view name) {
+    std::string text = lower_case(name);
+    std::ranges::replace_if(text, [](char c) { return c == '_' || c == '-'; }, '.');
+    return text;
+  };
+  size_t best = std::clamp<size_t>(wrong.size() / 3 + 1, 2, 4);  // a larger distance is no typo
+  std::string nearest;
+  for (const std::string& name : names) {
+    const size_t distance = edit_distance(normalized(wrong), normalized(name), best);
+    if (distance >= best) continue;
+    best = distance;
+    nearest = name;
+  }
+  return nearest;
+}
+
+std::string suggest(std::string_view wrong, const std::vector<std::string>& names, std::string_view intro) {
+  const std::string nearest = nearest_name(wrong, names);
+  return nearest.empty() ? "; " + std::string(intro) + " " + join_list(names) : "; did you mean " + nearest + "?";
+}
+
 Step::Step(std::string_view line) : line_(line) {
   while (!line.empty()) {
     const std::string_view part = take_token(line, ' ');
@@ -25,7 +61,9 @@ Step::Step(std::string_view line) : line_(line) {
       command_ = part;
     } else if (!named) {
       words_.emplace_back(part);
-    } else if (!named_.emplace(named->first, named->second).second) {
+    } else if (named_.emplace(named->first, named->second).second) {
+      unread_.emplace(named->first);
+    } else {
       reject(std::string(named->first) + " is given twice");
     }
   }
@@ -54,12 +92,11 @@ Duration Step::ms_word() {
 }
 
 std::optional<std::string> Step::take(const char* name) {
-  known_.emplace_back(name);
+  if (std::ranges::find(known_, name) == known_.end()) known_.emplace_back(name);
   const auto found = named_.find(name);
   if (found == named_.end()) return std::nullopt;
-  std::string value = std::move(found->second);
-  named_.erase(found);
-  return value;
+  unread_.erase(name);
+  return found->second;
 }
 
 int64_t Step::integer(const char* name, int64_t default_value, int64_t min, int64_t max) {
@@ -119,20 +156,33 @@ std::string Step::text(const char* name, std::string default_value) {
   return take(name).value_or(std::move(default_value));
 }
 
-std::map<std::string, std::string> Step::settings() {
+std::map<std::string, std::string> Step::rest() {
   std::map<std::string, std::string> found;
-  for (const auto& [name, value] : named_) {
-    if (name.find('.') != std::string::npos) found.emplace(name, value);
-  }
-  for (const auto& [name, value] : found) named_.erase(name);
+  for (const std::string& name : unread_) found.emplace(name, named_.at(name));
+  unread_.clear();
   return found;
 }
 
+void Step::resolve_word(std::string text) {
+  has_role_ |= text != words_[next_word_ - 1];
+  words_[next_word_ - 1] = std::move(text);
+}
+
+std::string Step::resolved_line() const {
+  if (!has_role_) return line_;
+  std::string line = command_;
+  for (const std::string& word : words_) line += " " + word;
+  for (const auto& [name, value] : named_) {
+    if (name != "topic" && name != "partition" && name != "group") line += " " + name + "=" + value;
+  }
+  return line;
+}
+
 LabResult<> Step::end() {
-  if (!error_ && next_word_ < words_.size()) reject("does not expect " + words_[next_word_]);
-  if (!error_ && !named_.empty()) {
-    reject("there is no " + named_.begin()->first + " here" +
-           (known_.empty() ? std::string() : "; it accepts " + join_list(known_)));
+  if (next_word_ < words_.size()) reject("does not expect " + words_[next_word_]);
+  if (!unread_.empty()) {
+    const std::string& name = *unread_.begin();
+    reject("there is no " + name + " here" + (known_.empty() ? std::string() : suggest(name, known_, "it accepts")));
   }
   if (error_) return Failure(*error_);
   return {};

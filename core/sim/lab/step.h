@@ -1,10 +1,10 @@
 // One line of input to a simulation: a command, positional words, and named values.
 //
-//   writer orders acks=all every_ms=1
+//   producer orders acks=all every_ms=1
 //
 //   Step step(line);
 //   const std::string topic = step.word("a topic");
-//   const int64_t every = step.whole("every_ms", 1, 1);
+//   const Duration every = step.ms("every_ms", Duration::from_ms(1));
 //   OTTLA_TRY_DONE(step.end());
 //
 // The first thing that is wrong is kept, and end() returns it. Until then each call returns something harmless.
@@ -12,6 +12,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -41,15 +42,24 @@ class Step {
   Duration ms_word();  // that word as milliseconds
   // The same word that the next call returns; empty if there is none.
   [[nodiscard]] std::string peek_word() const { return next_word_ < words_.size() ? words_[next_word_] : ""; }
+  [[nodiscard]] size_t words_left() const { return words_.size() - next_word_; }
   // Named values, or `default_value` if they are not given.
   int64_t integer(const char* name, int64_t default_value, int64_t min, int64_t max = INT64_MAX);
   Duration ms(const char* name, Duration default_value);
   bool boolean(const char* name, bool default_value);
-  // One of these texts.
+  // One of these texts. The first is the default.
   std::string choice(const char* name, const std::vector<std::string>& choices);
   std::string text(const char* name, std::string default_value);
-  // All names with a point are settings.
-  std::map<std::string, std::string> settings();
+  [[nodiscard]] bool has(const std::string& name) const { return named_.contains(name); }
+  // Takes the named values that no call has read.
+  std::map<std::string, std::string> rest();
+  // The names that the calls have asked for.
+  [[nodiscard]] const std::vector<std::string>& known_names() const { return known_; }
+
+  // The last word was a role, and stands for this text.
+  void resolve_word(std::string text);
+  // The line with those texts in place of the roles, and without the named values that only select a role.
+  [[nodiscard]] std::string resolved_line() const;
 
   void reject(std::string why, ErrorCode code = ErrorCode::invalid_argument);
   [[nodiscard]] bool has_error() const { return error_.has_value(); }
@@ -68,12 +78,20 @@ class Step {
   std::string command_;
   std::vector<std::string> words_;
   size_t next_word_ = 0;
+  bool has_role_ = false;
   std::map<std::string, std::string> named_;
-  std::vector<std::string> known_;  // names that the command has read
+  std::set<std::string> unread_;
+  std::vector<std::string> known_;
   std::optional<LabError> error_;
 };
 
 // "1, 2 and 3"
 std::string join_list(const std::vector<std::string>& items, const char* last = "and");
+// "a,b" as "a" and "b".
+std::vector<std::string> split_list(std::string_view text);
+// The name that a wrong one probably meant; empty if none is close. Case, '_', '-' and '.' make no difference.
+std::string nearest_name(std::string_view wrong, const std::vector<std::string>& names);
+// The end of an error: "; did you mean kill?" if a name is close, and otherwise "; `intro` a, b and c".
+std::string suggest(std::string_view wrong, const std::vector<std::string>& names, std::string_view intro);
 
 }  // namespace ottla::sim

@@ -1,11 +1,13 @@
 // What lies in a node's log, record by record, as a person wants to see it.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "core/protocol/record/record_iterator.h"
+#include "core/sim/lab/lab_world.h"
 #include "core/sim/lab/table.h"
-#include "core/sim/world/machine/sim_machine.h"
 
 namespace ottla::sim {
 
@@ -14,14 +16,19 @@ struct StoredRecord {
   enum class Status : uint8_t { open, committed, aborted };
   Offset offset{};
   Kind kind = Kind::record;
-  std::string value{};
+  std::optional<std::string> key{};
+  std::string value{};  // without padding
   ProducerId producer = kNoProducer;
   ProducerEpoch epoch = kNoProducerEpoch;
   Status status = Status::committed;
 };
 
-// It is read from the files, so the node need not run.
-std::vector<StoredRecord> read_stored_log(SimMachine& machine, const TopicPartition& partition);
+// It is read from the files, so the node need not run. Records below the log start are left out.
+std::vector<StoredRecord> read_stored_log(LabWorld& world, BrokerId node, const TopicPartition& partition);
 Table table_of(const std::vector<StoredRecord>& records);
+
+// A value without the spaces that a producer has added for value_bytes. What is left identifies the record.
+std::string unpadded(BytesView value);
+std::optional<std::string> key_of(const RecordView& record);
 
 }  // namespace ottla::sim

@@ -2,7 +2,7 @@
 
 Examples:
     ottla sim --seed 7 --nodes 3                            a leader dies while a client writes
-    ottla sim "topic orders" "writer orders" "run 60" "explain orders"
+    ottla sim "topic orders" "producer orders" "run 60" "explain orders"
     ottla sim --workload groups --nodes 3 --seed 4711       repeats a run of the simulator's own tests
 """
 
@@ -30,10 +30,10 @@ TABLES = {
 }
 EXAMPLE = (
     "topic orders",
-    "writer orders",
+    "producer orders",
     "run 60",
     "explain orders",
-    "kill leader=orders",
+    "kill leader",
     "run 200",
     "explain orders",
     "lost",
@@ -104,7 +104,7 @@ def _execute(sim: Simulation, line: str, printed: int, all: bool) -> int:
     if line.split()[0] in TABLES:
         print(Table(sim._native.table(line)))
         return printed
-    result = sim._native.call(line)
+    result = sim.step(line)
     printed = _print_events(sim.events(all=all), printed)
     if result:
         print(result)

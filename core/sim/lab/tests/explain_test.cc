@@ -120,7 +120,7 @@ TEST_F(Explain, matches_the_nodes_in_a_thousand_random_states) {
           .settings = {{"min.insync.replicas", seed % 3 == 0 ? "2" : "1"},
                        {"ottla.default.durability", is_persisted_ ? "persisted" : "replicated"}}});
     execute(seed % 5 == 0 ? "topic orders replication_factor=1" : "topic orders replication_factor=3");
-    execute("writer orders every_ms=2");
+    execute("producer orders every_ms=2 linger.ms=0");
     for (int state = 0; state < kStates && !HasFailure(); ++state) {
       if (prng.chance(1, 2)) disturb(prng);
       execute("run " + Step::text_of(Duration::from_us(prng.between(0, prng.chance(1, 8) ? 1'000'000 : 5'000))));

@@ -8,12 +8,13 @@ class LabGroup : public LabTest {
  protected:
   // A topic with two partitions, a few orders in it, and a topic for invoices.
   void begin(uint64_t seed) {
-    open({.seed = seed, .node_count = 3});
+    open({.seed = seed, .node_count = 3,
+          .settings = {{"group.consumer.session.timeout.ms", "1000"}, {"group.consumer.heartbeat.interval.ms", "100"}}});
     execute("topic orders partitions=2");
     execute("topic invoices");
-    execute("writer orders every_ms=5");
+    execute("producer orders every_ms=5");
     execute("run 200");
-    execute("stop writer-1");
+    execute("stop producer-1");
   }
   size_t invoices() {
     size_t count = 0;
@@ -29,9 +30,9 @@ class LabGroup : public LabTest {
 
 TEST_F(LabGroup, assigns_partitions_and_waits_for_the_session_timeout_of_a_dead_member) {
   begin(1);
-  execute("reader orders group=billing");
+  execute("consumer orders group.id=billing");
   execute("run 1000");
-  execute("reader orders group=billing");
+  execute("consumer orders group.id=billing");
   execute("run 1500");
   const std::string both = execute("explain group=billing");
   EXPECT_NE(both.find("billing-1 has been reading"), std::string::npos) << both;
@@ -50,7 +51,7 @@ TEST_F(LabGroup, makes_each_invoice_once_whenever_its_worker_dies) {
   for (const char* step : {"read", "write", "commit"}) {
     SCOPED_TRACE(step);
     begin(2);
-    execute("worker orders invoices group=billing every_ms=20");
+    execute("worker orders invoices group.id=billing every_ms=20 max.poll.records=5");
     execute("run 150");
     execute(std::string("kill billing-1 before=") + step);
     execute("run 1000");
@@ -63,7 +64,7 @@ TEST_F(LabGroup, makes_each_invoice_once_whenever_its_worker_dies) {
 
 TEST_F(LabGroup, makes_some_invoices_twice_without_transactions) {
   begin(3);
-  execute("worker orders invoices group=billing exactly_once=false every_ms=20");
+  execute("worker orders invoices group.id=billing commit=last every_ms=20 max.poll.records=5");
   execute("run 150");
   execute("kill billing-1 before=commit");
   execute("run 1000");
@@ -72,9 +73,17 @@ TEST_F(LabGroup, makes_some_invoices_twice_without_transactions) {
   EXPECT_GT(table("duplicates invoices").size(), 0U);
 }
 
+TEST_F(LabGroup, misses_some_invoices_if_its_worker_commits_first) {
+  begin(3);
+  execute_all({"worker orders invoices group.id=billing commit=first every_ms=20 max.poll.records=5", "run 150",
+               "kill billing-1 before=write", "run 1000", "restart billing-1", "run 6000"});
+  EXPECT_EQ(invoices(), 35U);
+  EXPECT_EQ(table("duplicates invoices").size(), 0U);
+}
+
 TEST_F(LabGroup, fences_a_worker_that_was_replaced_while_it_was_paused) {
   begin(4);
-  execute("worker orders invoices group=billing every_ms=20");
+  execute("worker orders invoices group.id=billing every_ms=20 max.poll.records=5");
   const auto is_writing = [this] {
     return execute("explain billing-1").find("is about to commit") != std::string::npos;
   };

@@ -13,29 +13,26 @@ TEST_F(LabTest, keeps_every_acknowledged_record_when_a_leader_dies) {
     EXPECT_NE(execute("leader orders"), old) << "seed " << seed;
     EXPECT_EQ(table("lost").size(), 0U) << "seed " << seed;
     EXPECT_EQ(table("duplicates").size(), 0U) << "seed " << seed;
-    const Table deliveries = table("deliveries writer-1");
+    const Table deliveries = table("deliveries producer-1");
     EXPECT_GT(deliveries.size(), 200U);
     EXPECT_GT(counted(deliveries, "offset"), 100U) << "seed " << seed;
     execute("restart " + old);
-    execute("stop writer-1");
+    execute("stop producer-1");
     execute("run 300");
-    EXPECT_NE(execute("explain writer-1").find("is not waiting for anything"), std::string::npos)
-        << execute("explain writer-1");
+    EXPECT_NE(execute("explain producer-1").find("is not waiting for anything"), std::string::npos)
+        << execute("explain producer-1");
   }
 }
 
 // A leader whose link has failed goes on writing for producers with acks=1. The others elect another one.
-TEST_F(LabTest, shows_what_a_writer_loses_with_acks_1) {
+TEST_F(LabTest, shows_what_a_producer_loses_with_acks_1) {
   size_t lost = 0;
   for (uint64_t seed = 1; seed <= 5; ++seed) {
     begin(seed, "acks=1");
     execute("run 60");
-    const std::string leader = execute("leader orders");
-    for (const char* other : {"1", "2", "3"}) {
-      if (leader != other) execute("cut " + leader + " " + other);
-    }
+    execute("isolate leader");
     execute("run 50");
-    execute("kill " + leader);
+    execute("kill leader");
     execute("run 2500");
     lost += table("lost orders").size();
   }
@@ -50,9 +47,9 @@ TEST_F(LabTest, is_a_function_of_its_seed_and_steps_regardless_of_queries) {
       execute(step);
       if (!with_queries) continue;
       for (const char* query : {"lost", "duplicates", "log orders", "history orders"}) (void)table(query);
-      for (const char* query : {"explain orders", "explain writer-1", "now"}) (void)execute(query);
+      for (const char* query : {"explain orders", "explain producer-1", "now"}) (void)execute(query);
     }
-    return text(table("history orders")) + text(table("deliveries writer-1")) + text(table("log orders"));
+    return text(table("history orders")) + text(table("deliveries producer-1")) + text(table("log orders"));
   };
   const std::string once = simulate(false);
   EXPECT_EQ(once, simulate(false));
@@ -84,27 +81,52 @@ TEST_F(LabTest, goes_back_to_any_moment) {
   EXPECT_EQ(*at("0")->execute("now"), "0");
 }
 
+TEST_F(LabTest, suggests_the_nearest_right_word) {
+  begin(1);
+  const std::pair<const char*, const char*> cases[] = {
+      {"kil 1", "kill"},
+      {"power_cut 1", "power-cut"},
+      {"writer orders", "producer"},
+      {"reader orders", "consumer"},
+      {"kill leder", "leader"},
+      {"slow folower 5", "follower"},
+      {"kill leader=orders", "leader topic=orders"},
+      {"kill leader partiton=0", "partition"},
+      {"producer order", "orders"},
+      {"producer orders ack=1", "acks"},
+      {"producer orders linger_ms=5", "linger.ms"},
+      {"producer orders every.ms=5", "every_ms"},
+      {"producer orders idempotent=false", "enable.idempotence"},
+      {"consumer orders group=billing", "group.id"},
+      {"consumer orders commit_ms=5", "auto.commit.interval.ms"},
+      {"worker orders orders exactly_once=false", "commit"},
+      {"topic tea retention_ms=5", "retention.ms"},
+      {"topic tea replication.factor=1", "replication_factor"},
+  };
+  for (const auto& [line, meant] : cases) {
+    const std::string error = error_of(line);
+    EXPECT_TRUE(error.ends_with(std::string("; did you mean ") + meant + "?")) << line << ": " << error;
+  }
+  EXPECT_EQ(table("steps").size(), 2U);
+}
+
 TEST_F(LabTest, explains_an_invalid_command) {
   begin(1);
   execute("run 5");
-  const auto error_of = [this](std::string_view line) {
-    const auto done = lab_->execute(line);
-    const auto result = lab_->table(line);
-    EXPECT_FALSE(done.ok() || result.ok()) << line;
-    return done.error().text;
-  };
   EXPECT_EQ(error_of("kill 4"), "kill: there is no node 4; the nodes are 1 to 3");
-  EXPECT_EQ(error_of("kill"), "kill: expects a node number");
+  EXPECT_EQ(error_of("kill"), "kill: expects a node: its number, or a role such as leader");
   EXPECT_EQ(error_of("restart 1"), "node 1 is already running");
   EXPECT_EQ(error_of("cut 1 1"), "cut: expects two nodes, not node 1 twice");
   EXPECT_EQ(error_of("run -5"),
             "run: expects a non-negative number of milliseconds, with up to three decimal places, not -5");
   EXPECT_EQ(error_of("explain tea"), "explain: there is no topic tea; available: orders");
   EXPECT_EQ(error_of("explain orders partition=1"), "explain: topic orders has no partition 1; the last one is 0");
-  EXPECT_EQ(error_of("writer orders acks=2"), "writer: acks expects all, 1 or 0, not 2");
-  EXPECT_EQ(error_of("writer orders ack=1").substr(0, 44), "writer: there is no ack here; it accepts eve");
-  EXPECT_EQ(error_of("writer orders acks=1 idempotent=true"), "writer: idempotent=true needs acks=all");
-  EXPECT_EQ(error_of("stop writer-2"), "stop: there is no writer writer-2; available: writer-1");
+  EXPECT_EQ(error_of("stop producer-2"), "stop: there is no producer producer-2; did you mean producer-1?");
+  EXPECT_EQ(error_of("kill producer-1"), "kill: a producer can only take the steps send, stop and drop");
+  EXPECT_EQ(error_of("send producer-1 0"), "send: expects 1 to 10000 records, not 0");
+  EXPECT_EQ(error_of("kill owner"), "kill: an owner needs a group; add a consumer first");
+  EXPECT_EQ(error_of("restart all"), "restart: this applies to no node at this moment");
+  EXPECT_EQ(error_of("topic tea replicas=1,1"), "topic: replicas expects a list of different nodes from 1 to 3, not 1,1");
   EXPECT_EQ(error_of("jump 5").substr(0, 44), "there is no command \"jump\"; the commands are");
   EXPECT_EQ(error_of("topic orders"), "Topic 'orders' already exists.");
   const auto later = lab_->rewind(Duration::from_s(9));

@@ -8,12 +8,12 @@
 
 namespace ottla::sim {
 
-class LabReader final : public LabMember {
+class LabConsumer final : public LabMember {
  public:
   // It takes `processing_time` for a record.
-  LabReader(LabWorld& world, std::string name, Membership membership, Duration processing_time);
+  LabConsumer(LabWorld& world, std::string name, Membership membership, Duration processing_time);
 
-  [[nodiscard]] const char* kind() const override { return "reader"; }
+  [[nodiscard]] const char* kind() const override { return "consumer"; }
   [[nodiscard]] const GroupConsumer* consumer() const override { return consumer_; }
   [[nodiscard]] std::string activity() const override;
   void begin() override;
@@ -26,11 +26,12 @@ class LabReader final : public LabMember {
   void poll();
   void finish();
   void discard_pending();
+  void end(State state);
 
   const Duration processing_time_;
   SimClient& client_;
   GroupConsumer* consumer_ = nullptr;
-  std::deque<ProcessedRecord> pending_;
+  std::deque<ProcessedRecord> pending_;  // the rest of the last poll
   EventId finish_event_{};
   bool is_processing_ = false;  // the first pending record
   bool has_finished_ = false;   // that record; it reports that in its next turn
