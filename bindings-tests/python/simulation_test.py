@@ -97,7 +97,8 @@ def test_clients_take_kafkas_settings_as_keywords_or_by_their_names():
     sim.run(ms=1000)
     assert consumer.handled["key"] == ["ann", "ann"]
     assert set(sim.history(group="billing")["committed"]) == {0}
-    assert sim.owner("orders", 1).name == consumer.name
+    assert (sim.owner("orders", 1).name, consumer.group) == ("billing-1", "billing")
+    assert [tuple(row) for row in sim.partitions] == [("orders", 0), ("orders", 1)]
     assert (sim.leader("orders", 1), sim.follower("orders", 1)) == (sim.node(3), sim.node(2))
     with pytest.raises(ottla.SettingError, match=r"there is no commit.ms here; did you mean auto.commit.interval.ms\?"):
         sim.consumer("orders", commit_ms=100)

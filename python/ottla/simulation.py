@@ -172,6 +172,11 @@ class SimulatedMember(_Client):
     """
 
     @property
+    def group(self) -> str:
+        """The name of its group."""
+        return str(self._simulation._table("clients").where(name=self.name)["group"][0])
+
+    @property
     def handled(self) -> Table:
         """Returns one row for each time that it processed a record: ms, record, key, partition, offset, node.
 
@@ -594,7 +599,7 @@ class Simulation:
         return Table(self._native.table(_query("history", topic, partition, group, transaction)))
 
     def log(self, topic: str, *, partition: int = 0, node: int | None = None) -> Table:
-        """Returns the log of a node (by default the leader): offset, kind, record, key, producer, producer_epoch, state.
+        """Returns a node's log, by default the leader's: offset, kind, record, key, producer, producer_epoch, state.
 
         It lacks the records that retention or compaction has removed.
 
@@ -614,6 +619,11 @@ class Simulation:
     def events(self, *, all: bool = False) -> Table:
         """Returns the event log: ms, who, what. With `all`, it also includes every message."""
         return self._table("events", all=all)
+
+    @property
+    def partitions(self) -> Table:
+        """Returns the partitions of the topics that you created, in that order: topic, partition."""
+        return self._table("partitions")
 
     @property
     def steps(self) -> Table:

@@ -149,8 +149,8 @@ std::string explain_member(LabWorld& world, const LabMember& member, const Group
     case State::failed: return name + " ended " + since + " with an error: " + member.error_text();
     case State::has_left: return name + " left the group " + since + ".";
     case State::paused:
-      return name + " has been paused since t = " + for_ms(member.since()) + ", and " +
-             explain_absence(member, group) + ".";
+      return name + " has been paused since t = " + for_ms(member.since()) + ", and " + explain_absence(member, group) +
+             ".";
     case State::running: break;
   }
   if (std::string work = member.activity(); !work.empty()) return work;

@@ -5,8 +5,8 @@
 #include <string>
 
 #include "core/sim/lab/group_history.h"
-#include "core/sim/lab/lab_world.h"
 #include "core/sim/lab/lab_producer.h"
+#include "core/sim/lab/lab_world.h"
 
 namespace ottla::sim {
 

@@ -152,9 +152,16 @@ LabResult<std::string> Lab::execute(std::string_view line) {
 
 LabResult<Table> Lab::table(std::string_view line) {
   static constexpr Entry<TableQuery> kTableQueries[] = {
-      {"history", &Lab::history}, {"deliveries", &Lab::deliveries}, {"log", &Lab::log},
-      {"lost", &Lab::lost},       {"duplicates", &Lab::duplicates}, {"steps", &Lab::steps},
-      {"clients", &Lab::clients}, {"handled", &Lab::handled},       {"events", &Lab::events},
+      {"history", &Lab::history},
+      {"deliveries", &Lab::deliveries},
+      {"log", &Lab::log},
+      {"lost", &Lab::lost},
+      {"duplicates", &Lab::duplicates},
+      {"steps", &Lab::steps},
+      {"clients", &Lab::clients},
+      {"handled", &Lab::handled},
+      {"events", &Lab::events},
+      {"partitions", &Lab::list_partitions},
   };
   if (workload_run_ && Step(line).command() != "events") return Failure(workload_has_only_events());
   return dispatch<Table>(*this, kTableQueries, line);
@@ -588,9 +595,19 @@ LabResult<std::string> Lab::time(Step& step) {
 
 LabResult<Table> Lab::clients(Step& step) {
   OTTLA_TRY_DONE(step.end());
-  Table table({{"name", Kind::text}, {"kind", Kind::text}, {"topic", Kind::text}});
-  for (const LabProducer& producer : producers_) table.add(producer.name(), "producer", producer.options().topic);
-  for (const auto& member : members_) table.add(member->name(), member->kind(), member->membership().topic);
+  Table table({{"name", Kind::text}, {"kind", Kind::text}, {"topic", Kind::text}, {"group", Kind::text}});
+  for (const LabProducer& producer : producers_)
+    table.add(producer.name(), "producer", producer.options().topic, std::optional<std::string>());
+  for (const auto& member : members_)
+    table.add(member->name(), member->kind(), member->membership().topic, member->membership().group);
+  return table;
+}
+
+LabResult<Table> Lab::list_partitions(Step& step) {
+  const std::vector<TopicPartition> all = partitions(step);
+  OTTLA_TRY_DONE(step.end());
+  Table table({{"topic", Kind::text}, {"partition", Kind::integer}});
+  for (const TopicPartition& partition : all) table.add(partition.topic, partition.partition);
   return table;
 }
 

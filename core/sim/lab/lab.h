@@ -129,6 +129,7 @@ class Lab {
   LabResult<Table> duplicates(Step& step);
   LabResult<Table> steps(Step& step);
   LabResult<Table> clients(Step& step);
+  LabResult<Table> list_partitions(Step& step);
   LabResult<Table> handled(Step& step);
 
   // --- Workloads and the trace

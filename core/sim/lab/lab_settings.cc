@@ -29,35 +29,23 @@ constexpr std::string_view kBatchSettings[] = {"acks",
                                                "retries"};
 // A worker chooses its partitions itself, and waits for its records before it writes more.
 constexpr std::string_view kSendSettings[] = {"max.block.ms", "partitioner.class", "partitioner.ignore.keys"};
-constexpr std::string_view kMemberSettings[] = {"auto.offset.reset",
-                                                "client.rack",
-                                                "fetch.max.bytes",
-                                                "fetch.max.wait.ms",
-                                                "fetch.min.bytes",
-                                                "group.id",
-                                                "group.instance.id",
-                                                "group.protocol",
-                                                "group.remote.assignor",
-                                                "heartbeat.interval.ms",
-                                                "isolation.level",
-                                                "max.partition.fetch.bytes",
-                                                "max.poll.interval.ms",
-                                                "max.poll.records",
-                                                "partition.assignment.strategy",
-                                                "session.timeout.ms"};
+constexpr std::string_view kMemberSettings[] = {
+    "auto.offset.reset",     "client.rack",      "fetch.max.bytes",
+    "fetch.max.wait.ms",     "fetch.min.bytes",  "group.id",
+    "group.instance.id",     "group.protocol",   "group.remote.assignor",
+    "heartbeat.interval.ms", "isolation.level",  "max.partition.fetch.bytes",
+    "max.poll.interval.ms",  "max.poll.records", "partition.assignment.strategy",
+    "session.timeout.ms"};
 // A worker commits by hand.
 constexpr std::string_view kAutoCommitSettings[] = {"auto.commit.interval.ms", "enable.auto.commit"};
 
 // Names that people try, and that look nothing like the right ones.
-constexpr std::pair<std::string_view, std::string_view> kLikelyNames[] = {{"batch", "max.poll.records"},
-                                                                          {"commit.ms", "auto.commit.interval.ms"},
-                                                                          {"exactly.once", "commit"},
-                                                                          {"group", "group.id"},
-                                                                          {"idempotent", "enable.idempotence"},
-                                                                          {"poll.ms", "max.poll.interval.ms"},
-                                                                          {"protocol", "group.protocol"},
-                                                                          {"rack", "client.rack"},
-                                                                          {"transactional.id", "commit"}};
+constexpr std::pair<std::string_view, std::string_view> kLikelyNames[] = {
+    {"batch", "max.poll.records"},        {"commit.ms", "auto.commit.interval.ms"},
+    {"exactly.once", "commit"},           {"group", "group.id"},
+    {"idempotent", "enable.idempotence"}, {"poll.ms", "max.poll.interval.ms"},
+    {"protocol", "group.protocol"},       {"rack", "client.rack"},
+    {"transactional.id", "commit"}};
 
 std::vector<std::string> effective_settings(ClientKind kind) {
   std::vector<std::string> names;

@@ -56,9 +56,9 @@ class LabWorker final : public LabMember {
     Producer* producer = nullptr;
     Phase next = Phase::read;
     std::deque<ProcessedRecord> pending{};  // of the last poll
-    size_t unacknowledged = 0;           // records that it has written, and that have no delivery report yet
-    std::optional<ErrorCode> outcome{};  // of the last commit
-    bool is_busy = false;                // with a commit, or with a pause between two steps
+    size_t unacknowledged = 0;              // records that it has written, and that have no delivery report yet
+    std::optional<ErrorCode> outcome{};     // of the last commit
+    bool is_busy = false;                   // with a commit, or with a pause between two steps
     bool is_finished = false;
   };
   void poll(Process& process);

@@ -151,7 +151,8 @@ void LabWorld::remember_log_starts(BrokerId node) {
   image()->for_each_topic([&](const TopicImage& topic) {
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
       const TopicPartition partition{topic.name, PartitionIndex(static_cast<int32_t>(i))};
-      if (const Offset start = log_start(node, partition); start > Offset(0)) last_log_starts_[{node, partition}] = start;
+      if (const Offset start = log_start(node, partition); start > Offset(0))
+        last_log_starts_[{node, partition}] = start;
     }
     return true;
   });

@@ -60,9 +60,9 @@ BrokerId Roles::controller() const {
 BrokerId Roles::coordinator() {
   const PartitionImage* image = world_.image()->find_partition(std::string(kOffsetsTopic), PartitionIndex(0));
   if (image != nullptr && image->leader != kNoBroker) return image->leader;
-  step_.reject(image == nullptr ? "there is no coordinator before the first consumer"
-                                : "there is no coordinator at this moment",
-               ErrorCode::invalid_state);
+  step_.reject(
+      image == nullptr ? "there is no coordinator before the first consumer" : "there is no coordinator at this moment",
+      ErrorCode::invalid_state);
   return kNoBroker;
 }
 

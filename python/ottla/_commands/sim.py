@@ -27,6 +27,7 @@ TABLES = {
     "duplicates",
     "steps",
     "clients",
+    "partitions",
 }
 EXAMPLE = (
     "topic orders",

@@ -109,8 +109,8 @@ TEST_F(LabClients, reorder_in_a_retry_only_with_several_requests_in_flight_and_n
 }
 
 TEST_F(LabClients, fetch_from_the_replica_in_their_rack) {
-  play({"topic orders replicas=1,2,3", "consumer orders group.id=near client.rack=rack-3", "consumer orders", "run 1000",
-        "producer orders count=2", "run 1000"},
+  play({"topic orders replicas=1,2,3", "consumer orders group.id=near client.rack=rack-3", "consumer orders",
+        "run 1000", "producer orders count=2", "run 1000"},
        {{"replica.selector.class", kRackAwareSelector}});
   EXPECT_EQ(integers("handled near-1", "node"), (Integers{3, 3}));
   EXPECT_EQ(integers("handled consumers-1", "node"), (Integers{1, 1}));

@@ -8,8 +8,10 @@ class LabGroup : public LabTest {
  protected:
   // A topic with two partitions, a few orders in it, and a topic for invoices.
   void begin(uint64_t seed) {
-    open({.seed = seed, .node_count = 3,
-          .settings = {{"group.consumer.session.timeout.ms", "1000"}, {"group.consumer.heartbeat.interval.ms", "100"}}});
+    open(
+        {.seed = seed,
+         .node_count = 3,
+         .settings = {{"group.consumer.session.timeout.ms", "1000"}, {"group.consumer.heartbeat.interval.ms", "100"}}});
     execute("topic orders partitions=2");
     execute("topic invoices");
     execute("producer orders every_ms=5");

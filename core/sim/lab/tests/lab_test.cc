@@ -126,7 +126,8 @@ TEST_F(LabTest, explains_an_invalid_command) {
   EXPECT_EQ(error_of("send producer-1 0"), "send: expects 1 to 10000 records, not 0");
   EXPECT_EQ(error_of("kill owner"), "kill: an owner needs a group; add a consumer first");
   EXPECT_EQ(error_of("restart all"), "restart: this applies to no node at this moment");
-  EXPECT_EQ(error_of("topic tea replicas=1,1"), "topic: replicas expects a list of different nodes from 1 to 3, not 1,1");
+  EXPECT_EQ(error_of("topic tea replicas=1,1"),
+            "topic: replicas expects a list of different nodes from 1 to 3, not 1,1");
   EXPECT_EQ(error_of("jump 5").substr(0, 44), "there is no command \"jump\"; the commands are");
   EXPECT_EQ(error_of("topic orders"), "Topic 'orders' already exists.");
   const auto later = lab_->rewind(Duration::from_s(9));
