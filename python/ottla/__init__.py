@@ -31,6 +31,7 @@ from ottla._cluster.copies import Archive, Copier, Mirror
 from ottla._common.c_library import get_include, get_library
 from ottla._common.error_codes import ErrorCode
 from ottla._display.table import Table
+from ottla._lessons import Lesson, lesson, lessons
 from ottla._native import version as _version
 from ottla._serialization.pydantic_values import Json
 from ottla._serialization.schema import Avro, Schema, SchemaReference
@@ -86,6 +87,7 @@ __all__ = [
     "InUseError",
     "Job",
     "Json",
+    "Lesson",
     "LogCallback",
     "LoggedRequest",
     "LostRecords",
@@ -121,6 +123,8 @@ __all__ = [
     "connect",
     "get_include",
     "get_library",
+    "lesson",
+    "lessons",
 ]
 
 _register_magic()
