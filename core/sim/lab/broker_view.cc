@@ -15,6 +15,13 @@ struct BrokerAccess {
 template struct BrokerAccess<&Broker::parts_>;
 auto& parts_of(const Broker& broker);
 
+template <auto kMember>
+struct LeaderAccess {
+  friend auto& known_by(const PartitionLeader& leader) { return leader.*kMember; }
+};
+template struct LeaderAccess<&PartitionLeader::known_>;
+auto& known_by(const PartitionLeader& leader);
+
 }  // namespace
 
 const Replica* BrokerView::replica(const TopicPartition& partition) const {
@@ -43,6 +50,15 @@ const TransactionCoordinator* BrokerView::transactions() const {
     if (shard.coordinator != nullptr) return shard.coordinator;
   }
   return nullptr;
+}
+
+std::vector<std::pair<BrokerId, KnownReplica>> known_replicas(BrokerId node, const Replica& leader) {
+  const PartitionLeader::LocalState local = leader.local_state();
+  const PartitionLeader* role = leader.as_leader();
+  std::vector<std::pair<BrokerId, KnownReplica>> all{{node, {.ends = local.ends, .in_sync = leader.is_in_isr()}}};
+  if (role == nullptr) return all;
+  role->for_each_lag(local, [&](BrokerId follower, const auto&) { all.emplace_back(follower, known_by(*role)[all.size()]); });
+  return all;
 }
 
 }  // namespace ottla::sim

@@ -5,6 +5,8 @@
 
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "core/broker/broker.h"
 #include "core/coordinators/group/group_coordinator.h"
@@ -28,5 +30,8 @@ class BrokerView {
  private:
   const Broker& broker_;
 };
+
+// All replicas of a partition as its leader knows them. The first is the leader itself, on `node`.
+std::vector<std::pair<BrokerId, KnownReplica>> known_replicas(BrokerId node, const Replica& leader);
 
 }  // namespace ottla::sim

@@ -1,9 +1,9 @@
 #include "core/sim/lab/explain.h"
 
 #include <algorithm>
+#include <map>
 
 #include "core/foundation/base/ascii.h"
-#include "core/sim/lab/stored_log.h"
 
 namespace ottla::sim {
 
@@ -11,192 +11,356 @@ namespace {
 
 using NodeState = LabWorld::NodeState;
 
-// Only members of the ISR and the ELR may be elected: they have every acknowledged record.
-std::string explain_no_leader(const LabWorld& world, const std::string& name, const PartitionImage& image) {
-  std::vector<BrokerId> electable(image.isr().begin(), image.isr().end());
-  electable.insert(electable.end(), image.elr().begin(), image.elr().end());
-  std::ranges::sort(electable);
-  const bool one_runs =
-      std::ranges::any_of(electable, [&](BrokerId node) { return world.state(node) == NodeState::running; });
-  if (one_runs) return name + " has no leader at this moment: the controller is about to elect one.";
-  std::vector<std::string> names;
-  for (const BrokerId node : electable) names.push_back(world.describe(node));
-  return name + " has no leader: only " + join_list(names) + (electable.size() == 1 ? ", is" : ", are") +
-         " guaranteed to have every acknowledged record.";
-}
-
-// Empty unless a full disk keeps the leader, which runs, from taking records.
-std::string explain_full_disk(LabWorld& world, const TopicPartition& partition, BrokerId leader) {
-  const BrokerView broker(world.machine(leader).broker());
-  const Replica* replica = broker.replica(partition);
-  const std::string why = replica == nullptr ? "" : broker.full_disk_of(*replica);
-  return why.empty() ? why : partition.text() + " refuses writes. " + why;
-}
-
-std::string explain_high_watermark(LabWorld& world, const TopicPartition& partition, const PartitionImage& image,
-                                   const Replica& leader) {
-  const Offset now = leader.high_watermark();
-  const std::string begin = "The high watermark is at " + std::to_string(now.value());
-  if (now == leader.log_end()) return begin + ", the end of the log: every replica in the ISR has all records.";
-  if (!leader.has_min_isr()) {
-    std::vector<std::string> names;
-    for (const BrokerId node : image.isr()) names.push_back(SimTrace::name(node));
-    return begin + ": only " + join_list(names) + (names.size() == 1 ? " is" : " are") +
-           " in the ISR, and that is too few (min.insync.replicas).";
+// Joins the sentences that are not empty.
+std::string paragraph(std::initializer_list<std::string> sentences) {
+  std::string text;
+  for (const std::string& sentence : sentences) {
+    if (!text.empty() && !sentence.empty()) text += ' ';
+    text += sentence;
   }
-  const bool persisted = leader.log().settings().persisted;
-  std::vector<std::string> reasons;
-  for (const BrokerId node : image.isr()) {
-    const bool runs = world.state(node) == NodeState::running;
-    const bool is_cut = runs && world.is_cut(node, image.leader);
-    std::string who = world.describe(node) + (runs ? "" : ",");
-    if (is_cut) who += ", which " + SimTrace::name(image.leader) + " cannot reach,";
-    if (runs && !is_cut && world.machine(node).is_slow()) who += ", which is slow,";
-    const bool is_there = world.machine(node).running();
-    const Replica* replica = is_there ? BrokerView(world.machine(node).broker()).replica(partition) : nullptr;
-    if (replica == nullptr || !replica->ready()) {
-      reasons.push_back(who + " is in the ISR and does not respond");
-      continue;
+  return text;
+}
+
+std::string offset_text(Offset offset) { return std::to_string(offset.value()); }
+
+std::string records_text(size_t count) { return std::to_string(count) + (count == 1 ? " record" : " records"); }
+
+// "node 2" or "nodes 2 and 3"
+std::string nodes_text(std::vector<BrokerId> nodes) {
+  std::ranges::sort(nodes);
+  std::vector<std::string> numbers;
+  for (const BrokerId node : nodes) numbers.push_back(std::to_string(node.value()));
+  return (nodes.size() == 1 ? "node " : "nodes ") + join_list(numbers);
+}
+
+// "node 2 is" or "nodes 2 and 3 are"
+std::string nodes_are(const std::vector<BrokerId>& nodes) {
+  return nodes_text(nodes) + (nodes.size() == 1 ? " is" : " are");
+}
+
+// --- Nodes and their quorum
+
+// A node that is shutting down still takes part.
+bool is_responsive(const LabWorld& world, BrokerId node) {
+  return world.state(node) == NodeState::running || world.state(node) == NodeState::stopping;
+}
+
+// What is wrong with a node that is not responsive.
+std::string outage_of(const LabWorld& world, BrokerId node) {
+  switch (world.state(node)) {
+    case NodeState::paused: return "is paused";
+    case NodeState::killed: return "was killed";
+    case NodeState::lost_power: return "has no power";
+    case NodeState::stopped: return "was shut down";
+    case NodeState::running:
+    case NodeState::stopping: break;
+  }
+  OTTLA_UNREACHABLE("the node is responsive");
+}
+
+std::string explain_outage(const LabWorld& world, BrokerId node) {
+  return is_responsive(world, node) ? "" : capitalized(nodes_text({node})) + " " + outage_of(world, node) + ".";
+}
+
+// Empty if there is a controller that a majority of the voters can hear.
+std::string explain_quorum(LabWorld& world) {
+  std::vector<BrokerId> voters;
+  for (size_t i = 0; i < world.node_count() && voters.empty(); ++i) {
+    if (world.world().machine(i).running()) voters = world.world().machine(i).broker().voters();
+  }
+  const size_t count = voters.size();
+  std::erase_if(voters, [&](BrokerId voter) { return !is_responsive(world, voter); });
+  if (voters.empty()) return "No voter is running, so no controller can act.";
+  if (voters.size() <= count / 2) {
+    return "A controller needs a majority of the " + std::to_string(count) + " voters, but only " + nodes_are(voters) +
+           " running.";
+  }
+  bool has_majority = false;
+  for (const BrokerId voter : voters) {
+    const auto reached = std::ranges::count_if(voters, [&](BrokerId other) { return !world.is_cut(voter, other); });
+    if (static_cast<size_t>(reached) <= count / 2) continue;
+    if (world.machine(voter).broker().quorum().leader == voter) return {};
+    has_majority = true;
+  }
+  return has_majority ? "The voters have to elect a controller first."
+                      : "A controller needs a majority of the voters, but none of them can reach one.";
+}
+
+// --- Partitions
+
+struct PartitionReport {
+  std::string state;
+  std::string trouble;  // empty if nothing keeps records from being written or committed
+};
+
+// Null unless the node runs, and serves the partition as its leader.
+const Replica* leading_replica(LabWorld& world, BrokerId node, const TopicPartition& partition) {
+  if (node == kNoBroker || !is_responsive(world, node)) return nullptr;
+  const Replica* replica = BrokerView(world.machine(node).broker()).replica(partition);
+  return replica != nullptr && replica->ready() && replica->is_leader() ? replica : nullptr;
+}
+
+// A clean election takes a member of the ISR or the ELR.
+std::string explain_election(LabWorld& world, const PartitionImage& image) {
+  std::vector<BrokerId> eligible(image.isr().begin(), image.isr().end());
+  eligible.insert(eligible.end(), image.elr().begin(), image.elr().end());
+  std::ranges::sort(eligible);
+  if (eligible.empty()) return paragraph({"No replica is sure to have every committed record.", explain_quorum(world)});
+  std::vector<BrokerId> responsive;
+  std::vector<std::string> absent;
+  for (const BrokerId node : eligible) {
+    if (is_responsive(world, node)) {
+      responsive.push_back(node);
+    } else {
+      absent.push_back(nodes_text({node}) + ", which " + outage_of(world, node));
     }
-    const Offset end = persisted ? replica->log().durability.synced_end() : replica->log_end();
-    const std::string has = "has " + std::to_string(end.value()) + (replica->log_end() > end ? " on its disk" : "");
-    if (end <= now) {
-      reasons.push_back(who + " is in the ISR and " + has);
-    } else if (is_cut || !runs) {
-      reasons.push_back(who + " is in the ISR and cannot report that it " + has);
-    }  // otherwise its progress report is in flight
   }
-  if (!reasons.empty()) return begin + ": " + join_list(reasons) + ".";
-  return begin + " and is about to rise: all replicas in the ISR have more, and their progress reports are in flight.";
+  if (!responsive.empty()) return paragraph({capitalized(nodes_are(responsive)) + " eligible.", explain_quorum(world)});
+  std::string text = "A clean election needs " + absent.front();
+  for (size_t i = 1; i < absent.size(); ++i) text += ", or " + absent[i];
+  return text + ".";
+}
+
+std::string explain_unserved(LabWorld& world, const std::string& name, const PartitionImage& image) {
+  if (image.leader == kNoBroker) return paragraph({name + " has no leader.", explain_election(world, image)});
+  const std::string leader = capitalized(nodes_text({image.leader}));
+  if (is_responsive(world, image.leader)) {
+    return paragraph({leader + " counts as the leader of " + name + ", but is not serving it.", explain_quorum(world)});
+  }
+  const std::string quorum = explain_quorum(world);
+  return leader + ", which " + outage_of(world, image.leader) + ", still counts as the leader of " + name + ". " +
+         (quorum.empty() ? "The controller has not changed that yet." : quorum);
+}
+
+// Why these replicas may take long to confirm a record; empty if nothing is wrong with them.
+std::string explain_delay(LabWorld& world, BrokerId leader, const std::vector<BrokerId>& awaited) {
+  std::string text;
+  std::vector<BrokerId> cut_off;
+  std::vector<BrokerId> slow;
+  for (const BrokerId node : awaited) {
+    if (!is_responsive(world, node)) {
+      text = paragraph({text, explain_outage(world, node)});
+    } else if (world.is_cut(node, leader)) {
+      cut_off.push_back(node);
+    } else if (world.machine(node).is_slow()) {
+      slow.push_back(node);
+    }
+  }
+  if (!cut_off.empty()) text = paragraph({text, capitalized(nodes_are(cut_off)) + " cut off from the leader."});
+  // Only a controller can take an absent follower out of the ISR.
+  const std::string quorum = text.empty() ? "" : explain_quorum(world);
+  return paragraph({text, slow.empty() ? "" : capitalized(nodes_are(slow)) + " slow.", quorum});
+}
+
+// The leader acts on the ISR that it knows, which may be older than that of the newest metadata.
+PartitionReport report_leader(LabWorld& world, BrokerId node, const Replica& leader) {
+  const Offset watermark = leader.high_watermark();
+  const bool is_persisted = leader.log().settings().persisted;
+  std::vector<BrokerId> in_sync;
+  std::vector<BrokerId> awaited;
+  for (const auto& [id, known] : known_replicas(node, leader)) {
+    if (known.in_sync) in_sync.push_back(id);
+    const Offset end = is_persisted ? known.ends.synced_end : known.ends.log_end;
+    if ((known.in_sync || known.in_pending_isr) && end <= watermark) awaited.push_back(id);
+  }
+  const std::string name = leader.partition().text();
+  PartitionReport report{.state = "The high watermark is at " + offset_text(watermark), .trouble = {}};
+  if (leader.log_start() == leader.log_end()) {
+    report.state = "The log of " + name + " is empty.";
+  } else if (watermark == leader.log_end()) {
+    report.state += ", the end of the log";
+    report.state += in_sync.size() > 1 ? ": every in-sync replica has confirmed all records." : ".";
+  } else if (!leader.has_min_isr() || awaited.empty()) {
+    report.state += ".";
+  } else {
+    report.state += ": the leader is waiting for " + nodes_text(awaited) +
+                    (is_persisted ? " to confirm a sync of offset " : " to confirm offset ") + offset_text(watermark) + ".";
+    report.trouble = explain_delay(world, node, awaited);
+  }
+  if (!leader.has_min_isr() && !in_sync.empty()) {
+    report.trouble = "Only " + nodes_are(in_sync) +
+                     " in sync, which is below min.insync.replicas, so the leader refuses writes with acks=all.";
+  }
+  const std::string full = BrokerView(world.machine(node).broker()).full_disk_of(leader);
+  if (!full.empty()) report.trouble = paragraph({report.trouble, name + " refuses writes.", full});
+  return report;
+}
+
+PartitionReport report_partition(LabWorld& world, const TopicPartition& partition, const PartitionImage& image) {
+  const Replica* leader = leading_replica(world, image.leader, partition);
+  if (leader == nullptr) return {.state = {}, .trouble = explain_unserved(world, partition.text(), image)};
+  return report_leader(world, image.leader, *leader);
+}
+
+// A lab cannot delete a topic.
+const PartitionImage& image_of(LabWorld& world, const TopicPartition& partition) {
+  return *world.image()->find_partition(partition.topic, partition.partition);
+}
+
+// --- Producers
+
+std::string explain_results(const LabProducer& producer) {
+  if (producer.records().empty()) return producer.name() + " has had no record to send yet.";
+  std::string text = producer.name() + " is not waiting for anything: it has ";
+  text += producer.options().producer.acks == 0
+              ? "sent " + records_text(producer.acknowledged_count()) + ", and acks=0 asks for no response."
+              : "an acknowledgement for " + records_text(producer.acknowledged_count()) + ".";
+  return paragraph({text, producer.failed_count() == 0 ? "" : records_text(producer.failed_count()) + " failed."});
+}
+
+std::string retry_cause(ErrorCode error) {
+  if (error == ErrorCode::none) return {};
+  if (error == ErrorCode::transport) return ", because it lost a connection";
+  if (error == ErrorCode::timed_out) return ", because a request got no response in time";
+  return ", because a request failed with " + std::string(error_name(error));
+}
+
+std::string explain_batch(LabWorld& world, const LabProducer& producer, const Producer::BatchStatus& batch) {
+  using BatchState = Producer::BatchStatus::State;
+  const std::string record = "\"" + producer.value(static_cast<size_t>(batch.tokens.front())) + "\"";
+  const ProducerOptions& options = producer.options().producer;
+  if (batch.state == BatchState::open && options.linger > Duration()) {
+    return producer.name() + " is filling a batch that begins with " + record + ", for up to " +
+           Step::text_of(options.linger) + " ms (linger.ms).";
+  }
+  const PartitionImage& image = image_of(world, batch.partition);
+  if (batch.state != BatchState::in_flight) {
+    const std::string text = batch.retry_count == 0 ? " has " + record + " in its buffer"
+                                                    : " has to send " + record + " again" + retry_cause(batch.last_error);
+    return paragraph({producer.name() + text + ".", report_partition(world, batch.partition, image).trouble});
+  }
+  const std::string text = producer.name() + " has sent " + record + " to " + nodes_text({batch.node}) +
+                           ", and is waiting for the response.";
+  if (image.leader == batch.node || image.leader == kNoBroker)
+    return paragraph({text, report_partition(world, batch.partition, image).trouble});
+  return paragraph({text, explain_outage(world, batch.node), "The leader is " + nodes_text({image.leader}) + " now."});
+}
+
+// --- Groups
+
+std::string duration_text(Duration time) {
+  return time.ms() % 1000 == 0 ? std::to_string(time.ms() / 1000) + " s" : Step::text_of(time) + " ms";
+}
+
+// Of a member that does not run.
+std::string fate_of(const LabMember& member) {
+  switch (member.state()) {
+    case LabMember::State::paused: return "is paused";
+    case LabMember::State::killed: return "was killed";
+    case LabMember::State::has_left: return "was closed";
+    case LabMember::State::failed: return "has failed";
+    case LabMember::State::not_started:
+    case LabMember::State::running: break;
+  }
+  OTTLA_UNREACHABLE("the member has not stopped");
+}
+
+constexpr const char* kNoCoordinator = "The group has no coordinator at the moment.";
+
+// Of a member that does not run.
+std::string explain_membership(const LabMember& member, const GroupHistory& group) {
+  if (!group.has_coordinator()) return kNoCoordinator;
+  if (!std::ranges::contains(group.members(), member.name())) return "The group does not count it as a member.";
+  if (member.state() == LabMember::State::has_left) return "The group still counts it as a member.";
+  return "The group still counts it as a member, because its session of " + duration_text(member.session()) +
+         " has not timed out.";
+}
+
+// Of a partition that no running member owns.
+std::string explain_unread(const TopicPartition& partition, const GroupHistory& group) {
+  const std::string text = "Nobody in the group is reading " + partition.text() + ".";
+  const LabMember* owner = group.last_owner(partition);
+  if (owner == nullptr || owner->state() == LabMember::State::running)
+    return paragraph({text, group.has_coordinator() ? "" : kNoCoordinator});
+  return paragraph(
+      {text, "Its last owner, " + owner->name() + ", " + fate_of(*owner) + ".", explain_membership(*owner, group)});
+}
+
+const LabMember* running_owner(const TopicPartition& partition, const GroupHistory& group) {
+  const LabMember* owner = group.owner(partition);
+  return owner != nullptr && owner->state() == LabMember::State::running ? owner : nullptr;
+}
+
+std::string explain_unassigned(const LabMember& member, const GroupHistory& group) {
+  if (!group.has_coordinator()) return paragraph({member.name() + " has no partition.", kNoCoordinator});
+  if (!std::ranges::contains(group.members(), member.name())) return member.name() + " has yet to join its group.";
+  for (const TopicPartition& partition : group.partitions()) {
+    if (partition.topic == member.membership().topic && running_owner(partition, group) == nullptr)
+      return paragraph({member.name() + " has no partition.", explain_unread(partition, group)});
+  }
+  return member.name() + " is idle: each partition already has a consumer in its group.";
+}
+
+// Empty if it is at the high watermark.
+std::string explain_position(LabWorld& world, const LabMember& member, const GroupConsumer::Progress& progress) {
+  const std::string name = progress.partition.text();
+  const PartitionImage& image = image_of(world, progress.partition);
+  const Replica* leader = leading_replica(world, image.leader, progress.partition);
+  const std::string trouble = leader == nullptr ? explain_unserved(world, name, image) : "";
+  if (!progress.position) return paragraph({member.name() + " is looking up where to start in " + name + ".", trouble});
+  const std::string text = member.name() + " is at offset " + offset_text(*progress.position) + " of " + name;
+  if (leader == nullptr) return paragraph({text + ".", trouble});
+  if (*progress.position == leader->high_watermark()) return {};
+  if (member.membership().consumer.fetcher.read_committed && *progress.position == leader->last_stable_offset())
+    return text + ", where an unfinished transaction begins, and read_committed stops there.";
+  return text + ", and the high watermark is at " + offset_text(leader->high_watermark()) + ".";
 }
 
 }  // namespace
 
 std::string explain_partition(LabWorld& world, const TopicPartition& partition, const PartitionImage& image) {
-  const std::string name = partition.text();
-  if (image.leader == kNoBroker) return explain_no_leader(world, name, image);
-  const NodeState state = world.state(image.leader);
-  if (state != NodeState::running) {
-    return capitalized(world.describe(image.leader)) + ", still counts as the leader of " + name +
-           ": the controller has not detected its failure yet.";
+  const PartitionReport report = report_partition(world, partition, image);
+  std::string text = paragraph({report.state, report.trouble});
+  for (const BrokerId node : image.replicas()) {
+    if (node != image.leader && leading_replica(world, node, partition) != nullptr)
+      text += " " + capitalized(nodes_text({node})) + " still believes that it is the leader.";
   }
-  const Replica* replica = BrokerView(world.machine(image.leader).broker()).replica(partition);
-  if (replica == nullptr || !replica->ready() || !replica->is_leader()) {
-    return capitalized(SimTrace::name(image.leader)) + " was elected to lead " + name + ", and is about to begin.";
-  }
-  const std::string full = explain_full_disk(world, partition, image.leader);
-  return explain_high_watermark(world, partition, image, *replica) + (full.empty() ? "" : " " + full);
+  return text;
 }
 
+// The oldest record without a result holds up the others.
 std::string explain_producer(LabWorld& world, const LabProducer& producer) {
-  const auto& records = producer.records();
-  const auto waits = std::ranges::find_if(records, [](const auto& record) { return !record.completed.has_value(); });
-  if (waits == records.end()) {
-    return producer.name() + " is not waiting for anything: it has a response for each of its " +
-           std::to_string(records.size()) + " records.";
-  }
-  const std::string value = producer.value(static_cast<size_t>(waits - records.begin()));
-  const int acks = producer.options().producer.acks;
-  std::string text = producer.name() + " is waiting for \"" + value +
-                     "\" with acks=" + (acks < 0 ? std::string("all") : std::to_string(acks)) + ". ";
-  const TopicImage* topic = world.image()->find_topic(waits->partition.topic);
-  if (topic == nullptr) return text + "Its topic was deleted.";
-  if (waits->partition.partition < PartitionIndex(0)) return text + "It has no metadata for its topic yet.";
-  const PartitionImage& image = *topic->find(waits->partition.partition);
-  if (image.leader != kNoBroker && world.state(image.leader) == NodeState::running) {
-    const auto stored = read_stored_log(world, image.leader, waits->partition);
-    const auto found = std::ranges::find(stored, value, &StoredRecord::value);
-    if (found == stored.end()) {
-      if (const std::string full = explain_full_disk(world, waits->partition, image.leader); !full.empty())
-        return text + full;
-      return text + "It has not yet reached the leader, " + SimTrace::name(image.leader) + ".";
-    }
-    text += "The leader has it at offset " + std::to_string(found->offset.value());
-    const Replica* replica = BrokerView(world.machine(image.leader).broker()).replica(waits->partition);
-    if (acks > 0 || (replica != nullptr && replica->high_watermark() > found->offset)) {
-      return text + ", and the response is in flight.";
-    }
-    text += ", and will acknowledge it when the high watermark passes that offset. ";
-  }
-  return text + explain_partition(world, waits->partition, image);
+  const bool lacks_metadata = producer.is_blocked() && producer.records().back().partition.partition < PartitionIndex(0);
+  if (lacks_metadata) return producer.name() + " is waiting for the metadata of " + producer.options().topic + ".";
+  const std::string blocked = producer.is_blocked() ? producer.name() + " has used up buffer.memory, so send() blocks." : "";
+  const std::vector<Producer::BatchStatus> batches = producer.producer().batches();
+  if (batches.empty()) return producer.is_blocked() ? blocked : explain_results(producer);
+  const auto& oldest = *std::ranges::min_element(batches, {}, [](const auto& batch) { return batch.tokens.front(); });
+  return paragraph({blocked, explain_batch(world, producer, oldest)});
 }
-
-// --- Groups: who owns a partition, and why a member makes no progress
-
-namespace {
-
-using State = LabMember::State;
-
-std::string for_ms(Duration time) { return Step::text_of(time) + " ms"; }
-
-// A member that sends no heartbeats keeps its partitions until its session times out.
-std::string explain_absence(const LabMember& member, const GroupHistory& group) {
-  const std::vector<std::string> known = group.members();
-  const bool is_evicted = std::ranges::find(known, member.name()) == known.end();
-  if (is_evicted) return "the group has removed it";
-  return "the group still counts it as a member, and will wait until its " + for_ms(member.session()) +
-         " session times out";
-}
-
-}  // namespace
 
 std::string explain_member(LabWorld& world, const LabMember& member, const GroupHistory& group) {
-  const std::string& name = member.name();
-  const std::string since = for_ms(world.now() - member.since()) + " ago";
-  switch (member.state()) {
-    case State::not_started: return name + " starts with the first run.";
-    case State::killed: return name + " was killed " + since + ", and " + explain_absence(member, group) + ".";
-    case State::failed: return name + " ended " + since + " with an error: " + member.error_text();
-    case State::has_left: return name + " left the group " + since + ".";
-    case State::paused:
-      return name + " has been paused since t = " + for_ms(member.since()) + ", and " + explain_absence(member, group) +
-             ".";
-    case State::running: break;
+  if (member.state() == LabMember::State::not_started) return member.name() + " starts with the first run.";
+  if (member.state() != LabMember::State::running) {
+    const bool has_failed = member.state() == LabMember::State::failed;
+    const std::string error = has_failed ? " with " + std::string(error_name(member.last_error())) : "";
+    return paragraph({member.name() + " " + fate_of(member) + error + ".", explain_membership(member, group)});
   }
   if (std::string work = member.activity(); !work.empty()) return work;
-  std::vector<TopicPartition> own;
-  const std::vector<TopicPartition> all = group.partitions();
-  std::ranges::copy_if(all, std::back_inserter(own),
-                       [&](const TopicPartition& partition) { return member.consumer()->owns(partition); });
-  if (own.empty()) {
-    const size_t members = group.members().size();
-    if (members > all.size()) {
-      return name + " has no partition: there are " + std::to_string(members) + " members for " +
-             std::to_string(all.size()) + (all.size() == 1 ? " partition." : " partitions.");
-    }
-    return name + " has no partition yet: the group is about to assign them.";
-  }
   std::vector<std::string> names;
-  for (const TopicPartition& partition : own) names.push_back(partition.text());
-  std::string text = name + " has read all available records from " + join_list(names) + ".";
-  for (const TopicPartition& partition : own) {
-    const PartitionImage& image = *world.image()->find_partition(partition.topic, partition.partition);
-    text += " " + explain_partition(world, partition, image);
+  for (const GroupConsumer::Progress& progress : member.consumer()->progress()) {
+    if (std::string text = explain_position(world, member, progress); !text.empty()) return text;
+    names.push_back(progress.partition.text());
   }
-  return text;
+  if (names.empty()) return explain_unassigned(member, group);
+  return member.name() + " is at the high watermark of " + join_list(names) + ", so it has nothing more to read.";
 }
 
-std::string explain_group(LabWorld& world, const GroupHistory& group) {
-  std::string text;
+// Of the partitions that nobody reads, only the first is explained.
+std::string explain_group(LabWorld&, const GroupHistory& group) {
+  std::map<std::string, std::vector<std::string>> partitions_of_members;
+  std::string unread;
   for (const TopicPartition& partition : group.partitions()) {
-    const LabMember* owner = group.owner(partition);
-    const GroupHistory::Ownership ownership = group.ownership(partition);
-    if (!text.empty()) text += "\n";
-    if (owner != nullptr) {
-      text += owner->name() + " has been reading " + partition.text() + " since t = " + for_ms(ownership.since) + ".";
-      continue;
-    }
-    text += partition.text() + " has had no consumer since t = " + for_ms(ownership.since);
-    const LabMember* before = ownership.before;
-    if (before == nullptr || before->state() == State::running) {
-      text += ": the group is about to assign it.";
-    } else {
-      text += ": " + before->name() + " had it" +
-              (before->state() == State::has_left ? " and left" : " and was killed") + "; " +
-              explain_absence(*before, group) + ".";
+    if (const LabMember* owner = running_owner(partition, group)) {
+      partitions_of_members[owner->name()].push_back(partition.text());
+    } else if (unread.empty()) {
+      unread = explain_unread(partition, group);
     }
   }
-  return text;
+  std::string text;
+  for (const auto& [name, partitions] : partitions_of_members)
+    text = paragraph({text, name + " is reading " + join_list(partitions) + "."});
+  return paragraph({text, unread});
 }
 
 }  // namespace ottla::sim

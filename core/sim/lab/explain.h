@@ -1,5 +1,9 @@
-// Explains the state in words: why the high watermark is where it is, why there is no leader, what a producer waits
-// for. Each sentence follows from what the nodes know at this moment.
+// Explains the present state in a few short sentences: why the high watermark is where it is, why there is no leader,
+// what a client is waiting for. They are the captions of the playground.
+//
+// A sentence states what is so at this moment, and predicts nothing. tests/explain_claims_testing.cc checks each one, so
+// a new sentence needs a rule there. These functions read no file and no clock. So they are cheap enough to be called
+// after each event, and their text changes only when the state does.
 #pragma once
 
 #include <string>

@@ -41,23 +41,19 @@ std::vector<std::string> GroupHistory::members() const {
   std::vector<std::string> found;
   const GroupCoordinator* group = coordinator();
   if (group == nullptr) return found;
+  // The later processes of a worker have client ids such as billing-1'1.
+  const auto add_name = [&](const std::string& id) { found.push_back(id.substr(0, id.find('\'', group_.size()))); };
   for_each_member(group->hard_state().consumers.members, group_,
-                  [&](const std::string&, const ConsumerMember& member) { found.push_back(member.client_id); });
+                  [&](const std::string&, const ConsumerMember& member) { add_name(member.client_id); });
   const ClassicGroup* classic = group->classic_group(group_);
   if (classic == nullptr) return found;
-  for (const auto& [id, member] : classic->members) found.push_back(member.client_id);
+  for (const auto& [id, member] : classic->members) add_name(member.client_id);
   return found;
 }
 
-GroupHistory::Ownership GroupHistory::ownership(const TopicPartition& partition) const {
-  Ownership ownership;
-  const LabMember* member = nullptr;
-  for (const Row& row : rows_) {
-    if (row.partition != partition || row.state.member == member) continue;
-    ownership = {row.at, member};
-    member = row.state.member;
-  }
-  return ownership;
+const LabMember* GroupHistory::last_owner(const TopicPartition& partition) const {
+  const auto found = last_owners_.find(partition);
+  return found == last_owners_.end() ? nullptr : found->second;
 }
 
 std::optional<Offset> GroupHistory::committed(const TopicPartition& partition) const {
@@ -74,6 +70,7 @@ void GroupHistory::sample() {
     const auto before = last_.find(partition);
     State now = before == last_.end() ? State() : before->second;
     now.member = owner(partition);
+    if (now.member != nullptr) last_owners_[partition] = now.member;
     now.committed = committed(partition).value_or(now.committed);
     const Broker* leader = world_.leader_of(partition);
     const Replica* replica = leader == nullptr ? nullptr : BrokerView(*leader).replica(partition);

@@ -31,12 +31,10 @@ class GroupHistory {
   [[nodiscard]] std::vector<TopicPartition> partitions() const;
   // The names of the members that the coordinator knows. One that has started again may be there twice.
   [[nodiscard]] std::vector<std::string> members() const;
-  // Since when the partition has its current owner, or none, and who owned it before; null: nobody.
-  struct Ownership {
-    Duration since{};
-    const LabMember* before = nullptr;
-  };
-  [[nodiscard]] Ownership ownership(const TopicPartition& partition) const;
+  // Without a coordinator, members() is empty and committed() is unknown.
+  [[nodiscard]] bool has_coordinator() const { return coordinator() != nullptr; }
+  // The member that has the partition, or else had it last; null if none ever had it.
+  [[nodiscard]] const LabMember* last_owner(const TopicPartition& partition) const;
 
  private:
   struct State {
@@ -58,6 +56,7 @@ class GroupHistory {
   const std::string group_;
   std::vector<Row> rows_;
   std::map<TopicPartition, State> last_;
+  std::map<TopicPartition, const LabMember*> last_owners_;
 };
 
 }  // namespace ottla::sim

@@ -13,6 +13,7 @@
 #include "core/sim/lab/lab_settings.h"
 #include "core/sim/lab/lab_worker.h"
 #include "core/sim/lab/stored_log.h"
+#include "core/sim/lab/summary.h"
 #include "core/sim/world/workloads/workloads.h"
 
 namespace ottla::sim {
@@ -162,6 +163,7 @@ LabResult<Table> Lab::table(std::string_view line) {
       {"handled", &Lab::handled},
       {"events", &Lab::events},
       {"partitions", &Lab::list_partitions},
+      {"summary", &Lab::summary},
   };
   if (workload_run_ && Step(line).command() != "events") return Failure(workload_has_only_events());
   return dispatch<Table>(*this, kTableQueries, line);
@@ -521,9 +523,6 @@ namespace {
 
 using Kind = Table::Kind;
 
-// A producer with acks=0 counts a record as delivered when it has sent it. The record reaches the leader a little later.
-constexpr Duration kInFlightTime = Duration::from_ms(10);
-
 }  // namespace
 
 LabResult<std::string> Lab::explain(Step& step) {
@@ -695,23 +694,24 @@ LabResult<Table> Lab::lost(Step& step) {
                {"offset", Kind::integer},
                {"acknowledged_ms", Kind::decimal}});
   for (const TopicPartition& partition : where) {
-    std::set<std::string> stored_values;
-    for (StoredRecord& stored : read_stored_log(world_, serving_node(partition), partition)) {
-      stored_values.insert(std::move(stored.value));
-    }
+    const LeaderLog& log = std::ranges::find(histories_, partition, &TopicHistory::partition)->leader_log();
     for (const LabProducer& producer : producers_) {
       for (size_t i = 0; i < producer.records().size(); ++i) {
         const LabProducer::Record& record = producer.records()[i];
-        if (record.partition != partition || !record.completed || record.error != ErrorCode::none) continue;
-        const bool is_in_flight = producer.options().producer.acks == 0 && record.sent + kInFlightTime > world_.now();
-        const std::string value = producer.value(i);
-        if (is_in_flight || stored_values.contains(value)) continue;
-        table.add(value, partition.topic, partition.partition,
+        if (record.partition != partition || !is_lost(world_, producer, i, log)) continue;
+        table.add(producer.value(i), partition.topic, partition.partition,
                   record.offset >= Offset(0) ? std::optional(record.offset.value()) : std::nullopt,
                   ms_of(*record.completed));
       }
     }
   }
+  return table;
+}
+
+LabResult<Table> Lab::summary(Step& step) {
+  OTTLA_TRY_DONE(step.end());
+  Table table({{"figure", Kind::text}, {"value", Kind::decimal}});
+  for (const Figure& figure : summarize(*this)) table.add(figure.name, figure.value);
   return table;
 }
 

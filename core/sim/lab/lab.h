@@ -65,6 +65,8 @@ class Lab {
   [[nodiscard]] const LabMembers& members() const { return members_; }
   [[nodiscard]] const std::list<GroupHistory>& groups() const { return groups_; }
   [[nodiscard]] const std::list<TopicHistory>& histories() const { return histories_; }
+  // The node whose log consumers get: the leader, or else the best of those that may lead.
+  BrokerId serving_node(const TopicPartition& partition);
 
  private:
   explicit Lab(const LabOptions& options) : options_(options), world_(options) {}
@@ -126,6 +128,7 @@ class Lab {
   LabResult<Table> deliveries(Step& step);
   LabResult<Table> log(Step& step);
   LabResult<Table> lost(Step& step);
+  LabResult<Table> summary(Step& step);
   LabResult<Table> duplicates(Step& step);
   LabResult<Table> steps(Step& step);
   LabResult<Table> clients(Step& step);
@@ -139,8 +142,6 @@ class Lab {
                                                        const std::function<void(const Lab&)>& opened = nullptr) const;
   // The topic that the step names, or all of them.
   std::vector<TopicPartition> partitions(Step& step);
-  // The node whose log consumers get: the leader, or else the best of those that may lead.
-  BrokerId serving_node(const TopicPartition& partition);
 
   // Each reads the next word, and refuses the step if it names nothing that is there.
   Roles roles(Step& step);

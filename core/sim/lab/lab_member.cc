@@ -43,6 +43,7 @@ LabResult<std::deque<LabMember::ProcessedRecord>> LabMember::next_records(GroupC
                                                  std::to_string(fetched.position.value()) + ": " +
                                                  std::string(error_info(fetched.error).description)});
     }
+    const PartitionImage* image = world_.image()->find_partition(fetched.partition.topic, fetched.partition.partition);
     std::vector<int64_t> offsets;
     std::optional<Offset> rest;
     const auto read = for_each_record(fetched, scratch_, [&](const BatchView&, const RecordView& record) {
@@ -55,7 +56,8 @@ LabResult<std::deque<LabMember::ProcessedRecord>> LabMember::next_records(GroupC
                          .offset = record.offset(),
                          .key = key_of(record),
                          .value = unpadded(record.value().value_or(BytesView())),
-                         .source = fetched.source});
+                         .source = fetched.source,
+                         .is_from_follower = image != nullptr && image->leader != fetched.source});
     });
     OTTLA_ASSERT(read.ok());  // nothing is damaged in a lab
     if (!(rest ? consumer.deliver_below(*rest, offsets) : consumer.deliver(offsets))) records.clear();

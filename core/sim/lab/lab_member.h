@@ -34,6 +34,7 @@ class LabMember {
     std::optional<std::string> key{};
     std::string value;            // without padding
     BrokerId source = kNoBroker;  // the node that it was fetched from
+    bool is_from_follower = false;
   };
 
   virtual ~LabMember() = default;

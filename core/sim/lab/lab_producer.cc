@@ -137,6 +137,7 @@ bool LabProducer::send_due() {
     if (error == ErrorCode::none) continue;
     records_.back().completed = world_.now();
     records_.back().error = error;
+    ++failed_;
   }
 }
 
@@ -173,6 +174,7 @@ void LabProducer::take_deliveries() {
     record.completed = world_.now();
     record.error = delivery.error;
     record.offset = delivery.offset;
+    ++(delivery.error == ErrorCode::none ? acknowledged_ : failed_);
   }
 }
 

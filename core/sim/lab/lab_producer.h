@@ -52,12 +52,15 @@ class LabProducer {
   // Whether the send of the last record waits for metadata, or for space in buffer.memory.
   [[nodiscard]] bool is_blocked() const { return blocked_until_.has_value(); }
   SimClient& client() { return client_; }
+  [[nodiscard]] const SimClient& client() const { return client_; }
   // Its tokens are indexes of records().
   [[nodiscard]] const Producer& producer() const { return producer_; }
   [[nodiscard]] uint64_t request_count() const {
     return client_.requests(wire::message_of<wire::ProduceRequest>().key).count;
   }
   [[nodiscard]] const std::vector<Record>& records() const { return records_; }
+  [[nodiscard]] size_t acknowledged_count() const { return acknowledged_; }
+  [[nodiscard]] size_t failed_count() const { return failed_; }
   [[nodiscard]] std::string value(size_t index) const;  // without padding
   [[nodiscard]] Table deliveries() const;
 
@@ -78,6 +81,8 @@ class LabProducer {
   Producer& producer_;
   Partitioner partitioner_;
   std::vector<Record> records_;
+  size_t acknowledged_ = 0;
+  size_t failed_ = 0;
   std::vector<Delivery> deliveries_;  // reused
   Prng prng_;
   std::optional<Instant> begun_;

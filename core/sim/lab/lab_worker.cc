@@ -233,8 +233,9 @@ std::string LabWorker::activity() const {
       (process.pending.size() > 1 ? " and " + std::to_string(process.pending.size() - 1) + " more" : std::string());
   const bool commits_first = options_.commit == Commit::first;
   if (process.next == (commits_first ? Phase::commit : Phase::write)) return name() + " has read " + what + ".";
-  if (commits_first) return name() + " has committed " + what + ", and is about to write its output for that.";
-  return name() + " has written its output for " + what + ", and is about to commit that.";
+  if (commits_first) return name() + " has committed its offset past " + what + ", but has not written its output.";
+  if (process.unacknowledged > 0) return name() + " is writing its output for " + what + ".";
+  return name() + " has written its output for " + what + ", but has not finished its commit.";
 }
 
 }  // namespace ottla::sim

@@ -15,16 +15,18 @@ namespace ottla::sim {
 
 class LeaderLog {
  public:
-  // Call this after each turn of a node that has the replica. It reads only what the leader has appended since.
+  // Call this after each turn of a node whose replica is ready. It reads only what the leader has appended since.
   void sample(SimMachine& machine, const Replica& replica);
 
   [[nodiscard]] bool contains(const std::string& value) const { return values_.contains(value); }
+  // The values by their offsets. A marker has an empty one.
+  [[nodiscard]] const std::map<Offset, std::string>& records() const { return records_; }
   // Changes whenever records stop counting.
   [[nodiscard]] uint64_t revision() const { return revision_; }
 
  private:
   void keep(Offset offset, std::string value);
-  void drop_from(Offset offset);
+  void drop(Offset offset);
 
   std::map<Offset, std::string> records_;
   std::multiset<std::string> values_;

@@ -44,6 +44,7 @@ void TopicHistory::record_state(BrokerId node) {
   now.role = now.alive ? Role::starting : Role::none;
   const Replica* replica = now.alive ? BrokerView(world_.machine(node).broker()).replica(partition_) : nullptr;
   if (replica != nullptr && replica->ready()) {
+    leader_log_.sample(world_.machine(node), *replica);
     now = {.alive = true,
            .role = replica->is_leader() ? Role::leader : Role::follower,
            .epoch = replica->leader_epoch(),

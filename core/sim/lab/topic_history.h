@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "core/sim/lab/lab_world.h"
+#include "core/sim/lab/leader_log.h"
 #include "core/sim/lab/table.h"
 
 namespace ottla::sim {
@@ -14,6 +15,7 @@ class TopicHistory {
   TopicHistory(LabWorld& world, TopicPartition partition) : world_(world), partition_(std::move(partition)) {}
 
   [[nodiscard]] const TopicPartition& partition() const { return partition_; }
+  [[nodiscard]] const LeaderLog& leader_log() const { return leader_log_; }
   // Samples the node, and the others too if the metadata have changed. A row is kept if it differs from the last.
   void sample(BrokerId node);
   void sample_all();
@@ -46,6 +48,7 @@ class TopicHistory {
   LabWorld& world_;
   const TopicPartition partition_;
   ImagePtr image_;
+  LeaderLog leader_log_;
   std::vector<Row> rows_;
   std::map<BrokerId, State> last_;
 };

@@ -18,11 +18,14 @@ const char* TransactionHistory::text(TransactionStatus status) {
   OTTLA_UNREACHABLE("a status without a text");
 }
 
-TransactionPtr TransactionHistory::find() const {
+const TransactionCoordinator* TransactionHistory::coordinator() const {
   const Broker* leader = world_.leader_of({std::string(kTransactionStateTopic), PartitionIndex(0)});
-  const TransactionCoordinator* coordinator = leader == nullptr ? nullptr : BrokerView(*leader).transactions();
-  const TransactionPtr* found =
-      coordinator == nullptr ? nullptr : coordinator->hard_state().transactions.find_committed(id_);
+  return leader == nullptr ? nullptr : BrokerView(*leader).transactions();
+}
+
+TransactionPtr TransactionHistory::find() const {
+  const TransactionCoordinator* owner = coordinator();
+  const TransactionPtr* found = owner == nullptr ? nullptr : owner->hard_state().transactions.find_committed(id_);
   return found == nullptr ? nullptr : *found;
 }
 
@@ -72,17 +75,19 @@ Table TransactionHistory::table() const {
   return table;
 }
 
-std::string TransactionHistory::explain() {
-  sample();
+std::string TransactionHistory::explain() const {
+  if (coordinator() == nullptr) return "Transactions have no coordinator at the moment.";
   const TransactionPtr transaction = find();
-  if (transaction == nullptr) return id_ + " has had no transaction yet.";
-  std::string explanation = "The transaction of " + id_ + " is " + text(transaction->status) + ".";
-  if (transaction->status == TransactionStatus::empty) explanation = id_ + " has not begun a transaction yet.";
-  for (const auto& [partition, state] : last_) {
-    if (state.first < Offset(0)) continue;
-    explanation += " In " + TopicPartition{target_, partition}.text() + " it begins at " +
-                   std::to_string(state.first.value()) + ", so read_committed consumers stop at " +
-                   std::to_string(state.last_stable_offset.value()) + " (the last stable offset).";
+  if (transaction == nullptr || transaction->status == TransactionStatus::empty) return id_ + " has no open transaction.";
+  std::string explanation = "The latest transaction of " + id_ + " is " + text(transaction->status) + ".";
+  for (const auto& [index, state] : last_) {
+    const TopicPartition partition{target_, index};
+    const Broker* leader = world_.leader_of(partition);
+    const Replica* replica = leader == nullptr ? nullptr : BrokerView(*leader).replica(partition);
+    // Another transaction may have begun earlier, and then that one holds the consumers back.
+    if (replica == nullptr || !replica->ready() || state.first != replica->last_stable_offset()) continue;
+    explanation += " In " + partition.text() + ", read_committed consumers stop at its first record, offset " +
+                   std::to_string(state.first.value()) + " (the last stable offset).";
   }
   return explanation;
 }

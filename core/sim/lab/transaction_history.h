@@ -22,7 +22,7 @@ class TransactionHistory {
   void sample();
   // A row for each change, and one from now for each partition.
   [[nodiscard]] Table table() const;
-  [[nodiscard]] std::string explain();
+  [[nodiscard]] std::string explain() const;
 
  private:
   struct State {
@@ -40,6 +40,7 @@ class TransactionHistory {
   };
   static const char* text(TransactionStatus status);
   void add(Table& table, const Row& row) const;
+  [[nodiscard]] const TransactionCoordinator* coordinator() const;
   // Null if nobody knows it at this moment.
   [[nodiscard]] TransactionPtr find() const;
 
