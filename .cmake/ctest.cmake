@@ -7,7 +7,7 @@ set(slow
     "cluster_server_node_test.JoinedNodes.are_unaffected_by_a_node_with_a_duplicate_id"
     "core_broker_test.Api/ExpensiveRequests.*"
     "core_replication_replica_test.ReplicationModel.replicated_topic_with_disk_losses"
-    "core_sim_lab_test.Explain.matches_the_nodes_in_a_thousand_random_states"
+    "core_sim_lab_test.Explain.is_true_after_random_steps"
     "core_protocol_wire_test.Golden.a_changed_byte_does_no_harm")
 list(JOIN slow "|" slow)
 

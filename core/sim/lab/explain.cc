@@ -137,6 +137,7 @@ std::string explain_delay(LabWorld& world, BrokerId leader, const std::vector<Br
   std::string text;
   std::vector<BrokerId> cut_off;
   std::vector<BrokerId> slow;
+  std::vector<BrokerId> distant;
   for (const BrokerId node : awaited) {
     if (!is_responsive(world, node)) {
       text = paragraph({text, explain_outage(world, node)});
@@ -144,12 +145,15 @@ std::string explain_delay(LabWorld& world, BrokerId leader, const std::vector<Br
       cut_off.push_back(node);
     } else if (world.machine(node).is_slow()) {
       slow.push_back(node);
+    } else if (world.world().links().added_latency(node, leader) > Duration()) {
+      distant.push_back(node);
     }
   }
   if (!cut_off.empty()) text = paragraph({text, capitalized(nodes_are(cut_off)) + " cut off from the leader."});
   // Only a controller can take an absent follower out of the ISR.
   const std::string quorum = text.empty() ? "" : explain_quorum(world);
-  return paragraph({text, slow.empty() ? "" : capitalized(nodes_are(slow)) + " slow.", quorum});
+  return paragraph({text, slow.empty() ? "" : capitalized(nodes_are(slow)) + " slow.",
+ distant.empty() ? "" : capitalized(nodes_are(distant)) + " far from the leader.", quorum});
 }
 
 // The leader acts on the ISR that it knows, which may be older than that of the newest metadata.
@@ -181,8 +185,11 @@ PartitionReport report_leader(LabWorld& world, BrokerId node, const Replica& lea
     report.trouble = "Only " + nodes_are(in_sync) +
                      " in sync, which is below min.insync.replicas, so the leader refuses writes with acks=all.";
   }
-  const std::string full = BrokerView(world.machine(node).broker()).full_disk_of(leader);
-  if (!full.empty()) report.trouble = paragraph({report.trouble, name + " refuses writes.", full});
+  if (!BrokerView(world.machine(node).broker()).full_disk_of(leader).empty()) {
+    const bool is_its_own = leader.disk_state() != DiskState::usable;
+    report.trouble = paragraph({report.trouble, is_its_own ? "The leader has found its disk full, and refuses writes."
+                                                           : "A follower has reported a full disk, so the leader refuses writes."});
+  }
   return report;
 }
 

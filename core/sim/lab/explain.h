@@ -1,7 +1,7 @@
 // Explains the present state in a few short sentences: why the high watermark is where it is, why there is no leader,
 // what a client is waiting for. They are the captions of the playground.
 //
-// A sentence states what is so at this moment, and predicts nothing. tests/explain_claims_testing.cc checks each one, so
+// A sentence states what is so at this moment, and predicts nothing. tests/claims_testing.cc checks each one, so
 // a new sentence needs a rule there. These functions read no file and no clock. So they are cheap enough to be called
 // after each event, and their text changes only when the state does.
 #pragma once

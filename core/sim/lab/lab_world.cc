@@ -170,19 +170,6 @@ void LabWorld::cut(BrokerId first, BrokerId second, bool is_cut) {
   }
 }
 
-std::string LabWorld::describe(BrokerId node) const {
-  std::string name = "node " + std::to_string(node.value());
-  switch (state(node)) {
-    case NodeState::running: return name;
-    case NodeState::paused: return name + ", which is paused";
-    case NodeState::killed: return name + ", which was killed";
-    case NodeState::lost_power: return name + ", which has no power";
-    case NodeState::stopping: return name + ", which is shutting down";
-    case NodeState::stopped: return name + ", which was shut down";
-  }
-  OTTLA_UNREACHABLE("a state without a text");
-}
-
 const ImagePtr& LabWorld::image() {
   for (size_t i = 0; i < node_count(); ++i) {
     if (!world_.machine(i).ready()) continue;

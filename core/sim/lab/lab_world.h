@@ -62,8 +62,6 @@ class LabWorld {
   [[nodiscard]] bool is_cut(BrokerId first, BrokerId second) const {
     return cuts_.contains(std::minmax(first, second));
   }
-  // "node 2, which was killed": what is wrong with a node, as a part of a sentence. Only its name if nothing is.
-  [[nodiscard]] std::string describe(BrokerId node) const;
 
   // The session timeout of members that use the consumer protocol.
   [[nodiscard]] Duration session() const { return session_; }
