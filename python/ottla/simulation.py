@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any, Literal, NoReturn
+from typing import TYPE_CHECKING, Any, Literal, NoReturn
 
 from ottla import _native
 from ottla._client.settings import SettingValue, pairs_of
 from ottla._cluster.console import Console
 from ottla._display.table import Table
+
+if TYPE_CHECKING:
+    from ottla._lessons import Lesson
 
 __all__ = [
     "SimulatedConsumer",
@@ -293,6 +296,10 @@ class Simulation:
     """The seed that it was created with."""
     nodes: list[SimulatedNode]
     """The nodes, including those that are not running."""
+    lesson: Lesson | None = None
+    """The lesson that `ottla.lesson()` has run in it."""
+    knob: str | None = None
+    """The value of that lesson's knob."""
 
     def __init__(
         self,
@@ -615,6 +622,15 @@ class Simulation:
     def duplicates(self, topic: str | None = None) -> Table:
         """Returns records that appear again at a later offset: record, topic, partition, offset, first_offset."""
         return self._table("duplicates", *([topic] if topic is not None else []))
+
+    def summary(self) -> dict[str, float]:
+        """Returns figures of the run so far, such as how many records were sent, acknowledged, lost and processed.
+
+        >>> summary = ottla.lesson("acks", 1).summary()
+        >>> summary["acknowledged"], summary["lost"]
+        (6, 3)
+        """
+        return {row.figure: row.value if row.figure.endswith("_ms") else int(row.value) for row in self._table("summary")}
 
     def events(self, *, all: bool = False) -> Table:
         """Returns the event log: ms, who, what. With `all`, it also includes every message."""

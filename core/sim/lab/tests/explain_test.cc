@@ -1,5 +1,6 @@
 // Checks each sentence of `explain` against the state that it describes: in stories that lead to every kind of sentence,
 // and after random steps. claims_testing.h says how a sentence is checked.
+#include "core/foundation/base/tests/environment_testing.h"
 #include "core/sim/lab/tests/claims_testing.h"
 #include "core/sim/lab/tests/lab_testing.h"
 
@@ -249,8 +250,8 @@ TEST_F(Explain, is_true_in_stories_that_lead_to_every_sentence) {
 }
 
 TEST_F(Explain, is_true_after_random_steps) {
-  const char* given = std::getenv("SEEDS");
-  for (uint64_t seed = 1; seed <= (given ? std::stoul(given) : 12) && !HasFailure(); ++seed) take_random_steps(seed);
+  for (uint64_t seed = first_seed(); seed < first_seed() + seed_count(12) && !HasFailure(); ++seed)
+    take_random_steps(seed);
 }
 
 }  // namespace
