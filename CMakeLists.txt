@@ -106,8 +106,8 @@ ottla_module(core/sim/world
        core/broker core/sim
   TEST_USES core/storage/cleanup)
 ottla_module(core/sim/lab
-  USES core/foundation/{base,model,io} core/protocol/{wire,record} core/storage/log core/metadata
-       core/replication/replica core/coordinators/{group,transaction} core/client core/broker/{runtime,connection}
+  USES core/foundation/{base,model,json,io} core/protocol/{wire,record} core/storage/log core/metadata
+       core/replication/replica core/coordinators/{group,transaction} core/client core/broker/{runtime,connection,peers}
        core/broker core/sim core/sim/world)
 
 # Sockets, threads and schema formats

@@ -95,8 +95,8 @@ def test_the_reference_has_every_operation_with_its_arguments(api):
         ("list_offsets", {"timestamps": [1] * 40_000}, 400, "timestamps: expects at most 16"),
         ("fault/melt", {"node": 1}, 400, "kill, stop, restart"),
         ("fault/kill", {"node": 4}, 400, "there is no node 4"),
-        ("simulate", {"at": "5", "steps": ["run 1000000"]}, 400, "and no run"),
-        ("simulate", {"at": "5", "steps": ["kill 9"]}, 400, "there is no node 9"),
+        ("simulate", {"end": "5", "steps": ["run 1000000"]}, 400, "and no run"),
+        ("simulate", {"end": "5", "steps": ["kill 9"]}, 400, "there is no node 9"),
     ],
     ids=lambda value: str(value)[:20],
 )
@@ -412,13 +412,10 @@ def test_a_simulation_is_replayed_to_the_last_record():
         "steps": query["step"],
         "settings": dict(setting.split("=") for setting in query["set"]),
     }
-    state = Api(url).simulate(**given, at=query["end"][0], end=query["end"][0])
-    assert state["lost"] == len(sim.lost()) > 0
-    assert [partition["explanation"] for partition in state["partitions"]] == [
-        sim.explain("later"),
-        sim.explain("orders"),
-    ]
-    assert sim.leader("orders").number in [election["node"] for election in state["elections"]]
+    recording = Api(url).simulate(**given, end=query["end"][0])
+    assert recording == sim.recording()
+    assert recording["summary"]["lost"] == len(sim.lost()) > 0
+    assert f"Node {sim.leader('orders').number} now leads orders-0." in [event["text"] for event in recording["events"]]
     assert refusal(Api(url).list_topics).text == "this console shows a simulation, and has no cluster"
 
 

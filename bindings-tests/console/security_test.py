@@ -132,7 +132,7 @@ def test_every_route_as_nobody_as_a_viewer_and_as_admin(secure):
     for name, given in CHANGES.items():
         assert viewer.status(name, given) == 403, name
         admin.call(name, given)
-    assert admin.status("simulate", {"at": "0"}) == 409
+    assert admin.status("simulate", {"end": "0"}) == 409
 
     assert re.search(
         r"console\" user=viewer address=127.0.0.1 operation=delete_topic .*open.* status=403", secure[2].log()

@@ -3,10 +3,9 @@
 import json
 import re
 
+import ottla
 import pytest
 import suite
-
-import ottla
 from ottla._common.web import read_web_file
 from ottla.simulation import simulate
 

@@ -1,4 +1,4 @@
-// The console's page on simulations. The page's URL has the seed and the steps, and each request replays them. So the
+// The console's page on simulations. The page's URL has the seed and the steps, and each request runs them again. So the
 // console shares nothing with the simulation that it was opened for.
 #pragma once
 

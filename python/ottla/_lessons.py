@@ -42,7 +42,9 @@ class Lesson:
             value = self.values[0]
         text = str(value).lower() if isinstance(value, bool) else str(value)
         if text not in self._choices:
-            raise ValueError(f"lesson {self.id}: {self.knob} is one of {', '.join(map(repr, self.values))}, not {value!r}")
+            raise ValueError(
+                f"lesson {self.id}: {self.knob} is one of {', '.join(map(repr, self.values))}, not {value!r}"
+            )
         return self._choices[text]
 
     def script(self, value: str | int | None = None) -> dict[str, Any]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Literal, NoReturn
 
@@ -21,6 +22,7 @@ __all__ = [
     "SimulatedProducer",
     "SimulatedWorker",
     "Simulation",
+    "simulate",
 ]
 
 
@@ -630,7 +632,9 @@ class Simulation:
         >>> summary["acknowledged"], summary["lost"]
         (6, 3)
         """
-        return {row.figure: row.value if row.figure.endswith("_ms") else int(row.value) for row in self._table("summary")}
+        return {
+            row.figure: row.value if row.figure.endswith("_ms") else int(row.value) for row in self._table("summary")
+        }
 
     def events(self, *, all: bool = False) -> Table:
         """Returns the event log: ms, who, what. With `all`, it also includes every message."""
@@ -646,6 +650,25 @@ class Simulation:
         """Returns the steps that you took: ms, step."""
         return self._table("steps")
 
+    @property
+    def script(self) -> dict[str, Any]:
+        """All that repeats this simulation up to now: seed, nodes, settings, steps and end. `simulate` takes it."""
+        script: dict[str, Any] = json.loads(self._do("script"))
+        return script
+
+    def recording(self) -> dict[str, Any]:
+        """Runs the script again, and returns all that the playground shows: the state's changes, messages and events.
+
+        >>> sim = ottla.Simulation(nodes=3)
+        >>> sim.create_topic("orders")
+        >>> sim.run(ms=10)
+        >>> sim.nodes[2].kill()
+        >>> sim.recording()["events"][0]["text"]
+        'Node 3 is killed.'
+        """
+        recording: dict[str, Any] = json.loads(simulate(self.script))
+        return recording
+
     def console(self, *, height: int = 720) -> Console:
         """Returns a page with the replicas of all topics and a time slider up to now. A notebook shows it in a frame.
 
@@ -659,3 +682,20 @@ class Simulation:
 
     def __reduce__(self) -> str | tuple[Any, ...]:
         raise TypeError("a simulation cannot be pickled; create another one with the same seed and steps")
+
+
+def simulate(script: Mapping[str, Any] | str) -> str:
+    """Runs a script, which may be JSON text, and returns its recording as JSON text.
+
+    The script may come from anybody: a run that is too large is cut, and its recording says so.
+    docs/internals/playground.md specifies both formats.
+
+    >>> import json
+    >>> script = {"steps": ["topic orders", "producer orders count=2"], "end": 100}
+    >>> json.loads(ottla.simulation.simulate(script))["summary"]["acknowledged"]
+    2
+    """
+    text = script if isinstance(script, str) else json.dumps(dict(script))
+    if not text.strip() or "\0" in text:
+        raise ValueError("a script must be a JSON object")
+    return _native.Simulation([], 1, 1).call(f"simulate {text}")

@@ -3,6 +3,7 @@
 // All pointers are valid until the broker's next turn. They are null if this broker has no such thing in use.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -26,6 +27,27 @@ class BrokerView {
   // coordinators' topics have one partition.
   [[nodiscard]] const GroupCoordinator* groups() const;
   [[nodiscard]] const TransactionCoordinator* transactions() const;
+
+  // --- Timers, by the broker's own clock. The broker is ready.
+  struct BrokerSession {
+    Instant end;
+    Duration timeout;
+  };
+  // Nothing unless this node is the active controller, and waits for heartbeats of that node.
+  [[nodiscard]] std::optional<BrokerSession> broker_session(BrokerId node) const;
+  struct MemberSession {
+    std::string client_id;
+    Instant end;
+  };
+  [[nodiscard]] std::vector<MemberSession> member_sessions(const std::string& group) const;
+  [[nodiscard]] Instant election_deadline() const;
+  // Never if the follower has caught up.
+  [[nodiscard]] Instant leaves_isr_at(const Replica& leader, BrokerId follower) const;
+
+  // The candidate for which it has voted in its epoch of the quorum; kNoBroker if there is none.
+  [[nodiscard]] BrokerId vote() const;
+  [[nodiscard]] size_t voter_count() const;
+  [[nodiscard]] int32_t min_isr(const TopicImage& topic) const;  // as min_isr_of()
 
  private:
   const Broker& broker_;

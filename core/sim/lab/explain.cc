@@ -153,7 +153,7 @@ std::string explain_delay(LabWorld& world, BrokerId leader, const std::vector<Br
   // Only a controller can take an absent follower out of the ISR.
   const std::string quorum = text.empty() ? "" : explain_quorum(world);
   return paragraph({text, slow.empty() ? "" : capitalized(nodes_are(slow)) + " slow.",
- distant.empty() ? "" : capitalized(nodes_are(distant)) + " far from the leader.", quorum});
+                    distant.empty() ? "" : capitalized(nodes_are(distant)) + " far from the leader.", quorum});
 }
 
 // The leader acts on the ISR that it knows, which may be older than that of the newest metadata.
@@ -178,7 +178,8 @@ PartitionReport report_leader(LabWorld& world, BrokerId node, const Replica& lea
     report.state += ".";
   } else {
     report.state += ": the leader is waiting for " + nodes_text(awaited) +
-                    (is_persisted ? " to confirm a sync of offset " : " to confirm offset ") + offset_text(watermark) + ".";
+                    (is_persisted ? " to confirm a sync of offset " : " to confirm offset ") + offset_text(watermark) +
+                    ".";
     report.trouble = explain_delay(world, node, awaited);
   }
   if (!leader.has_min_isr() && !in_sync.empty()) {
@@ -187,8 +188,9 @@ PartitionReport report_leader(LabWorld& world, BrokerId node, const Replica& lea
   }
   if (!BrokerView(world.machine(node).broker()).full_disk_of(leader).empty()) {
     const bool is_its_own = leader.disk_state() != DiskState::usable;
-    report.trouble = paragraph({report.trouble, is_its_own ? "The leader has found its disk full, and refuses writes."
-                                                           : "A follower has reported a full disk, so the leader refuses writes."});
+    report.trouble =
+        paragraph({report.trouble, is_its_own ? "The leader has found its disk full, and refuses writes."
+                                              : "A follower has reported a full disk, so the leader refuses writes."});
   }
   return report;
 }
@@ -232,8 +234,9 @@ std::string explain_batch(LabWorld& world, const LabProducer& producer, const Pr
   }
   const PartitionImage& image = image_of(world, batch.partition);
   if (batch.state != BatchState::in_flight) {
-    const std::string text = batch.retry_count == 0 ? " has " + record + " in its buffer"
-                                                    : " has to send " + record + " again" + retry_cause(batch.last_error);
+    const std::string text = batch.retry_count == 0
+                                 ? " has " + record + " in its buffer"
+                                 : " has to send " + record + " again" + retry_cause(batch.last_error);
     return paragraph({producer.name() + text + ".", report_partition(world, batch.partition, image).trouble});
   }
   const std::string text = producer.name() + " has sent " + record + " to " + nodes_text({batch.node}) +
@@ -327,9 +330,11 @@ std::string explain_partition(LabWorld& world, const TopicPartition& partition, 
 
 // The oldest record without a result holds up the others.
 std::string explain_producer(LabWorld& world, const LabProducer& producer) {
-  const bool lacks_metadata = producer.is_blocked() && producer.records().back().partition.partition < PartitionIndex(0);
+  const bool lacks_metadata =
+      producer.is_blocked() && producer.records().back().partition.partition < PartitionIndex(0);
   if (lacks_metadata) return producer.name() + " is waiting for the metadata of " + producer.options().topic + ".";
-  const std::string blocked = producer.is_blocked() ? producer.name() + " has used up buffer.memory, so send() blocks." : "";
+  const std::string blocked =
+      producer.is_blocked() ? producer.name() + " has used up buffer.memory, so send() blocks." : "";
   const std::vector<Producer::BatchStatus> batches = producer.producer().batches();
   if (batches.empty()) return producer.is_blocked() ? blocked : explain_results(producer);
   const auto& oldest = *std::ranges::min_element(batches, {}, [](const auto& batch) { return batch.tokens.front(); });

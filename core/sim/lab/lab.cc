@@ -12,6 +12,8 @@
 #include "core/sim/lab/lab_consumer.h"
 #include "core/sim/lab/lab_settings.h"
 #include "core/sim/lab/lab_worker.h"
+#include "core/sim/lab/recording/script.h"
+#include "core/sim/lab/recording/simulate.h"
 #include "core/sim/lab/stored_log.h"
 #include "core/sim/lab/summary.h"
 #include "core/sim/world/workloads/workloads.h"
@@ -145,6 +147,8 @@ LabResult<std::string> Lab::execute(std::string_view line) {
       {"requests", &Lab::requests},
       {"now", &Lab::time},
       {"error", &Lab::last_error},
+      {"script", &Lab::script},
+      {"simulate", &Lab::record_script},
       {"workload", &Lab::run_workload},
   };
   if (workload_run_) return Failure(workload_has_only_events());
@@ -590,6 +594,17 @@ LabResult<std::string> Lab::requests(Step& step) {
 LabResult<std::string> Lab::time(Step& step) {
   OTTLA_TRY_DONE(step.end());
   return Step::text_of(world_.now());
+}
+
+LabResult<std::string> Lab::script(Step& step) {
+  OTTLA_TRY_DONE(step.end());
+  return Script::of(*this).json();
+}
+
+// The rest of the line is JSON, and not words.
+LabResult<std::string> Lab::record_script(Step& step) {
+  const std::string json = step.line().substr(step.line().find(step.command()) + step.command().size());
+  return simulate(json.find_first_not_of(' ') == json.npos ? Script::of(*this).json() : json);
 }
 
 LabResult<Table> Lab::clients(Step& step) {

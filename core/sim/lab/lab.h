@@ -124,6 +124,8 @@ class Lab {
   LabResult<std::string> requests(Step& step);
   LabResult<std::string> time(Step& step);
   LabResult<std::string> last_error(Step& step);
+  LabResult<std::string> script(Step& step);
+  LabResult<std::string> record_script(Step& step);
   LabResult<Table> history(Step& step);
   LabResult<Table> deliveries(Step& step);
   LabResult<Table> log(Step& step);

@@ -53,6 +53,7 @@ class LabProducer {
   [[nodiscard]] bool is_blocked() const { return blocked_until_.has_value(); }
   SimClient& client() { return client_; }
   [[nodiscard]] const SimClient& client() const { return client_; }
+  [[nodiscard]] const ClientMetadata& metadata() const { return client_.client().metadata(); }
   // Its tokens are indexes of records().
   [[nodiscard]] const Producer& producer() const { return producer_; }
   [[nodiscard]] uint64_t request_count() const {

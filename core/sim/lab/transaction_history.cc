@@ -78,7 +78,8 @@ Table TransactionHistory::table() const {
 std::string TransactionHistory::explain() const {
   if (coordinator() == nullptr) return "Transactions have no coordinator at the moment.";
   const TransactionPtr transaction = find();
-  if (transaction == nullptr || transaction->status == TransactionStatus::empty) return id_ + " has no open transaction.";
+  if (transaction == nullptr || transaction->status == TransactionStatus::empty)
+    return id_ + " has no open transaction.";
   std::string explanation = "The latest transaction of " + id_ + " is " + text(transaction->status) + ".";
   for (const auto& [index, state] : last_) {
     const TopicPartition partition{target_, index};

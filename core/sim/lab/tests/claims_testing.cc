@@ -222,7 +222,11 @@ const PartitionImage& ClaimChecker::image() {
 
 const PartitionImage& ClaimChecker::image_of_leader() {
   const TopicPartition partition = partition_named(partition_);
-  return *lab_.world().machine(BrokerId(leader())).broker().image()->find_partition(partition.topic, partition.partition);
+  return *lab_.world()
+              .machine(BrokerId(leader()))
+              .broker()
+              .image()
+              ->find_partition(partition.topic, partition.partition);
 }
 
 int ClaimChecker::leader() { return image().leader.value(); }
@@ -250,7 +254,8 @@ void ClaimChecker::add_election_rules() {
     partition_ = gaps[0];
     EXPECT_EQ(ask("leader " + partition_words()), "");
   });
-  add("No replica is sure to have every committed record", [this](const Gaps&) { EXPECT_EQ(eligible_nodes(), Nodes()); });
+  add("No replica is sure to have every committed record",
+      [this](const Gaps&) { EXPECT_EQ(eligible_nodes(), Nodes()); });
   add("{} eligible", [this](const Gaps& gaps) {
     for (const int node : numbers_in(gaps[0]))
       EXPECT_TRUE(eligible_nodes().contains(node) && responsive_nodes().contains(node)) << node;
@@ -350,7 +355,8 @@ void ClaimChecker::add_leader_rules() {
     return lab_.world().world().links().added_latency(node, image().leader) > Duration();
   });
   const auto was_filled = [this](int node) {
-    return std::ranges::contains(lab_.recorded_steps(), "full-disk " + std::to_string(node), &Lab::RecordedStep::resolved);
+    return std::ranges::contains(lab_.recorded_steps(), "full-disk " + std::to_string(node),
+                                 &Lab::RecordedStep::resolved);
   };
   add("The leader has found its disk full, and refuses writes",
       [this, was_filled](const Gaps&) { EXPECT_TRUE(was_filled(leader())); });
@@ -367,8 +373,8 @@ void ClaimChecker::expect_oldest_without_result(const Gaps& gaps) {
   for (const Row& row : rows("deliveries " + gaps[0])) {
     if (!row.at("acknowledged_ms").empty() || !row.at("error").empty()) continue;
     EXPECT_EQ(row.at("record"), gaps[1]);
-    partition_ = std::ranges::find(lab_.producers(), gaps[0], &LabProducer::name)->options().topic + "-" +
-                 row.at("partition");
+    partition_ =
+        std::ranges::find(lab_.producers(), gaps[0], &LabProducer::name)->options().topic + "-" + row.at("partition");
     return;
   }
   ADD_FAILURE() << "all records have a result";
@@ -386,7 +392,8 @@ void ClaimChecker::add_producer_rules() {
     EXPECT_EQ(std::stoll(gaps[1]), std::ranges::count_if(all, is_delivered));
     EXPECT_EQ(std::stoll(gaps[1]) + *failures, std::ssize(all));
   };
-  add("{} has had no record to send yet", [this](const Gaps& gaps) { EXPECT_TRUE(rows("deliveries " + gaps[0]).empty()); });
+  add("{} has had no record to send yet",
+      [this](const Gaps& gaps) { EXPECT_TRUE(rows("deliveries " + gaps[0]).empty()); });
   add("{} is not waiting for anything: it has an acknowledgement for {}", [=](const Gaps& gaps) {
     EXPECT_NE(producer(gaps).options().producer.acks, 0);
     expect_results(gaps);
@@ -439,7 +446,8 @@ void ClaimChecker::add_producer_rules() {
     EXPECT_EQ(sends_[gaps[1]].back(), std::stoi(gaps[2]));
     EXPECT_TRUE(producer(gaps).producer().awaits_response());
   });
-  add("The leader is node {} now", [this](const Gaps& gaps) { EXPECT_EQ(ask("leader " + partition_words()), gaps[0]); });
+  add("The leader is node {} now",
+      [this](const Gaps& gaps) { EXPECT_EQ(ask("leader " + partition_words()), gaps[0]); });
 }
 
 // --- Groups
@@ -510,7 +518,8 @@ void ClaimChecker::add_member_rules() {
   add("Its last owner, {}, {}", [this](const Gaps& gaps) {
     std::string last;
     for (const Row& row : rows("history group=" + group_)) {
-      if (row.at("topic") + "-" + row.at("partition") == partition_ && !row.at("member").empty()) last = row.at("member");
+      if (row.at("topic") + "-" + row.at("partition") == partition_ && !row.at("member").empty())
+        last = row.at("member");
     }
     EXPECT_EQ(gaps[0], last);
     expect_fate(gaps[0], gaps[1]);
@@ -521,7 +530,8 @@ void ClaimChecker::add_member_rules() {
     expect_fate(gaps[0], "has failed");
     EXPECT_EQ(ask("error " + gaps[0]), gaps[1]);
   });
-  add("The group has no coordinator at the moment", [this](const Gaps&) { EXPECT_EQ(counts_as_member(), std::nullopt); });
+  add("The group has no coordinator at the moment",
+      [this](const Gaps&) { EXPECT_EQ(counts_as_member(), std::nullopt); });
   add("The group does not count it as a member", [this](const Gaps&) { EXPECT_EQ(counts_as_member(), false); });
   add("The group still counts it as a member", [this](const Gaps&) { EXPECT_EQ(counts_as_member(), true); });
   add("The group still counts it as a member, because its session of {} has not timed out", [this](const Gaps& gaps) {
@@ -552,7 +562,8 @@ void ClaimChecker::add_member_rules() {
       EXPECT_FALSE(running_owners(history.partition().text()).empty());
     }
   });
-  add("{} is looking up where to start in {}", [this](const Gaps& gaps) { EXPECT_EQ(position(gaps[1]), std::nullopt); });
+  add("{} is looking up where to start in {}",
+      [this](const Gaps& gaps) { EXPECT_EQ(position(gaps[1]), std::nullopt); });
   add("{} is at the high watermark of {}, so it has nothing more to read", [this](const Gaps& gaps) {
     EXPECT_EQ(items_of(gaps[1]).size(), member_->consumer()->progress().size());
     for (const std::string& partition : items_of(gaps[1])) {

@@ -1,0 +1,143 @@
+#include "core/sim/lab/recording/producer_recorder.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/sim/lab/explain.h"
+#include "core/sim/lab/summary.h"
+
+namespace ottla::sim {
+
+void ProducerRecorder::sample() {
+  const int16_t acks = producer_.options().producer.acks;
+  recording_.add_work(2);
+  if (state().set("topic", producer_.options().topic)) {
+    state().set("acks", acks == -1 ? "all" : std::to_string(acks));
+    recording_.add_event("client", Layer::steps, Tone::neutral, name_ + " starts");
+  }
+  state().set("stopped", producer_.is_stopped());
+  sample_new_records();
+  sample_batches();
+  sample_results();
+  sample_leaders();
+}
+
+void ProducerRecorder::sample_explanation() {
+  recording_.add_work(2 + incomplete_.size() / 16);
+  state().set("explanation", explain_producer(lab_.world(), producer_));
+}
+
+void ProducerRecorder::sample_new_records() {
+  for (size_t index = numbers_.size(); index < producer_.records().size(); ++index) {
+    StateObject& record = recording_.record(numbers_.emplace_back(recording_.record_number(producer_.value(index))));
+    record.set("key", producer_.records()[index].key);
+    record.set("producer", name_);
+    record.set("state", "waiting");
+    incomplete_.push_back(index);
+    recording_.add_work(4 + producer_.options().value_size / 256);
+  }
+}
+
+void ProducerRecorder::sample_batches() {
+  using State = Producer::BatchStatus::State;
+  constexpr const char* kStates[] = {"open", "ready", "in flight", "backing off"};
+  std::set<std::string> names;
+  for (const Producer::BatchStatus& batch : producer_.producer().batches()) {
+    recording_.add_work(1 + batch.tokens.size() / 16);
+    StateObject& fields = state()["batches"][*names.insert(std::to_string(batch.number)).first];
+    std::vector<RecordNumber> records;
+    for (const uint64_t token : batch.tokens) records.push_back(numbers_[static_cast<size_t>(token)]);
+    fields.set("partition", batch.partition.text());
+    fields.set("node", batch.node);
+    const bool has_grown = fields.set("records", records);
+    if (fields.set("state", kStates[static_cast<size_t>(batch.state)]) || has_grown) {
+      for (const RecordNumber number : records) {
+        recording_.record(number).set("partition", batch.partition.text());
+        recording_.record(number).set("state", batch.state == State::in_flight ? "sent" : "buffered");
+      }
+    }
+    if (batch.retry_count == 0 || !fields.set("retries", batch.retry_count)) continue;
+    if (batch.last_error == ErrorCode::none || std::exchange(last_error_, batch.last_error) == batch.last_error)
+      continue;
+    const std::string what = is_local(batch.last_error) ? "no response" : std::string(error_name(batch.last_error));
+    recording_.add_event("retry", Layer::produce, Tone::bad,
+                         name_ + " got " + what + " for " + recording_.records_text(records) + ", and will retry");
+  }
+  state()["batches"].erase_all_but(names);
+}
+
+void ProducerRecorder::sample_results() {
+  std::map<ErrorCode, std::vector<RecordNumber>> failed;
+  recording_.add_work(incomplete_.size() / 64);
+  std::erase_if(incomplete_, [&](size_t index) {
+    const LabProducer::Record& record = producer_.records()[index];
+    if (!record.completed) return false;
+    StateObject& fields = recording_.record(numbers_[index]);
+    if (record.partition.partition >= PartitionIndex(0)) fields.set("partition", record.partition.text());
+    fields.set("state", record.error == ErrorCode::none ? "acknowledged" : "failed");
+    fields.set("offset", record.offset);
+    fields.set("error", record.error);
+    if (record.error != ErrorCode::none) {
+      failed[record.error].push_back(numbers_[index]);
+    } else {
+      doubted_.push_back(index);
+      last_error_ = ErrorCode::none;
+    }
+    return true;
+  });
+  for (const auto& [error, records] : failed) {
+    recording_.add_event(
+        "failed", Layer::produce, Tone::bad,
+        name_ + " gives up on " + recording_.records_text(records) + ": " + std::string(error_name(error)));
+  }
+}
+
+void ProducerRecorder::sample_leaders() {
+  const ClientTopic* topic = producer_.metadata().find(producer_.options().topic);
+  if (topic == nullptr) return;
+  recording_.add_work(topic->partitions.size() / 4);
+  for (size_t i = 0; i < topic->partitions.size(); ++i) {
+    const std::string name = producer_.options().topic + "-" + std::to_string(i);
+    const BrokerId leader = topic->partitions[i].leader;
+    if (!state()["leaders"].set(name, leader) || leader == kNoBroker) continue;
+    recording_.add_event("metadata", Layer::metadata, Tone::neutral,
+                         name_ + " has learned that " + node_text(leader) + " leads " + name);
+  }
+}
+
+const LeaderLog* ProducerRecorder::leader_log(const TopicPartition& partition) const {
+  const auto history = std::ranges::find(lab_.histories(), partition, &TopicHistory::partition);
+  return history == lab_.histories().end() ? nullptr : &history->leader_log();
+}
+
+void ProducerRecorder::sample_losses() {
+  uint64_t revisions = 0;
+  for (const TopicHistory& history : lab_.histories()) revisions += history.leader_log().revision();
+  if (std::exchange(log_revisions_, revisions) != revisions) {
+    doubted_.clear();
+    for (size_t index = 0; index < numbers_.size(); ++index) {
+      const LabProducer::Record& record = producer_.records()[index];
+      if (record.completed && record.error == ErrorCode::none) doubted_.push_back(index);
+    }
+  }
+  recording_.add_work((1 + doubted_.size()) * (1 + lab_.histories().size() / 16) / 4);
+  std::vector<RecordNumber> lost;
+  std::erase_if(doubted_, [&](size_t index) {
+    const LeaderLog* log = leader_log(producer_.records()[index].partition);
+    if (log == nullptr) return true;
+    const bool is_lost_now = is_lost(lab_.world(), producer_, index, *log);
+    if (is_lost_now ? lost_.insert(index).second : lost_.erase(index) > 0) {
+      recording_.record(numbers_[index]).set("state", is_lost_now ? "lost" : "acknowledged");
+      if (is_lost_now) lost.push_back(numbers_[index]);
+    }
+    return log->contains(producer_.value(index));
+  });
+  if (lost.empty()) return;
+  std::ranges::sort(lost);
+  recording_.add_event("lost", Layer::produce, Tone::bad,
+                       capitalized(recording_.records_text(lost)) + (lost.size() == 1 ? " is" : " are") +
+                           " lost, although " + name_ + " counts " + (lost.size() == 1 ? "it" : "them") +
+                           " as delivered");
+}
+
+}  // namespace ottla::sim

@@ -1,0 +1,30 @@
+// The bounds on a script and on its recording. They count things and never measure time, so a script is cut at the same
+// point on every machine. docs/internals/playground.md lists them.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "core/foundation/base/time.h"
+#include "core/foundation/model/limits.h"
+
+namespace ottla::sim {
+
+// --- A script beyond these is an error.
+
+inline constexpr size_t kScriptSizeMax = 256 * limits::kKiB;
+inline constexpr size_t kScriptStepSizeMax = 1000;
+inline constexpr size_t kScriptNodesMax = 20;
+
+// --- A recording is cut at these.
+
+inline constexpr size_t kRecordedStepsMax = limits::kConsoleSimulationStepsMax;
+inline constexpr Duration kRecordedTimeMax = Duration::from_s(15 * 60);
+inline constexpr size_t kRecordedReplicasMax = 1000;  // those of internal topics included
+inline constexpr size_t kRecordedClientsMax = 100;
+inline constexpr size_t kRecordedRecordsMax = 20'000;
+inline constexpr int64_t kRecordedDiskSizeMax = 256 * limits::kMiB;  // of all nodes together
+inline constexpr int64_t kRecordingWorkMax = 5'000'000;              // see Recording::add_work()
+inline constexpr size_t kRecordingSizeMax = 8 * limits::kMiB;
+
+}  // namespace ottla::sim
