@@ -30,8 +30,8 @@ export function course(lessons, current, finished, actions) {
   );
 }
 
-/** @param {Experiment} experiment @param {string} guess @param {boolean} hasOutcome @param {Actions} actions */
-export function knobBar(experiment, guess, hasOutcome, actions) {
+/** @param {Experiment} experiment @param {Actions} actions */
+export function knobBar(experiment, actions) {
   const { lesson, knob } = experiment;
   const choice = (/** @type {any} */ one) =>
     h(
@@ -45,30 +45,32 @@ export function knobBar(experiment, guess, hasOutcome, actions) {
       }),
       h("span", one.value),
     );
-  return [
-    h(
-      "div.knob",
-      { key: lesson.id, role: "radiogroup", "aria-label": lesson.knob.name },
-      h("code.plain", lesson.knob.name),
-      h("div.segments", lesson.knob.values.map(choice)),
-    ),
-    lesson.guess &&
-      h(
-        "label.guess",
-        { key: `${lesson.id} ${knob.value}` },
-        h("span", h("b", "Guess first: "), lesson.guess.question),
-        h("input", {
-          type: "number",
-          min: 0,
-          placeholder: "?",
-          value: guess,
-          readonly: hasOutcome,
-          oninput: (/** @type {any} */ event) => actions.guess(event.target.value),
-          onkeydown: (/** @type {any} */ event) => void (event.key === "Enter" && actions.playOrPause()),
-        }),
-      ),
-  ];
+  return h(
+    "div.knob",
+    { key: lesson.id, role: "radiogroup", "aria-label": lesson.knob.name },
+    h("code.plain", lesson.knob.name),
+    h("div.segments", lesson.knob.values.map(choice)),
+  );
 }
+
+/** It takes the caption's place until the run begins. @param {Experiment} experiment @param {string} guess @param {Actions} actions */
+export const guessField = ({ lesson, knob }, guess, actions) =>
+  h(
+    "label.guess",
+    { key: `${lesson.id} ${knob.value}` },
+    h(
+      "span.sentences",
+      h("b", `Guess first: ${lesson.guess.question}`),
+      h("span.detail", "Then press Play, or go step by step."),
+    ),
+    h("input", {
+      type: "number",
+      min: 0,
+      placeholder: "?",
+      value: guess,
+      oninput: (/** @type {any} */ event) => actions.guess(event.target.value),
+    }),
+  );
 
 /** @param {Experiment} experiment @param {string[]} layers @param {Actions} actions */
 export const layerBar = (experiment, layers, actions) =>

@@ -68,7 +68,7 @@ export function captionOf(scene) {
   const detail = !isPlaying || isInBreak ? explanation(scene) : "";
   if (messages.length > 0) return { time: null, tone: "info", text: messages.slice(0, 2).join(" "), detail };
   if (events.length === 0) {
-    const text = at === timeline.start && !isPlaying ? "Press Play, or go through the run step by step." : "";
+    const text = at === timeline.start && !isPlaying ? "Press Play, or go step by step." : "";
     return { time: null, tone: "idle", text, detail: text ? "" : detail };
   }
   const note = recording.notes?.find((/** @type {any} */ note) => note.at === events[0].at && timeline.shows(note));
@@ -196,31 +196,33 @@ export function messageTable({ timeline, states, at }) {
   return rows.length > 0 && table("Messages on their way", ["Message", "Way", "Fields"], rows);
 }
 
-/** @param {Scene} scene */
-export function player(scene) {
+/** @param {Scene} scene @param {any} prompt What is shown in the caption's place, if anything. */
+export function player(scene, prompt) {
   const { timeline, at, isPlaying, isInspecting, actions } = scene;
   const { time, tone, text, detail, note } = captionOf(scene);
   const canInspect = !isPlaying && scene.tab === "Picture" && timeline.flights(at).length > 0;
   return [
-    h(
-      "div.caption",
-      { class: tone },
-      h(
-        "div.sentences",
-        h(
-          "p.headline",
-          time !== null && h("time", moment(time)),
-          text,
-          canInspect &&
-            button(isInspecting ? "Hide fields" : "Show fields", () => actions.inspect(!isInspecting), {
-              class: "link",
-              "aria-expanded": String(isInspecting),
-            }),
+    prompt
+      ? h("div.caption.info", { key: "prompt" }, prompt)
+      : h(
+          "div.caption",
+          { class: tone },
+          h(
+            "div.sentences",
+            h(
+              "p.headline",
+              time !== null && h("time", moment(time)),
+              text,
+              canInspect &&
+                button(isInspecting ? "Hide fields" : "Show fields", () => actions.inspect(!isInspecting), {
+                  class: "link",
+                  "aria-expanded": String(isInspecting),
+                }),
+            ),
+            h("p.detail", note && time === at ? note : detail || note),
+          ),
+          timer(scene),
         ),
-        h("p.detail", note && time === at ? note : detail || note),
-      ),
-      timer(scene),
-    ),
     controls(scene),
     canInspect && isInspecting && h("div.inspector", messageTable(scene)),
   ];

@@ -17,7 +17,7 @@
 import { h, render } from "../dom.js";
 import { Clock } from "./clock.js";
 import { readLink, scriptOf, writeLink } from "./experiment.js";
-import { course, differences, knobBar, layerBar, outcome, outcomeText } from "./lesson.js";
+import { course, differences, guessField, knobBar, layerBar, outcome, outcomeText } from "./lesson.js";
 import { button, copying, entries } from "./parts.js";
 import { captionOf, player } from "./player.js";
 import { legend, marksOf, measureRoom, stage, whyTooLarge } from "./stage.js";
@@ -139,7 +139,11 @@ class Playground {
   }
 
   actions = {
-    playOrPause: () => (this.#clock.isPlaying ? this.#clock.seek(this.#clock.at) : this.#clock.play()),
+    playOrPause: () => {
+      if (this.#clock.isPlaying) return this.#clock.seek(this.#clock.at);
+      this.#root.querySelector(".picture")?.scrollIntoView({ block: "nearest" });
+      this.#clock.play();
+    },
     step: (/** @type {number} */ direction) => this.#clock.step(direction),
     seek: (/** @type {number} */ at) => this.#clock.seek(at),
     setSpeed: (/** @type {number} */ speed) => ((this.#clock.speed = speed), this.draw()),
@@ -353,6 +357,7 @@ class Playground {
       button(name, () => ((this.#tab = name), this.draw()), { "aria-pressed": String(name === this.#tab) });
     const next = host.hasCourse !== false && this.#lessons[this.#lessons.indexOf(lesson) + 1];
     const notes = lesson?.differences ?? scene?.recording.notes?.filter(scene.timeline.shows) ?? [];
+    const asksGuess = lesson?.guess && !trial.summary && !scene?.isPlaying && scene?.at === scene?.timeline.start;
     const isPicture = scene && this.#tab === "Picture" && !whyTooLarge(scene.ever);
     return [
       this.#heading(),
@@ -366,15 +371,16 @@ class Playground {
         h(
           "div.bar",
           lesson
-            ? knobBar(experiment, trial.guess ?? "", Boolean(trial.summary), actions)
+            ? knobBar(experiment, actions)
             : layerBar(experiment, experiment.layers ?? scene?.layers ?? [], actions),
+          h("div.views", TABS.map(tab)),
         ),
         h("div.content", this.#content(scene, wires)),
-        h("div.under", isPicture ? legend(scene) : null, h("div.views", TABS.map(tab))),
+        isPicture ? legend(scene) : null,
         h(
           "div.footer",
           h("div", { role: "alert" }, this.#error ? h("p.notice.bad", this.#error) : null),
-          scene && player(scene),
+          scene && player(scene, asksGuess && guessField(experiment, trial.guess ?? "", actions)),
         ),
       ),
       lesson && trial.summary

@@ -131,6 +131,7 @@ function producerBox(scene, name) {
       h("span.facts", `acks=${ever.producers[name].acks}`),
       !isWorker &&
         menu(scene, name, [
+          Boolean(producer) && !producer.stopped && ["Send a record", `send ${name}`],
           Boolean(producer) && !producer.stopped && ["Stop", `stop ${name}`],
           Boolean(producer) && ["Disconnect", `drop ${name}`],
         ]),
@@ -196,7 +197,12 @@ function replicaRow(/** @type {Scene} */ scene, /** @type {string} */ name, /** 
   const isReplicated = entries(ever.partitions).some(([, one]) => entries(one.replicas).length > 1);
   return h(
     "div.replica",
-    { key: name, class: `${style} ${hasOffsets ? "with-offsets" : ""}` },
+    {
+      key: name,
+      class: [style, hasOffsets && "with-offsets", entries(ever.partitions).length === 1 && "only"]
+        .filter(Boolean)
+        .join(" "),
+    },
     h("span.partition", { title: name }, name),
     isReplicated && h("span.role", h("span", role)),
     h("div.slots", { "data-end": `${id} ${name}` }, slots),
