@@ -21,7 +21,11 @@ const PHRASES = {
   Metadata: "asks TO who leads the partitions",
   "Metadata response": "names the leaders to TO",
   OffsetCommit: "commits its offsets at TO",
+  PreVote: "asks whether TO would vote for it",
   Vote: "asks TO for a vote",
+  BeginQuorumEpoch: "tells TO that it is the controller",
+  AppendEntries: "copies a change of the metadata to TO",
+  Follow: "asks TO up to where their logs match",
 };
 
 /** Messages that differ only in their receiver share a sentence. @param {Scene} scene */

@@ -43,7 +43,6 @@ import { rounded, sentence } from "./words.js";
  * @property {string} [docs] The URL of the documentation's root, with a final slash, for links to its pages.
  * @property {string} [styles] The text of ../base.css and then playground.css, for a host whose modules have no URL of
  *   their own. Without it, the view links to both files.
- * @property {(script: any) => string} [code] Writes a script that has run as Python, in place of the view's own way.
  *
  * @typedef {import("./experiment.js").Experiment} Experiment
  * @typedef {Playground["actions"]} Actions
@@ -341,7 +340,7 @@ class Playground {
   /** @param {Scene | null} scene @param {any} wires */
   #content(scene, wires) {
     if (this.#tab === "Steps" || (!scene && this.#error))
-      return stepsPanel(scene?.experiment ?? this.#experiment, scene, this.actions, this.#host.code);
+      return stepsPanel(scene?.experiment ?? this.#experiment, scene, this.actions);
     if (!scene) return h("div.empty.waiting", "The cluster starts…");
     const excuse = whyTooLarge(scene.ever);
     if (this.#tab === "Table" || excuse) return [this.#tab === "Picture" && h("p.remark", excuse), tables(scene)];

@@ -138,7 +138,7 @@ function producerBox(scene, name) {
     ),
     showsBatches
       ? [batches("In the buffer", false), batches("In flight", true)]
-      : results("Waiting", own(state.records, "buffered", "sent"), "hollow"),
+      : results("Waiting", own(state.records, "waiting", "buffered", "sent"), "hollow"),
     results("Acknowledged", own(state.records, "acknowledged", "lost", "deleted"), "done", all.length - failed.length),
     failed.length > 0 && results("Failed", own(state.records, "failed"), "failed", failed.length),
   );

@@ -9,35 +9,34 @@ import { moment, quote, rounded } from "./words.js";
 
 const SHOWN_MAX = 500;
 
-/** A JSON string is also a Python string. @param {any} script */
-function python({ steps, ...rest }) {
-  return [
-    "import ottla",
-    "",
-    "recording = ottla.simulate({",
-    ...Object.entries(rest).map(([name, value]) => `    "${name}": ${JSON.stringify(value)},`),
-    '    "steps": [',
-    ...steps.map((/** @type {string} */ step) => `        ${JSON.stringify(step)},`),
-    "    ],",
-    "})",
-    'print(recording["summary"])',
-  ].join("\n");
-}
-
-/** @param {any} script @param {any} recording @param {string} [topic] */
-function shell({ seed, nodes, settings }, recording, topic) {
+/** The steps that the lab has taken, and between them the times that pass. @param {any} recording @returns {(string | number)[]} */
+function commandsOf(recording) {
   let now = 0;
   const runTo = (/** @type {number} */ ms) => {
     const passed = rounded(ms - now, 3);
     now = Math.max(now, ms);
-    return passed > 0 ? [`run ${passed}`] : [];
+    return passed > 0 ? [passed] : [];
   };
+  const taken = (recording.steps ?? []).filter((/** @type {any} */ step) => !step.error);
+  return [...taken.flatMap((/** @type {any} */ step) => [...runTo(step.at ?? 0), step.text]), ...runTo(recording.end)];
+}
+
+/** A JSON string is also a Python string. @param {any} script @param {any} recording */
+function python({ seed, nodes, settings }, recording) {
+  const pairs = Object.entries(settings).map((pair) => pair.map((text) => JSON.stringify(text)).join(": "));
+  const options = [`seed=${BigInt(seed)}`, `nodes=${nodes}`, ...(pairs.length ? [`settings={${pairs.join(", ")}}`] : [])];
+  const calls = commandsOf(recording).map((command) =>
+    typeof command === "number" ? `sim.run(ms=${command})` : `sim.step(${JSON.stringify(command)})`,
+  );
+  return ["import ottla", "", `sim = ottla.Simulation(${options.join(", ")})`, ...calls, "sim"].join("\n");
+}
+
+/** @param {any} script @param {any} recording @param {string} [topic] */
+function shell({ seed, nodes, settings }, recording, topic) {
   const options = Object.entries(settings).flatMap((pair) => ["--set", pair.join("=")]);
-  const lines = (recording.steps ?? [])
-    .filter((/** @type {any} */ step) => !step.error)
-    .flatMap((/** @type {any} */ step) => [...runTo(step.at ?? 0), step.text]);
-  const words = ["--seed", seed, "--nodes", nodes, ...options, ...lines, ...runTo(recording.end)];
-  return ["ottla sim", ...[...words, ...(topic ? [`explain ${topic}`] : [])].map(quote)].join(" ");
+  const lines = commandsOf(recording).map((command) => (typeof command === "number" ? `run ${command}` : command));
+  const words = ["--seed", seed, "--nodes", nodes, ...options, ...lines, ...(topic ? [`explain ${topic}`] : [])];
+  return ["ottla sim", ...words.map(quote)].join(" ");
 }
 
 /** @param {string} title @param {string} text */
@@ -67,9 +66,8 @@ const submitting = (act) => (/** @type {any} */ event) => {
 /**
  * It also works without a scene, so that a script that was refused can be corrected.
  * @param {Experiment} experiment @param {import("./playground.js").Scene | null} scene @param {Actions} actions
- * @param {(script: any) => string} [code] The host's own way to write a script in Python.
  */
-export function stepsPanel(experiment, scene, actions, code = python) {
+export function stepsPanel(experiment, scene, actions) {
   const script = scriptOf(experiment);
   const firstOwn = script.steps.length - experiment.steps.length;
   const rows = script.steps.slice(0, SHOWN_MAX).map((/** @type {string} */ step, /** @type {number} */ index) => {
@@ -134,6 +132,6 @@ export function stepsPanel(experiment, scene, actions, code = python) {
           " to change the lesson's own steps.",
         ),
     ),
-    scene && h("div", snippet("In Python", code(script)), snippet("In a shell", shell(script, scene.recording, topic))),
+    scene && h("div", snippet("In Python", python(script, scene.recording)), snippet("In a shell", shell(script, scene.recording, topic))),
   );
 }

@@ -49,7 +49,7 @@ export function tables(scene) {
   );
   const producers = entries(state.producers).map(([name]) => [
     name,
-    recordsOf(name, "buffered"),
+    recordsOf(name, "waiting", "buffered"),
     recordsOf(name, "sent"),
     recordsOf(name, "acknowledged", "lost", "deleted"),
     recordsOf(name, "failed"),
@@ -81,7 +81,7 @@ export function tables(scene) {
     "div.tables",
     section("Nodes", ["Node", "State", "Quorum", "Rack"], nodes),
     section("Replicas", ["Replica", "Role", "Log start", "High watermark", "On disk", "Log end", "Records"], replicas),
-    section("Producers", ["Producer", "In the buffer", "In flight", "Acknowledged", "Failed", "Lost"], producers),
+    section("Producers", ["Producer", "Not sent yet", "In flight", "Acknowledged", "Failed", "Lost"], producers),
     section("Consumers", ["Consumer", "Group", "State", "Reads", "Committed", "Processed"], members),
     section(
       "Explanations",
