@@ -71,7 +71,10 @@ def test_a_simulation_goes_back_in_time_and_takes_other_steps(open_tab):
     run = {"capture_output": True, "text": True, "check": True}
     explained = subprocess.run(f"{sys.executable} -m {shell}", shell=True, **run).stdout.strip().splitlines()[-1]
     assert "cannot reach" in explained
-    assert subprocess.run([sys.executable, "-c", f"{python}\nprint(sim.explain('orders'))"], **run).stdout.strip() == explained
+    assert (
+        subprocess.run([sys.executable, "-c", f"{python}\nprint(sim.explain('orders'))"], **run).stdout.strip()
+        == explained
+    )
 
     learner.press("Copy link").sees("Copied")
     link = tab.page.evaluate("navigator.clipboard.readText()")

@@ -24,7 +24,11 @@ function commandsOf(recording) {
 /** A JSON string is also a Python string. @param {any} script @param {any} recording */
 function python({ seed, nodes, settings }, recording) {
   const pairs = Object.entries(settings).map((pair) => pair.map((text) => JSON.stringify(text)).join(": "));
-  const options = [`seed=${BigInt(seed)}`, `nodes=${nodes}`, ...(pairs.length ? [`settings={${pairs.join(", ")}}`] : [])];
+  const options = [
+    `seed=${BigInt(seed)}`,
+    `nodes=${nodes}`,
+    ...(pairs.length ? [`settings={${pairs.join(", ")}}`] : []),
+  ];
   const calls = commandsOf(recording).map((command) =>
     typeof command === "number" ? `sim.run(ms=${command})` : `sim.step(${JSON.stringify(command)})`,
   );
@@ -132,6 +136,11 @@ export function stepsPanel(experiment, scene, actions) {
           " to change the lesson's own steps.",
         ),
     ),
-    scene && h("div", snippet("In Python", python(script, scene.recording)), snippet("In a shell", shell(script, scene.recording, topic))),
+    scene &&
+      h(
+        "div",
+        snippet("In Python", python(script, scene.recording)),
+        snippet("In a shell", shell(script, scene.recording, topic)),
+      ),
   );
 }
