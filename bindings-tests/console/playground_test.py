@@ -56,7 +56,7 @@ def test_a_simulation_goes_back_in_time_and_takes_other_steps(open_tab):
     while learner.view.locator(".token.records").count() == 0:
         before = learner.wait()
         assert learner.press("Step forwards").wait() > before
-    learner.sees(f"sends Produce with record 1 to node {first.number}", within="[role=status]")
+    learner.sees(f"sends record 1 to node {first.number}", within="[role=status]")
     learner.press("Show fields").sees("acks", within=".inspector").press("Hide fields")
     assert learner.press("Step back").wait() == before
 
@@ -84,7 +84,7 @@ def test_a_simulation_goes_back_in_time_and_takes_other_steps(open_tab):
 
 
 def test_a_lesson_does_not_claim_its_outcome_for_another_run(open_link):
-    learner = Learner(open_link(lesson="acks", knob="1", step="0@stop producer-1")).press("Skip to the end")
+    learner = Learner(open_link(lesson="acks", knob="1", step="25@heal all")).press("Skip to the end")
     learner.sees("ended differently", within=".outcome")
     assert learner.figures()["1"]["Acknowledged, but lost"] == 0
 

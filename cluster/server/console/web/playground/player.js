@@ -2,12 +2,14 @@
 
 import { h } from "../dom.js";
 import { button, entries, icon, table } from "./parts.js";
+import { visibleFlights } from "./wires.js";
 import { list, moment, parties, party, records, span } from "./words.js";
 
 /** @typedef {import("./playground.js").Scene} Scene */
 
 const SLIDER_MAX = 1000;
 const MARKS_MAX = 60;
+const READING_S = 1.8;
 const SPEEDS = [0.5, 1, 2, 4];
 
 /** @type {Record<string, string>} What a message does, in plain words. TO is its receiver, and THEM its records. */
@@ -20,16 +22,24 @@ const PHRASES = {
   "Fetch response": "returns THEM to TO",
   Metadata: "asks TO who leads the partitions",
   "Metadata response": "names the leaders to TO",
-  OffsetCommit: "commits its offsets at TO",
+  OffsetCommit: "commits its offsets to TO",
   PreVote: "asks whether TO would vote for it",
+  "PreVote response": "answers TO",
   Vote: "asks TO for a vote",
+  "Vote response": "answers TO",
   BeginQuorumEpoch: "tells TO that it is the controller",
   AppendEntries: "copies a change of the metadata to TO",
+  "AppendEntries response": "confirms the change to TO",
+  "OffsetCommit response": "confirms the commit to TO",
+  ConsumerGroupHeartbeat: "sends a heartbeat to TO, its coordinator",
+  "ConsumerGroupHeartbeat response": "answers the heartbeat of TO",
+  TxnOffsetCommit: "adds its offsets to the transaction at TO",
+  EndTxn: "asks TO to end the transaction",
   Follow: "asks TO up to where their logs match",
 };
 
-/** Messages that differ only in their receiver share a sentence. @param {Scene} scene */
-function messageSentences({ timeline, states, at }) {
+/** Messages that differ only in their receiver share a sentence. @param {Scene} scene @param {number} at */
+function messageSentences({ timeline, states }, at) {
   const sentences = new Map();
   for (const { message, fate } of timeline.flights(at)) {
     if (fate === "held") continue;
@@ -39,11 +49,12 @@ function messageSentences({ timeline, states, at }) {
     if (error) phrase = `answers the ${kind} of TO with ${error}`;
     else if (!phrase || (phrase.includes("THEM") && labels.length === 0))
       phrase = response ? `answers the ${kind} of TO` : `sends ${kind} to TO`;
-    const key = JSON.stringify([from, phrase, labels]);
-    sentences.set(key, { from, phrase, labels, ends: new Set([...(sentences.get(key)?.ends ?? []), to]) });
+    const them = records(labels, states.ever.records?.[message.records?.[0]]?.source ? "invoice" : "record");
+    const key = JSON.stringify([from, phrase, them]);
+    sentences.set(key, { from, phrase, them, ends: new Set([...(sentences.get(key)?.ends ?? []), to]) });
   }
-  return [...sentences.values()].map(({ from, phrase, labels, ends }) => {
-    const words = (/** @type {string} */ word) => (word === "TO" ? parties([...ends]) : records(labels));
+  return [...sentences.values()].map(({ from, phrase, them, ends }) => {
+    const words = (/** @type {string} */ word) => (word === "TO" ? parties([...ends]) : them);
     return `${typeof from === "number" ? `Node ${from}` : from} ${phrase.replace(/\b(TO|THEM)\b/g, words)}.`;
   });
 }
@@ -56,38 +67,54 @@ function explanation({ state, layers }) {
     state.partitions,
   ];
   const texts = parts.map((part) => entries(part || {}).flatMap(([, one]) => one.explanation?.split("\n") ?? []));
-  return [...new Set(texts.find((some) => some.length > 0))].slice(0, 2).join(" ");
+  return (
+    texts
+      .map((some) => [...new Set(some)])
+      .find((some) => some.length > 0)
+      ?.slice(0, 3)
+      .join(" ") ?? ""
+  );
 }
 
+/** @param {Scene} scene */
+const currentBreak = ({ timeline, at }) => timeline.breaks.find(({ start, end }) => start <= at && at < end);
+
 /**
- * A sentence about each message would change too fast to be read. So while the run plays, the caption keeps the latest
- * event, and explains the state only in a break.
+ * The headline tells what has happened last: an event, or messages. While the run plays, it has to last long enough to
+ * be read, and the explanation of the state would change too fast outside a break.
  * @param {Scene} scene
+ * @returns {{tone: string, text: string, detail: string, time?: number}}
  */
 export function captionOf(scene) {
   const { timeline, recording, at, isPlaying } = scene;
   const events = timeline.latestEvents(at);
-  const messages = isPlaying || events[0]?.at === at ? [] : messageSentences(scene);
-  const isInBreak = timeline.breaks.some(({ start, end }) => start <= at && at < end);
-  const detail = !isPlaying || isInBreak ? explanation(scene) : "";
-  if (messages.length > 0) return { time: null, tone: "info", text: messages.slice(0, 2).join(" "), detail };
-  if (events.length === 0) {
-    const text = at === timeline.start && !isPlaying ? "Press Play, or go step by step." : "";
-    return { time: null, tone: "idle", text, detail: text ? "" : detail };
+  const [time, motion] = [events[0]?.at ?? -Infinity, timeline.lastMotion(at)];
+  const isStill = !isPlaying || currentBreak(scene) !== undefined;
+  const detail = isStill ? explanation(scene) : "";
+  const isFresh = isPlaying ? timeline.position(at) - timeline.position(time) < READING_S : time === at;
+  if (events.length > 0 && (isFresh || time >= motion)) {
+    const note = recording.notes?.find((/** @type {any} */ note) => note.at === time && timeline.shows(note));
+    const isWeighty = (/** @type {any} */ event) => event.tone === "bad";
+    const shown = [...events.filter(isWeighty), ...events.filter((event) => !isWeighty(event))].slice(0, 3);
+    const texts = events.filter((event) => shown.includes(event)).map(({ text }) => text);
+    return { time, tone: toneOf(shown[0]), text: texts.join(" "), detail: (isFresh && note?.text) || detail };
   }
-  const note = recording.notes?.find((/** @type {any} */ note) => note.at === events[0].at && timeline.shows(note));
-  const texts = events.slice(0, 3).map(({ text }) => text);
-  return { time: events[0].at, tone: toneOf(events[0]), text: texts.join(" "), detail, note: note?.text };
+  const messages = messageSentences(scene, isStill ? at : motion).slice(0, isPlaying ? 1 : 2);
+  if (messages.length > 0) return { tone: "info", text: messages.join(" "), detail };
+  if (at === timeline.start && !isPlaying) return { tone: "idle", text: "Press Play, or go step by step.", detail };
+  return { tone: "idle", text: explanation(scene), detail: "" };
 }
 
 /** @param {any} event */
 const toneOf = ({ tone }) => (tone === "good" || tone === "bad" ? tone : "info");
 
-/** @param {Scene} scene */
-function timer({ state, timeline, at }) {
+/** A timer of a hidden layer is shown too if a break is spent waiting for it. @param {Scene} scene */
+function timer(scene) {
+  const { state, timeline, at } = scene;
+  const breakEnd = currentBreak(scene)?.end ?? -Infinity;
   const [next] = entries(state.timers)
     .map(([, timer]) => timer)
-    .filter((timer) => timeline.shows(timer) && timer.end > at)
+    .filter((timer) => timer.end > at && (timeline.shows(timer) || timer.end <= breakEnd))
     .sort((left, right) => left.end - right.end);
   if (!next) return null;
   const passed = Math.max(0, (at - next.start) / (next.end - next.start));
@@ -178,9 +205,9 @@ function controls(scene) {
 }
 
 /** The fields of the messages that are on their way. @param {Scene} scene */
-export function messageTable({ timeline, states, at }) {
-  const rows = timeline
-    .flights(at)
+export function messageTable(scene) {
+  const { states } = scene;
+  const rows = visibleFlights(scene)
     .slice(0, 20)
     .map(({ message, fate }) => {
       const fields = [
@@ -202,9 +229,9 @@ export function messageTable({ timeline, states, at }) {
 
 /** @param {Scene} scene @param {any} prompt What is shown in the caption's place, if anything. */
 export function player(scene, prompt) {
-  const { timeline, at, isPlaying, isInspecting, actions } = scene;
-  const { time, tone, text, detail, note } = captionOf(scene);
-  const canInspect = !isPlaying && scene.tab === "Picture" && timeline.flights(at).length > 0;
+  const { isPlaying, isInspecting, actions } = scene;
+  const { time, tone, text, detail } = captionOf(scene);
+  const canInspect = !isPlaying && scene.tab === "Picture" && visibleFlights(scene).length > 0;
   return [
     prompt
       ? h("div.caption.info", { key: "prompt" }, prompt)
@@ -215,7 +242,7 @@ export function player(scene, prompt) {
             "div.sentences",
             h(
               "p.headline",
-              time !== null && h("time", moment(time)),
+              time !== undefined && h("time", moment(time)),
               text,
               canInspect &&
                 button(isInspecting ? "Hide fields" : "Show fields", () => actions.inspect(!isInspecting), {
@@ -223,7 +250,7 @@ export function player(scene, prompt) {
                   "aria-expanded": String(isInspecting),
                 }),
             ),
-            h("p.detail", note && time === at ? note : detail || note),
+            h("p.detail", detail),
           ),
           timer(scene),
         ),

@@ -24,8 +24,11 @@ export function whyTooLarge(ever) {
   return things ? `The picture has room for ${most} ${things}, and this run has ${count}.` : "";
 }
 
+/** A record with a key has the key's first letter before its number. @param {any} record */
+const cellText = ({ key, label }) => (key ? [...key][0] : "") + label;
+
 /** @param {any} ever */
-const hasLongLabels = (ever) => entries(ever.records).some(([, record]) => String(record.label).length > 2);
+const hasLongLabels = (ever) => entries(ever.records).some(([, record]) => cellText(record).length > 2);
 
 /** How many cells fit into a line of each kind of box. @param {Element} stage */
 export function measureRoom(stage) {
@@ -42,7 +45,7 @@ function cell({ state }, number, ...classes) {
   return h(
     "span.cell",
     { class: [...classes, record?.state === "lost" && "lost"].filter(Boolean).join(" "), title },
-    record?.label ?? number,
+    record ? cellText(record) : number,
   );
 }
 
@@ -138,7 +141,7 @@ function producerBox(scene, name) {
     ),
     showsBatches
       ? [batches("In the buffer", false), batches("In flight", true)]
-      : results("Waiting", own(state.records, "waiting", "buffered", "sent"), "hollow"),
+      : results("Not acknowledged", own(state.records, "waiting", "buffered", "sent"), "hollow"),
     results("Acknowledged", own(state.records, "acknowledged", "lost", "deleted"), "done", all.length - failed.length),
     failed.length > 0 && results("Failed", own(state.records, "failed"), "failed", failed.length),
   );
@@ -248,9 +251,10 @@ function nodeBox(scene, id) {
       (layers.includes("quorum") || showsRacks) &&
         h(
           "span.facts",
+          { class: layers.includes("quorum") ? "long" : null },
           layers.includes("quorum") &&
             h("span", { class: node.controller && !isAway ? "controller" : null }, quorumRole(node)),
-          showsRacks && h("span", `rack ${node.rack}`),
+          showsRacks && h("span", node.rack),
         ),
       h(
         "div.tools",
@@ -289,7 +293,7 @@ function memberBox(scene, group, name) {
       h("b", name),
       member && !isRunning
         ? badge({ paused: "warn", left: "idle" }[String(member.state)] ?? "bad", member.state)
-        : member?.rack && h("span.facts", `rack ${member.rack}`),
+        : member?.rack && h("span.facts", member.rack),
       menu(scene, name, [
         isRunning && ["Kill", `kill ${name}`],
         isRunning && ["Stop", `stop ${name}`],
@@ -358,12 +362,15 @@ export function legend({ ever, layers, marks }) {
   const key = (/** @type {string} */ kind, /** @type {string} */ text, label = "1") =>
     h("span.entry", h("span.cell", { class: kind, "aria-hidden": "true" }, label), text);
   const hasGroups = layers.includes("groups") && entries(ever.groups).length > 0;
+  const keyed = entries(ever.records).find(([, record]) => record.key)?.[1];
   return h(
     "p.legend",
-    key("", "a record"),
+    keyed
+      ? key("", `record ${keyed.label}, with the key ${keyed.key.slice(0, 20)}`, cellText(keyed))
+      : key("", "a record"),
     layers.includes("replication") && [
-      key("hollow", "not committed yet"),
       h("span.key.high", "high watermark"),
+      key("hollow", "above it, so not readable yet"),
       h("span", "ISR: in-sync replicas"),
     ],
     layers.includes("disk") && key("synced", "on disk"),

@@ -9,10 +9,10 @@ import { rounded } from "./words.js";
  * @typedef {{message: any, start: number, end: number, from: number, to: number, fate?: "held" | "lost"}} Leg
  */
 
-const FLIGHT_S = 0.7;
-const EVENT_S = 1.5;
+const FLIGHT_S = 0.8;
+const EVENT_S = 1.8;
 const PAUSE_S = 0.3;
-const BREAK_S = 2;
+const BREAK_S = 2.5;
 // A quiet stretch is a pause from the first length on, and a break from the second.
 const PAUSE_MS = 1;
 const BREAK_MS = 400;
@@ -20,6 +20,18 @@ const BREAK_MS = 400;
 /** @type {Record<string, string>} The layers of a recording that belong to a layer of another name in the view. */
 const SHOWN_WITH = { fetch: "groups", transactions: "groups" };
 const ALWAYS_SHOWN = ["steps", "produce", "metadata"];
+
+// These events remove cells, which every picture shows.
+const ALWAYS_SHOWN_KINDS = ["deleted", "compacted"];
+const PREPARATIONS = ["FindCoordinator", "ListOffsets", "OffsetFetch"];
+// An exchange of metadata is shown if a client learns something within this time.
+const LEARNING_MS = 3;
+
+/** Whether a message would only distract from the others. @param {any} message @param {number[]} learningTimes */
+function isRoutine({ minor, kind, layer, left, arrived, lost }, learningTimes) {
+  if (minor || PREPARATIONS.includes(kind) || (kind === "BeginQuorumEpoch" && lost !== undefined)) return true;
+  return layer === "metadata" && !(learningTimes[rank(learningTimes, left)] <= arrived + LEARNING_MS);
+}
 
 /** How many of the ascending values are at most this one. @param {number[]} values @param {number} value */
 function rank(values, value) {
@@ -85,12 +97,19 @@ export class Timeline {
     /** @type {number} */
     this.end = recording.end;
     this.start = Math.min(start, this.end);
-    this.shows = (/** @type {any} */ { layer }) =>
-      ALWAYS_SHOWN.includes(layer) || layers.includes(SHOWN_WITH[layer] ?? layer);
+    this.shows = (/** @type {any} */ { layer, kind }) =>
+      ALWAYS_SHOWN.includes(layer) || ALWAYS_SHOWN_KINDS.includes(kind) || layers.includes(SHOWN_WITH[layer] ?? layer);
     const isInside = (/** @type {number} */ ms) => ms >= this.start && ms <= this.end;
 
     /** @type {any[]} */
-    const messages = (recording.messages ?? []).filter((/** @type {any} */ one) => !one.minor && this.shows(one));
+    this.events = (recording.events ?? []).filter(
+      (/** @type {any} */ event) => isInside(event.at) && this.shows(event),
+    );
+    const learningTimes = this.events.filter(({ layer }) => layer === "metadata").map(({ at }) => at);
+    /** @type {any[]} */
+    const messages = (recording.messages ?? []).filter(
+      (/** @type {any} */ one) => this.shows(one) && !isRoutine(one, learningTimes),
+    );
     const flights = messages.map(({ left, arrived }) => arrived - left).filter((ms) => ms > 0);
     const usualMs = Math.min(1, flights.sort((left, right) => left - right)[flights.length >> 2] ?? 1);
     this.#legs = messages
@@ -98,10 +117,6 @@ export class Timeline {
       .filter((leg) => leg.end > Math.max(leg.start, this.start));
     const moving = this.#legs.filter(({ fate }) => fate !== "held");
 
-    /** @type {any[]} */
-    this.events = (recording.events ?? []).filter(
-      (/** @type {any} */ event) => isInside(event.at) && this.shows(event),
-    );
     const eventTimes = new Set(this.events.map(({ at }) => at));
     /** @type {number[]} */
     const changeTimes = recording.changes
@@ -131,7 +146,7 @@ export class Timeline {
     let last = -Infinity;
     for (const leg of moving.filter(({ fate }) => !fate).sort((left, right) => left.end - right.end)) {
       const [from, to] = [this.position(leg.start), this.position(leg.end)];
-      if (last < from + 0.15 * (to - from) || last > to) stops.push(this.time((last = (from + to) / 2)));
+      if (last < from || last > to) stops.push(this.time((last = from + 0.6 * (to - from))));
     }
     /** The times at which a step forwards or back ends. */
     this.stops = ascending([...new Set(stops.map((ms) => rounded(ms, 6)))]);
@@ -160,11 +175,19 @@ export class Timeline {
   /** The messages on their way, each with the fraction of its link that it has passed. @param {number} ms */
   flights(ms) {
     return this.#legs
-      .filter(({ start, end }) => start <= ms && ms < end)
+      .filter(({ start, end }) => start < ms && ms < end)
       .map(({ message, start, end, from, to, fate }) => {
         const passed = (this.position(ms) - this.position(start)) / (this.position(end) - this.position(start)) || 0;
         return { message, fate, fraction: from + (to - from) * (end > this.end ? passed / 2 : passed) };
       });
+  }
+
+  /** The last time up to this one at which a message was moving. @param {number} ms */
+  lastMotion(ms) {
+    let last = -Infinity;
+    for (const { start, end, fate } of this.#legs)
+      if (fate !== "held" && start < ms) last = Math.max(last, Math.min(ms, end - 1e-6));
+    return last;
   }
 
   /** The events of the latest moment that has any. @param {number} ms */

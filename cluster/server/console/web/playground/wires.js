@@ -15,6 +15,7 @@ import { ranges, span } from "./words.js";
 const TOKEN_HEIGHT = 20;
 const LETTER_WIDTH = 6.8;
 const TOKENS_MAX = 40;
+const LABELS_MAX = 2;
 
 /** @param {Element} stage @returns {Places} */
 export function measurePlaces(stage) {
@@ -117,7 +118,7 @@ const around = (x, y, width, height) => ({
 });
 
 /** Whether a message moves its records, and does not only refer to them. @param {any} message */
-export const carriesRecords = (message) =>
+const carriesRecords = (message) =>
   message.records?.length > 0 && Boolean(message.response) === (message.layer === "fetch");
 
 /** @param {Scene} scene @param {any} message @param {number[]} numbers @param {number} lettersMax */
@@ -131,12 +132,18 @@ function tokenText({ states }, message, numbers, lettersMax) {
 /** @param {{message: any, fate?: string}} token @returns {string} */
 const labelOf = ({ message, fate }) => fate ?? (message.error ? "error" : message.response ? "response" : message.kind);
 
+/** Of the messages that wait at a cut, only records matter, and only while their sender lives. @param {Scene} scene */
+export const visibleFlights = ({ timeline, state, at }) =>
+  timeline
+    .flights(at)
+    .filter(({ message, fate }) => fate !== "held" || (carriesRecords(message) && !isDown(state.nodes[message.from])));
+
 /** The messages that wait at the same place become one. @param {Scene} scene @param {Places} places */
-function tokensOf({ timeline, state, at }, places) {
+function tokensOf(scene, places) {
   const tokens = new Map();
-  for (const { message, fate, fraction } of timeline.flights(at)) {
+  for (const { message, fate, fraction } of visibleFlights(scene)) {
     const way = wire(places, message.from, message.to, message.partitions?.[0]);
-    if (!way || (fate === "held" && (!carriesRecords(message) || isDown(state.nodes[message.from])))) continue;
+    if (!way) continue;
     const key = fate === "held" ? `${way.key} ${way.isReversed}` : message;
     const numbers = [...new Set([...(tokens.get(key)?.numbers ?? []), ...(message.records ?? [])])];
     tokens.set(key, { message, fate, fraction, way, numbers });
@@ -160,8 +167,7 @@ export function wires(scene, places) {
   for (const { way, fate } of tokens) lines.set(way.key, line(way, fate ? "" : "busy"));
   const faults = entries(scene.state.links).map(([, { nodes, cut, latency }]) => {
     const way = arc(places, nodes[0], nodes[1]);
-    if (!way || (!cut && !latency) || (cut && nodes.some((/** @type {any} */ id) => isDown(scene.state.nodes[id]))))
-      return null;
+    if (!way || (!cut && !latency) || nodes.some((/** @type {any} */ id) => isDown(scene.state.nodes[id]))) return null;
     const [x, y] = pointOn(way, 0.5);
     lines.set(way.key, line(way, cut ? "cut" : "delayed"));
     if (cut) taken.push(around(x, y, 14, 14));
@@ -188,21 +194,21 @@ export function wires(scene, places) {
   });
   taken.push(...tokenBoxes);
 
+  const labels = new Set();
   const drawn = placed.map((token) => {
     const { message, fate, way, text, x, y, width, isFirst } = token;
     const label = labelOf(token);
     // Equal messages between nodes share the label of the outermost one.
-    const isRepeated = way.isArc && placed.some((other) => other.way.isArc && other.x > x && labelOf(other) === label);
+    const isInner = way.isArc && placed.some((other) => other.way.isArc && other.x > x && labelOf(other) === label);
+    const needsLabel = isFirst && !isInner && !labels.has(label) && labels.size < LABELS_MAX;
     const labelWidth = label.length * LETTER_WIDTH;
     const beside = [x + (width + labelWidth) / 2 + 4, y];
     const [from, to] = [way.points[0][0], way.points[3][0]].sort((left, right) => left - right);
     const inGap = Math.max(from + labelWidth / 2 + 2, Math.min(to - labelWidth / 2 - 2, x));
     const candidates = way.isArc ? [beside] : [-19, 19].map((distance) => [inGap, y + distance]);
     const spot =
-      isFirst &&
-      !isRepeated &&
-      !places.isStacked &&
-      candidates.find(([x, y]) => takeIfFree(around(x, y, labelWidth, 15)));
+      needsLabel && !places.isStacked && candidates.find(([x, y]) => takeIfFree(around(x, y, labelWidth, 15)));
+    if (spot) labels.add(label);
     const height = text ? TOKEN_HEIGHT : 12;
     const kind = message.error
       ? "error"

@@ -46,7 +46,7 @@ export function ranges(labels) {
 }
 
 /** "record 3", "records 3–5 and 7", "40 records". @param {string[]} labels */
-export function records(labels) {
+export function records(labels, noun = "record") {
   const parts = ranges(labels);
-  return parts.length > 5 ? `${labels.length} records` : `${labels.length === 1 ? "record" : "records"} ${list(parts)}`;
+  return parts.length > 5 ? `${labels.length} ${noun}s` : `${noun}${labels.length === 1 ? "" : "s"} ${list(parts)}`;
 }
