@@ -8,6 +8,7 @@ set(slow
     "core_broker_test.Api/ExpensiveRequests.*"
     "core_replication_replica_test.ReplicationModel.replicated_topic_with_disk_losses"
     "core_sim_lab_test.Explain.is_true_after_random_steps"
+    "core_sim_lab_test.Scripts.(are_cut_at_each_limit|cannot_pile_up_records_for_one_turn_of_a_producer)"
     "core_protocol_wire_test.Golden.a_changed_byte_does_no_harm")
 list(JOIN slow "|" slow)
 
@@ -46,6 +47,7 @@ foreach(model persisted_topic_with_disk_losses reassignments reassignments_with_
 endforeach()
 ottla_long_test(core_sim_world Simulation.is_a_function_of_its_seed OTTLA_SEEDS=1 OTTLA_SEEDS=12)
 ottla_long_test(core_sim_world Simulation.violates_no_invariant_in_any_seed OTTLA_SEEDS=150 OTTLA_SEEDS=2000)
+ottla_long_test(core_sim_lab Scripts.of_random_steps_and_settings_get_a_recording_or_an_error OTTLA_SEEDS=12)
 ottla_long_test(cluster_clients_admin DiagnosisSimulation.clients_make_progress_or_the_diagnosis_says_why_not
                 OTTLA_SEEDS=60 OTTLA_SEEDS=1000)
 ottla_long_test(cluster_clients_mirror CopySimulation.violates_no_invariant_in_any_seed OTTLA_SEEDS=40 OTTLA_SEEDS=400)

@@ -102,6 +102,10 @@ LabResult<std::unique_ptr<Lab>> Lab::open(const LabOptions& options, const std::
     return Failure(LabError{ErrorCode::unsupported_setting,
                             "broker.rack cannot be set: in a simulated cluster, node 1 is in rack-1, and so on"});
   }
+  for (const std::string name : {"offsets.topic.num.partitions", "transaction.state.log.num.partitions"}) {
+    if (!options.settings.contains(name) || options.settings.at(name) == "1") continue;
+    return Failure(LabError{ErrorCode::unsupported_setting, name + " must be 1: a simulation has one coordinator"});
+  }
   std::unique_ptr<Lab> lab(new Lab(options));
   lab->world_.on_stopped = [&self = *lab] { self.sample_histories(); };
   if (before_start) before_start(*lab);
@@ -308,7 +312,9 @@ LabResult<std::string> Lab::create_topic(Step& step) {
     return Failure(LabError{(*outcome)->error, (*outcome)->message});
   }
   for (int32_t i = 0; i < partition_count; ++i) {
-    histories_.emplace_back(world_, TopicPartition{name, PartitionIndex(i)}).sample_all();
+    const TopicPartition partition{name, PartitionIndex(i)};
+    if (std::ranges::find(histories_, partition, &TopicHistory::partition) == histories_.end())
+      histories_.emplace_back(world_, partition).sample_all();
   }
   if (!is_ready) return Failure(LabError{ErrorCode::timed_out, "not all replicas of the topic are in sync"});
   return std::string();
@@ -658,8 +664,10 @@ LabResult<Table> Lab::history(Step& step) {
     return which->table();
   }
   const TopicPartition which = partition(step);
+  const auto found = std::ranges::find(histories_, which, &TopicHistory::partition);
+  if (found == histories_.end()) step.reject("only a topic that a step has created has a history");
   OTTLA_TRY_DONE(step.end());
-  return std::ranges::find(histories_, which, &TopicHistory::partition)->table();
+  return found->table();
 }
 
 LabResult<Table> Lab::deliveries(Step& step) {
@@ -669,7 +677,10 @@ LabResult<Table> Lab::deliveries(Step& step) {
 }
 
 BrokerId Lab::serving_node(const TopicPartition& partition) {
-  const PartitionImage& image = *world_.image()->find_partition(partition.topic, partition.partition);
+  // A topic whose creation has not finished has a history, but no node has a log of it.
+  const PartitionImage* found = world_.image()->find_partition(partition.topic, partition.partition);
+  if (found == nullptr) return BrokerId(1);
+  const PartitionImage& image = *found;
   if (image.leader != kNoBroker) return image.leader;
   std::vector<BrokerId> electable(image.isr().begin(), image.isr().end());
   electable.insert(electable.end(), image.elr().begin(), image.elr().end());

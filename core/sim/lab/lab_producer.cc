@@ -111,6 +111,7 @@ void LabProducer::stop() {
 
 // With acks=0 a record is complete as soon as a tick sends it, and no response would lead to another turn.
 void LabProducer::poll() {
+  turn_end_ = records_.size() + static_cast<size_t>(records_at_once_max());
   take_deliveries();
   while (begun_ && send_due()) {
     client_.client().tick(world_.world().clock().now());
@@ -125,6 +126,10 @@ bool LabProducer::send_due() {
     if (!was_blocked) {
       const bool waits = options_.waits && !records_.empty() && !records_.back().completed;
       if (due_ == 0 || waits) return has_ended;
+      if (records_.size() == turn_end_) {
+        client_.wakeup();
+        return has_ended;
+      }
       begin_send();
     }
     const ErrorCode error = append_last();

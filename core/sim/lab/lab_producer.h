@@ -90,6 +90,8 @@ class LabProducer {
   int64_t intervals_ = 0;
   int64_t scheduled_ = 0;  // records of `count` that have become due, or never will
   int64_t due_ = 0;        // records whose send has not begun
+  // A turn begins no record from this index on, so that its memory is bounded however many records are due.
+  size_t turn_end_ = 0;
   std::optional<Instant> blocked_until_;
   EventId next_{};
   EventId block_timeout_{};

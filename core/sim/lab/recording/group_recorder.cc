@@ -1,6 +1,7 @@
 #include "core/sim/lab/recording/group_recorder.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "core/foundation/model/topic_name.h"
 #include "core/sim/lab/explain.h"
@@ -20,7 +21,7 @@ MemberStateWords words_of_member(const LabMember& member) {
   using enum LabMember::State;
   switch (member.state()) {
     case not_started:
-    case running: return {"running", "is running", Tone::neutral};
+    case running: return {"running", "starts", Tone::neutral};
     case paused: return {"paused", "is paused", Tone::bad};
     case killed: return {"killed", "is killed", Tone::bad};
     case has_left: return {"left", "closes, and leaves its group", Tone::neutral};
@@ -87,11 +88,14 @@ void GroupRecorder::sample_member(const LabMember& member) {
   }
   sample_processed(member, fields);
   const MemberStateWords words = words_of_member(member);
+  const bool was_paused = std::exchange(members_[member.name()].is_paused, member.state() == LabMember::State::paused);
   if (fields.set("state", words.name)) {
     const bool has_failed = member.state() == LabMember::State::failed;
     recording_.add_event(
         "client", Layer::steps, words.tone,
-        member.name() + " " + words.event + (has_failed ? ": " + std::string(error_name(member.last_error())) : ""));
+        member.name() + " " +
+            (was_paused && member.state() == LabMember::State::running ? "is running again" : words.event) +
+            (has_failed ? ": " + std::string(error_name(member.last_error())) : ""));
   }
   fields.set("error", member.last_error());
   sample_assignment(member, fields);

@@ -27,6 +27,7 @@ class GroupRecorder {
 
  private:
   struct KnownMember {
+    bool is_paused = false;
     size_t processed_count = 0;
     std::set<std::string> positioned{};  // the partitions that it owns, and whose position it has found
   };

@@ -132,7 +132,7 @@ void MessageRecorder::follow(Connection& connection, ByteStream& stream, const S
     if (unread.size() < size) break;
     const BytesView frame = unread.first(size).from(wire::kFramePrefixSize);
     unread = unread.from(size);
-    recording_.add_work(size / 256);
+    recording_.add_work(size / 32);
     MessagePtr message =
         &stream == &connection.requests ? read_request(connection, frame) : read_response(connection, frame);
     if (message == nullptr) continue;

@@ -51,7 +51,7 @@ void PartitionRecorder::add_leader_event(const PartitionImage& image) {
 }
 
 void PartitionRecorder::sample_explanation() {
-  recording_.add_work(2);
+  recording_.add_work(2 + replicas_.size());
   if (const PartitionImage* now = image()) state().set("explanation", explain_partition(world_, partition_, *now));
 }
 
@@ -106,10 +106,15 @@ void PartitionRecorder::add_append_events(const ReplicaCopy& copy, const Replica
     if (entry.is_duplicate) duplicates.push_back(entry.record);
     // The values of one producer differ only in their last number: "order 2.17".
     const std::string& value = recording_.value_of(entry.record);
-    RecordNumber& newest = newest_[value.substr(0, value.find_last_of(" ."))];
-    if (!entry.is_duplicate && value.starts_with("order") && entry.record < newest && copy.contains(newest))
+    auto& [newest_offset, newest] = newest_[value.substr(0, value.find_last_of(" ."))];
+    // A former leader may have had a newer record that this one lacks.
+    const auto earlier = newest_offset < offset ? copy.entries().find(newest_offset) : copy.entries().end();
+    if (earlier == copy.entries().end() || earlier->second.record != newest || entry.record >= newest) {
+      newest_offset = offset;
+      newest = entry.record;
+    } else if (!entry.is_duplicate && value.starts_with("order")) {
       late.push_back(entry.record);
-    newest = std::max(newest, entry.record);
+    }
   }
   add_event("duplicate", Layer::produce, Tone::bad, duplicates, "The leader has stored ", " a second time");
   add_event("reordered", Layer::produce, Tone::bad, late, "The leader has stored ", " after a later record");

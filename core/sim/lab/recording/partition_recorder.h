@@ -3,6 +3,7 @@
 
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "core/sim/lab/recording/replica_copy.h"
@@ -42,7 +43,7 @@ class PartitionRecorder {
   const std::string name_;
   std::map<BrokerId, KnownReplica> replicas_;
   BrokerId leader_ = kNoBroker;
-  std::map<std::string, RecordNumber> newest_;  // in the log, of each producer
+  std::map<std::string, std::pair<Offset, RecordNumber>> newest_;  // in the log, of each producer
 };
 
 }  // namespace ottla::sim

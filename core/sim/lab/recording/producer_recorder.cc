@@ -43,25 +43,32 @@ void ProducerRecorder::sample_batches() {
   constexpr const char* kStates[] = {"open", "ready", "in flight", "backing off"};
   std::set<std::string> names;
   for (const Producer::BatchStatus& batch : producer_.producer().batches()) {
-    recording_.add_work(1 + batch.tokens.size() / 16);
+    recording_.add_work(2);
     StateObject& fields = state()["batches"][*names.insert(std::to_string(batch.number)).first];
-    std::vector<RecordNumber> records;
-    for (const uint64_t token : batch.tokens) records.push_back(numbers_[static_cast<size_t>(token)]);
+    const auto records = [&] {
+      recording_.add_work(batch.tokens.size() / 2);
+      std::vector<RecordNumber> numbers;
+      for (const uint64_t token : batch.tokens) numbers.push_back(numbers_[static_cast<size_t>(token)]);
+      return numbers;
+    };
     fields.set("partition", batch.partition.text());
     fields.set("node", batch.node);
-    const bool has_grown = fields.set("records", records);
+    const bool has_grown = fields.set("count", batch.tokens.size());
+    if (has_grown) fields.set("records", records());
     if (fields.set("state", kStates[static_cast<size_t>(batch.state)]) || has_grown) {
-      for (const RecordNumber number : records) {
+      for (const RecordNumber number : records()) {
         recording_.record(number).set("partition", batch.partition.text());
         recording_.record(number).set("state", batch.state == State::in_flight ? "sent" : "buffered");
       }
     }
     if (batch.retry_count == 0 || !fields.set("retries", batch.retry_count)) continue;
-    if (batch.last_error == ErrorCode::none || std::exchange(last_error_, batch.last_error) == batch.last_error)
-      continue;
-    const std::string what = is_local(batch.last_error) ? "no response" : std::string(error_name(batch.last_error));
+    if (std::exchange(last_error_, batch.last_error) == batch.last_error && batch.retry_count > 1) continue;
+    // The success of a later batch clears the partition's last error.
+    const std::string what = batch.last_error == ErrorCode::none ? "an error"
+                             : is_local(batch.last_error)        ? "no response"
+                                                                 : std::string(error_name(batch.last_error));
     recording_.add_event("retry", Layer::produce, Tone::bad,
-                         name_ + " got " + what + " for " + recording_.records_text(records) + ", and will retry");
+                         name_ + " got " + what + " for " + recording_.records_text(records()) + ", and will retry");
   }
   state()["batches"].erase_all_but(names);
 }
@@ -81,7 +88,6 @@ void ProducerRecorder::sample_results() {
       failed[record.error].push_back(numbers_[index]);
     } else {
       doubted_.push_back(index);
-      last_error_ = ErrorCode::none;
     }
     return true;
   });

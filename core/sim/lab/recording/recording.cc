@@ -29,7 +29,7 @@ constexpr DifferenceNote kDifferenceNotes[] = {
     {"broker-session", Layer::replication, "defaults",
      "By default, Ottla fences a silent node after 1.5 s, and Kafka after 9 s."},
     {"replica-lag", Layer::replication, "defaults",
-     "By default, Ottla's leader removes a stalled follower from the ISR after 3 s, and Kafka's after 30 s."},
+     "By default, Ottla's leader removes a stalled follower from the ISR after 3 to 9 s, and Kafka's after 30 s."},
     {"election-timeout", Layer::quorum, "cluster-and-settings",
      "Ottla's voters notice a dead controller when its port refuses connections, and take turns to campaign. Kafka's "
      "wait for controller.quorum.fetch.timeout.ms, which is 2 s by default."},

@@ -23,8 +23,9 @@ inline constexpr Duration kRecordedTimeMax = Duration::from_s(15 * 60);
 inline constexpr size_t kRecordedReplicasMax = 1000;  // those of internal topics included
 inline constexpr size_t kRecordedClientsMax = 100;
 inline constexpr size_t kRecordedRecordsMax = 20'000;
-inline constexpr int64_t kRecordedDiskSizeMax = 256 * limits::kMiB;  // of all nodes together
-inline constexpr int64_t kRecordingWorkMax = 5'000'000;              // see Recording::add_work()
+inline constexpr size_t kRecordedValuesSizeMax = 32 * limits::kMiB;
+inline constexpr uint64_t kRecordedWritesSizeMax = 128 * limits::kMiB;  // to all disks together
+inline constexpr int64_t kRecordingWorkMax = 4'000'000;                 // see Recording::add_work()
 inline constexpr size_t kRecordingSizeMax = 8 * limits::kMiB;
 
 }  // namespace ottla::sim

@@ -52,7 +52,9 @@ int64_t ReplicaCopy::read(Recording& recording, SimMachine& machine, const Log& 
     add(recording, batch, log.log_start(), change);
   };
   peek_stored_batches(machine, log.partition(), visit, segment_, position_);
-  recording.add_work(2 + log.segments.count());
+  // Each read looks at all names in the folder, also at those of segments that wait for their deletion.
+  const SimNode* folder = machine.disk().root().find(log.directory());
+  recording.add_work(2 + (folder == nullptr ? 0 : folder->directory->names().size() / 4));
   segment_ = log.segments.active().base();
   position_ = log.segments.active().size();
   return size;

@@ -84,8 +84,11 @@ class ScriptRun {
   void check_limits() {
     LabWorld& world = watched_->world();
     size_t replica_count = 0;
-    int64_t disk_size = 0;
-    for (const BrokerId node : all_nodes(world)) disk_size += world.machine(node).disk().used_size();
+    uint64_t writes_size = 0;
+    for (const BrokerId node : all_nodes(world)) writes_size += world.machine(node).disk().counters().bytes_written;
+    size_t values_size = 0;
+    for (const LabProducer& producer : watched_->producers())
+      values_size += producer.records().size() * producer.options().value_size;
     if (world.image() != nullptr) replica_count = world.image()->partition_count() * world.node_count();
     // An event takes longer in a larger cluster.
     event_work_ +=
@@ -95,8 +98,10 @@ class ScriptRun {
       cut(kRecordedReplicasMax / world.node_count(), "partitions for this number of nodes");
     } else if (world.world().clients().size() > kRecordedClientsMax) {
       cut(kRecordedClientsMax, "clients");
-    } else if (disk_size > kRecordedDiskSizeMax) {
-      cut(kRecordedDiskSizeMax / limits::kMiB, "MiB on the disks");
+    } else if (values_size > kRecordedValuesSizeMax) {
+      cut(kRecordedValuesSizeMax / limits::kMiB, "MiB of values");
+    } else if (writes_size > kRecordedWritesSizeMax) {
+      cut(kRecordedWritesSizeMax / limits::kMiB, "MiB of writes to the disks");
     } else if (event_work_ + (recording == nullptr ? 0 : recording->work()) > kRecordingWorkMax) {
       limit_ = "the work that one run may take";
     } else if (recording != nullptr && recording->record_count() > kRecordedRecordsMax) {

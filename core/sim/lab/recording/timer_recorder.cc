@@ -123,9 +123,9 @@ void TimerRecorder::sample_partition(const TopicPartition& partition) {
          .layer = Layer::replication,
          .owner = follower,
          .detail = partition.text(),
-         .setting = "ottla.replica.stall.timeout.ms",
          .end = end,
-         .text = "The leader waits for " + node_text(follower) + ", before it removes that node from the ISR"});
+         .text = "The leader waits for " + node_text(follower) +
+                 " at most this long, before it removes that node from the ISR"});
     recording_.add_note(KafkaDifference::replica_lag);
   }
 

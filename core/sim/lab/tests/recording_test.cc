@@ -211,6 +211,20 @@ TEST(Recording, follows_a_record_from_the_buffer_to_its_loss) {
   EXPECT_THAT(event_texts(recording_of(isolated_leader("all")), "lost"), IsEmpty());
 }
 
+TEST(Recording, reports_a_reordering_only_where_the_log_has_one) {
+  const auto reorderings = [](const std::vector<std::string>& steps) {
+    return event_texts(recording_of(script_with(steps, 5000)), "reordered");
+  };
+  EXPECT_THAT(reorderings({"topic orders replicas=1,2,3", "producer orders count=0", "10@send producer-1",
+                           "50@isolate leader", "60@send producer-1 3", "90@kill leader"}),
+              IsEmpty());
+  EXPECT_THAT(reorderings({"topic orders replicas=1",
+                           "producer orders count=0 linger.ms=0 enable.idempotence=false "
+                           "max.in.flight.requests.per.connection=5",
+                           "9@refuse leader", "10@send producer-1", "10.1@send producer-1"}),
+              ElementsAre("The leader has stored record 1 after a later record."));
+}
+
 TEST(Recording, has_a_message_for_each_record_that_reaches_a_log) {
   for (const json& script : varied_scripts()) {
     const json recording = recording_of(script);
@@ -266,7 +280,6 @@ TEST(Recording, has_the_timers_that_run_out) {
   const std::string topic = "topic orders replicas=2,3";
   expect_timer(script_with({topic, "10@power-cut 2"}, 3000), 20, "broker session", "fenced", 10);
   expect_timer(script_with({topic, "10@power-cut controller"}, 3000), 20, "election", "controller", 20);
-  expect_timer(script_with({topic, "producer orders every_ms=100", "10@cut 2 3"}, 5000), 500, "replica lag", "isr", 20);
   expect_timer(
       script_with({topic, "consumer orders", "500@kill owner"}, 4000,
                   {{"group.consumer.session.timeout.ms", 2000}, {"group.consumer.heartbeat.interval.ms", 100}}),
@@ -275,10 +288,15 @@ TEST(Recording, has_the_timers_that_run_out) {
                            {{"log.retention.check.interval.ms", 100}, {"log.initial.task.delay.ms", 0}}),
                100, "retention", "deleted", 110);
 
+  // The leader gives up sooner if the link closes meanwhile.
+  const json lagging = recording_of(script_with({topic, "producer orders every_ms=100", "10@cut 2 3"}, 10'000));
+  EXPECT_LE(matching(lagging["events"], {{"kind", "isr"}}).at(0)["at"],
+            matching(state_at(lagging, 500)["timers"], {{"kind", "replica lag"}, {"owner", 3}}).at(0)["end"]);
+
   const json lingering = recording_of(script_with({topic, "producer orders linger.ms=20 count=3 acks=1"}, 50));
   const json state = state_at(lingering, 15);
   EXPECT_EQ(state["producers"]["producer-1"]["batches"]["1"],
-            json({{"partition", "orders-0"}, {"records", {1, 2, 3}}, {"state", "open"}}));
+            json({{"partition", "orders-0"}, {"records", {1, 2, 3}}, {"count", 3}, {"state", "open"}}));
   EXPECT_NEAR(matching(lingering["messages"], {{"kind", "Produce"}}).at(0)["left"],
               matching(state["timers"], {{"kind", "linger"}}).at(0)["end"], 2);
 }

@@ -25,6 +25,7 @@ TEST(Scripts, that_are_wrong_get_an_error_that_says_why) {
       {R"({"end": "soon"})", R"(milliseconds for "end", not "soon")"},
       {R"({"settings": {"a": null}})", R"(a string for "a", not null)"},
       {R"({"settings": {"min.insync.replica": 1}})", "min.insync.replicas"},
+      {R"({"settings": {"offsets.topic.num.partitions": 9000}})", "must be 1"},
       {R"({"steps": [1]})", R"(strings for "steps", not 1)"},
       {R"({"steps": ["x@kill 1"]})", "milliseconds before the @"},
       {R"({"steps": ["5@run 1000000"]})", "and no run"},
@@ -66,9 +67,13 @@ TEST(Scripts, are_cut_at_each_limit) {
       {repeated("5@topic partitions=100 t", 20), "1000 partitions"},
       {producing("count=0", 1), "15 minutes"},
       {producing("records=10000", 1), "20000 records"},
-      {producing("value_bytes=900000 every_ms=20 compression.type=none", 3), "MiB on the disks"},
+      {producing("value_bytes=900000 records=4", 1), "32 MiB of values"},
+      {json{{"nodes", 5},
+            {"steps", {"topic orders replication_factor=5", "producer orders value_bytes=900000 count=35"}},
+            {"end", 9000}},
+       "128 MiB of writes"},
       {producing("linger.ms=0", 3), "8 MiB for a recording"},
-      {producing("count=0", 20), "the work"},
+      {json{{"nodes", 9}, {"steps", {"topic orders partitions=100", "producer orders"}}, {"end", 9000}}, "the work"},
   };
   for (const auto& [script, limit] : cases) {
     const json recording = recording_of(script);
@@ -76,6 +81,19 @@ TEST(Scripts, are_cut_at_each_limit) {
     EXPECT_LT(recording["end"], script["end"]);
     EXPECT_LE(recording["changes"].back()[0], recording["end"]);
   }
+}
+
+TEST(Scripts, cannot_pile_up_records_for_one_turn_of_a_producer) {
+  std::vector<std::string> steps(400, "5@send producer-1 10000");
+  steps.insert(steps.begin(), {"topic orders", "producer orders count=0 max.request.size=1"});
+  const json recording = recording_of({{"nodes", 1}, {"steps", steps}, {"end", 10}});
+  EXPECT_EQ(recording["summary"]["sent"], 30'000);
+}
+
+TEST(Scripts, may_end_while_a_topic_is_being_created) {
+  const json recording = recording_of({{"steps", {"0@kill all", "1@topic orders", "2@topic orders"}}, {"end", 50}});
+  EXPECT_EQ(recording["end"], 50);
+  EXPECT_EQ(recording["summary"]["stored"], 0);
 }
 
 // Makes scripts that are mostly valid, with extreme values in any place.
