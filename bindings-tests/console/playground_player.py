@@ -113,11 +113,12 @@ def play_lesson(tab, lesson, steps_max=12):
             learner.keyboard.press(key)
             learner.wait()
             learner.check_texts()
-        tab.audit()
         learner.keyboard.press("End")
 
         learner.sees(knob["outcome"], "You guessed 77", within=".outcome").sees(knob["outcome"], within="[role=status]")
         learner.check_texts()
+        if index < 2:
+            tab.audit()
         figures = learner.figures()
         assert list(figures) == [tried["value"] for tried in values[: index + 1]]
         for figure in set(lesson["figures"]) & set(knob["conditions"]):

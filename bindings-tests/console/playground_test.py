@@ -61,16 +61,18 @@ def test_a_simulation_goes_back_in_time_and_takes_other_steps(open_tab):
     assert learner.press("Step back").wait() == before
 
     follower = first.number % 3 + 1
+    learner.press("Skip to the end").wait()
     learner.press(f"Actions for node {follower}").press("Isolate").sees("cut off", within=".node")
     learner.press("Steps").sees(f"isolate {follower}", f"kill {first.number}", within=".steps")
     learner.type("Take a step", "melt\n").sees('no command "melt"', within="[role=alert]")
-    learner.press(f"Remove kill {first.number}").press("Skip to the end").wait()
+    learner.press(f"Remove kill {first.number}").wait()
+    assert learner.press("Skip to the end").wait() == 400
     tab.audit()
 
     python, shell = learner.view.locator(".command code").all_inner_texts()
     run = {"capture_output": True, "text": True, "check": True}
     explained = subprocess.run(f"{sys.executable} -m {shell}", shell=True, **run).stdout.strip().splitlines()[-1]
-    assert "cannot reach" in explained
+    assert "cut off" in explained
     assert (
         subprocess.run([sys.executable, "-c", f"{python}\nprint(sim.explain('orders'))"], **run).stdout.strip()
         == explained
@@ -98,6 +100,6 @@ def test_a_link_of_a_stranger_stays_text(open_link):
 
     tab.go(f"/simulation?lesson={MARKUP}").sees("There is no lesson", LESSONS[0]["question"])
     tab.go("/simulation?seed=1&step=topik+orders").sees("topik", within="[role=alert]")
-    learner.press("Remove topik orders").wait()
+    learner.press("Remove topik orders").press("Picture").wait()
     tab.go("/simulation?seed=1&step=topic+wide+partitions%3D9").sees("has room for 4 partitions", "wide-8 on node")
     assert learner.view.locator("img").count() == 0

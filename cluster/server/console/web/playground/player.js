@@ -9,8 +9,9 @@ import { list, moment, parties, party, records, span } from "./words.js";
 
 const SLIDER_MAX = 1000;
 const MARKS_MAX = 60;
+const DETAIL_MAX = 170;
 const READING_S = 1.8;
-const SPEEDS = [0.5, 1, 2, 4];
+const SPEEDS = [0.5, 1, 2, 4, 16];
 
 /** @type {Record<string, string>} What a message does, in plain words. TO is its receiver, and THEM its records. */
 const PHRASES = {
@@ -67,13 +68,8 @@ function explanation({ state, layers }) {
     state.partitions,
   ];
   const texts = parts.map((part) => entries(part || {}).flatMap(([, one]) => one.explanation?.split("\n") ?? []));
-  return (
-    texts
-      .map((some) => [...new Set(some)])
-      .find((some) => some.length > 0)
-      ?.slice(0, 3)
-      .join(" ") ?? ""
-  );
+  const [first = "", ...others] = new Set(texts.find((some) => some.length > 0));
+  return others.reduce((text, next) => (text.length + next.length < DETAIL_MAX ? `${text} ${next}` : text), first);
 }
 
 /** @param {Scene} scene */

@@ -3,7 +3,7 @@
 
 import { h } from "../dom.js";
 import { badge, button, entries, icon } from "./parts.js";
-import { list, span } from "./words.js";
+import { span } from "./words.js";
 
 /** @typedef {import("./playground.js").Scene} Scene */
 
@@ -148,7 +148,8 @@ function producerBox(scene, name) {
 }
 
 /** @param {string} title @param {number} count @param {any} cells */
-const tray = (title, count, cells) => h("div.tray", h("div.label", title, h("span", count || "")), cells);
+const tray = (title, count, cells) =>
+  h("div.tray", h("div.label", h("span.name", title), h("span", count || "")), cells);
 
 // --- Nodes
 
@@ -281,7 +282,7 @@ function memberBox(scene, group, name) {
   const isRunning = member?.state === "running";
   const assigned = entries(member?.assigned).map(([partition]) => partition);
   const most = entries(ever.groups[group].members[name].processed).length;
-  const reads = assigned.length > 2 ? `reads ${assigned.length} partitions` : `reads ${list(assigned)}`;
+  const reads = assigned.length > 1 ? `reads ${assigned.length} partitions` : `reads ${assigned[0]}`;
   const inGroup = member?.joined ? "still a member" : "not a member";
   const work = !member ? "not started" : !isRunning ? inGroup : assigned.length ? reads : "has no partition";
   const draw = (/** @type {[string, any]} */ [, one]) => cell(scene, one.record, "read", one.repeated && "duplicate");

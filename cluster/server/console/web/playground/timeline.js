@@ -15,7 +15,7 @@ const PAUSE_S = 0.3;
 const BREAK_S = 2.5;
 // A quiet stretch is a pause from the first length on, and a break from the second.
 const PAUSE_MS = 1;
-const BREAK_MS = 400;
+const BREAK_MS = 600;
 
 /** @type {Record<string, string>} The layers of a recording that belong to a layer of another name in the view. */
 const SHOWN_WITH = { fetch: "groups", transactions: "groups" };
