@@ -20,7 +20,7 @@ each_value = pytest.mark.parametrize(
 @pytest.mark.thorough
 @each_value
 def test_a_value_has_its_outcome(lesson, value):
-    for seed in range(1, suite.count(3, 20) + 1):
+    for seed in range(1, suite.count(20, 200) + 1):
         summary = lesson.run(value, seed=seed).summary()
         assert lesson.outcome(value, summary) is not None, f"seed {seed}: {summary}"
 
@@ -38,35 +38,50 @@ def test_the_playground_gets_the_same_figures_and_can_draw_the_run(lesson, value
     assert recording["summary"]["stored"] + recording["summary"]["deleted"] <= 16
 
 
-# A lesson's `next`: the value of its knob, replacements in its steps, further steps, and the figures that it promises.
-SUGGESTIONS = {
-    "groups": ("the same", {}, ["3100@stop owner", "9000@send producer-1 2"], {"idle_consumers": 0, "processed": 6}),
-    "keys": ("default", {" keys=ann,bob": ""}, [], {"requests": 1, "processed": 6}),
-    "batching": ("25", {"linger.ms": "batch.size=100 linger.ms"}, [], {"requests": 3}),
-    "retention": ("earliest", {"retention.ms=3000": "retention.ms=100000"}, [], {"deleted": 0, "processed": 7}),
-    "acks": ("1", {}, ["6000@heal 1", "6000@restart 1"], {"lost": 3, "stored": 3}),
-    "min-isr": ("3", {}, ["500@restart all"], {"acknowledged": 2}),
-    "quorum": ("3", {}, ["7000@restart leader"], {"acknowledged": 2}),
-    "durability": ("replicated", {"power-cut": "kill"}, [], {"lost": 0, "stored": 4}),
-    "duplicates": ("false", {"linger.ms": "retries=0 linger.ms"}, [], {"failed": 1, "stored": 1}),
-    "reordering": ("5", {"idempotence=false": "idempotence=true"}, [], {"reordered": 0, "stored": 2}),
-    "pull": ("rack-1", {"record_ms=100": "fetch.min.bytes=1000"}, [], {"processed": 4}),
-    "sessions": ("10000", {"kill": "pause"}, ["30000@resume billing-1"], {"idle_consumers": 1}),
-    "commits": ("transaction", {}, ["6000@consumer invoices isolation.level=read_uncommitted"], {"processed": 6}),
+def figures(**expected):
+    return lambda sim: {name: sim.summary()[name] for name in expected} == expected
+
+
+def first_record_is_early(sim):
+    first = next(iter(sim.producers[1].deliveries))
+    return first.acknowledged_ms - first.sent_ms < 20 and sim.producers[1].request_count < 6
+
+
+def node_2_has_the_leaders_log(sim):
+    return list(sim.log("orders", node=2)["record"]) == ["order 1", "order 2", "order 6"]
+
+
+# For each lesson's `next`, the value of the knob, and a check of what it promises.
+PROMISES = {
+    "groups": (
+        "the same",
+        lambda sim: sim.summary()["idle_consumers"] == 0 and "Nobody" not in sim.explain(group="billing"),
+    ),
+    "keys": ("default", lambda sim: len(set(sim.producers[1].deliveries["partition"])) == 1),
+    "batching": ("0", first_record_is_early),
+    "retention": ("none", figures(processed=3)),
+    "acks": ("1", node_2_has_the_leaders_log),
+    "min-isr": ("3", figures(acknowledged=2)),
+    "quorum": ("3", figures(acknowledged=2)),
+    "durability": ("replicated", figures(acknowledged=5, lost=4, stored=1)),
+    "duplicates": ("false", figures(processed=2)),
+    "reordering": ("5", lambda sim: list(sim.consumers[0].handled["record"]) == ["order 2", "order 1"]),
+    "pull": ("rack-1", figures(acknowledged=7, processed=4)),
+    "sessions": ("45000", lambda sim: sim.explain("billing-1").startswith("billing-1 is idle")),
+    "commits": ("transaction", lambda sim: len(sim.consumers[0].handled) == 2),
 }
 
 
-@pytest.mark.thorough
-@pytest.mark.parametrize("id", LESSONS)
-def test_what_to_try_next_works(id):
-    value, replacements, more_steps, expected = SUGGESTIONS[id]
-    script = LESSONS[id].script(value)
-    for old, new in replacements.items():
-        assert any(old in step for step in script["steps"])
-        script["steps"] = [step.replace(old, new) for step in script["steps"]]
-    recording = json.loads(simulate(script | {"steps": script["steps"] + more_steps, "end": script["end"] + 10_000}))
-    assert [step for step in recording["steps"] if "error" in step] == []
-    assert {figure: recording["summary"][figure] for figure in expected} == expected
+@pytest.mark.parametrize("fields", FILE["lessons"], ids=list(LESSONS))
+def test_the_steps_to_try_next_do_what_they_promise(fields):
+    value, holds = PROMISES[fields["id"]]
+    sim = ottla.lesson(fields["id"], value)
+    for step in re.findall('"(.*?)"', fields["next"]):
+        sim.step(step)
+        sim.run(ms=10)
+    # The playground continues for so long after a step.
+    sim.run(ms=min(3000, max(200, fields["script"]["end"])))
+    assert holds(sim), sim.summary()
 
 
 def test_an_outcome_is_withheld_if_the_run_does_not_show_it():

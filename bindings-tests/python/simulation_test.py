@@ -143,9 +143,9 @@ def test_a_cut_heals_at_the_end_of_its_block():
     with sim.cut(leader, other):
         sim.run(ms=50)
         stood = sim.explain("orders")
-        assert re.search(
-            f"node {other}, which node {leader} cannot reach, is in the ISR and (cannot report that it )?has", stood
-        ), stood
+        assert re.search(f"waiting for node {other} to confirm .* Node {other} is cut off from the leader", stood), (
+            stood
+        )
         assert "is waiting for" in sim.explain(producer)
     sim.run(ms=200)
     assert sim.explain("orders") != stood
@@ -163,7 +163,7 @@ def test_a_group_rebalances_when_a_member_joins_or_dies():
     assert sorted(members.values()) == ["billing-1", "billing-2"]
     first.kill()
     sim.run(ms=100)
-    assert "its 1000 ms session times out" in sim.explain(group="billing")
+    assert "its session of 1 s has not timed out" in sim.explain(group="billing")
     sim.run(ms=3_000)
     assert {row.partition: row.member for row in sim.history(group="billing")} == {0: "billing-2", 1: "billing-2"}
     assert second.handled["record"]
@@ -214,7 +214,7 @@ def test_a_worker_makes_each_invoice_once_although_it_dies():
     sim.run(ms=500)
     worker.kill(before="commit")
     sim.run(ms=500)
-    assert "so read_committed consumers stop at" in sim.explain(transaction="billing-1")
+    assert "read_committed consumers stop at its first record" in sim.explain(transaction="billing-1")
     worker.restart()
     producer.stop()
     sim.run(ms=5_000)
@@ -345,7 +345,7 @@ def test_a_slow_follower_holds_the_high_watermark_back():
     slow = sim.follower("orders")
     with slow.slow(ms=40):
         sim.run(ms=100)
-        assert f"node {slow.number}, which is slow, is in the ISR" in sim.explain("orders")
+        assert f"Node {slow.number} is slow." in sim.explain("orders")
     sim.run(ms=100)
     assert max(waits_ms(producer, 50, 150)) > 35
     assert max(waits_ms(producer, 180, 230)) < 10
@@ -376,6 +376,6 @@ def test_a_single_full_disk_refuses_writes_also_after_a_restart():
         node.restart()
         sim.run(ms=1000)
         assert len(sim.log("orders")) == 0
-        assert sim.explain(producer).endswith("orders-0 refuses writes. The disk of sim on node 1 is full.")
+        assert sim.explain(producer).endswith("The leader has found its disk full, and refuses writes.")
     sim.run(ms=2000)
     assert sim.log("orders")["record"][:2] == ["order 1", "order 2"]

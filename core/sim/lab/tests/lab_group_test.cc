@@ -37,13 +37,13 @@ TEST_F(LabGroup, assigns_partitions_and_waits_for_the_session_timeout_of_a_dead_
   execute("consumer orders group.id=billing");
   execute("run 1500");
   const std::string both = execute("explain group=billing");
-  EXPECT_NE(both.find("billing-1 has been reading"), std::string::npos) << both;
-  EXPECT_NE(both.find("billing-2 has been reading"), std::string::npos) << both;
+  EXPECT_NE(both.find("billing-1 is reading"), std::string::npos) << both;
+  EXPECT_NE(both.find("billing-2 is reading"), std::string::npos) << both;
   EXPECT_EQ(column(table("history group=billing"), "lag").integers.back(), 0);
   execute("kill billing-1");
   execute("run 100");
   const std::string explanation = execute("explain group=billing");
-  EXPECT_NE(explanation.find("its 1000 ms session times out"), std::string::npos) << explanation;
+  EXPECT_NE(explanation.find("its session of 1 s has not timed out"), std::string::npos) << explanation;
   execute("run 3000");
   const std::string rest = execute("explain group=billing");
   EXPECT_EQ(rest.find("billing-1"), std::string::npos) << rest;
@@ -87,7 +87,7 @@ TEST_F(LabGroup, fences_a_worker_that_was_replaced_while_it_was_paused) {
   begin(4);
   execute("worker orders invoices group.id=billing every_ms=20 max.poll.records=5");
   const auto is_writing = [this] {
-    return execute("explain billing-1").find("is about to commit") != std::string::npos;
+    return execute("explain billing-1").find("has not finished its commit") != std::string::npos;
   };
   for (int i = 0; i < 500 && !is_writing(); ++i) execute("run 2");
   execute("pause billing-1");
