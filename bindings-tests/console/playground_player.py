@@ -89,7 +89,7 @@ class Learner:
 
 
 def play_lesson(tab, lesson, steps_max=12):
-    """Plays each value of the knob. It checks the picture at up to `steps_max` steps, and at four later moments."""
+    """Plays each value of the knob. It checks the picture at its first `steps_max` steps, and at the end."""
     tab.page.emulate_media(reduced_motion="reduce")
     learner = Learner(tab).press("All lessons").press(lesson["question"], exact=False)
     learner.sees(lesson["question"], within="h2")
@@ -109,10 +109,13 @@ def play_lesson(tab, lesson, steps_max=12):
         learner.press("Play").press("Pause")
         assert learner.wait() > start
         learner.reach(learner.view.get_by_role("slider"))
-        for key in ["ArrowRight"] * steps_max + ["PageUp", "PageUp"] * 2:
-            learner.keyboard.press(key)
-            learner.wait()
+        before = None
+        for _ in range(steps_max):
+            learner.keyboard.press("ArrowRight")
+            if (at := learner.wait()) == before:
+                break
             learner.check_texts()
+            before = at
         learner.keyboard.press("End")
 
         learner.sees(knob["outcome"], "You guessed 77", within=".outcome").sees(knob["outcome"], within="[role=status]")

@@ -35,7 +35,7 @@ def test_the_lesson_on_acks_is_played_by_keyboard(open_link):
 @pytest.mark.long
 @pytest.mark.parametrize("lesson", LESSONS, ids=lambda lesson: lesson["id"])
 def test_every_lesson_is_played_by_keyboard(open_link, lesson):
-    play_lesson(open_link(), lesson, steps_max=40)
+    play_lesson(open_link(), lesson, steps_max=100)
 
 
 def test_a_simulation_goes_back_in_time_and_takes_other_steps(open_tab):

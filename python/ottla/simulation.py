@@ -670,7 +670,7 @@ class Simulation:
         return recording
 
     def console(self, *, height: int = 720) -> Console:
-        """Returns a page with the replicas of all topics and a time slider up to now. A notebook shows it in a frame.
+        """Returns the console, whose playground shows this simulation up to now. A notebook shows it in a frame.
 
         The page works on a replay, so steps that you take there do not change this simulation.
         """

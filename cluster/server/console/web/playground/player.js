@@ -84,7 +84,8 @@ const currentBreak = ({ timeline, at }) => timeline.breaks.find(({ start, end })
 export function captionOf(scene) {
   const { timeline, recording, at, isPlaying } = scene;
   const events = timeline.latestEvents(at);
-  const [time, motion] = [events[0]?.at ?? -Infinity, timeline.lastMotion(at)];
+  const time = events[0]?.at ?? -Infinity;
+  const { departure, motion } = timeline.lastMotion(at);
   const isStill = !isPlaying || currentBreak(scene) !== undefined;
   const detail = isStill ? explanation(scene) : "";
   const isFresh = isPlaying ? timeline.position(at) - timeline.position(time) < READING_S : time === at;
@@ -95,7 +96,7 @@ export function captionOf(scene) {
     const texts = events.filter((event) => shown.includes(event)).map(({ text }) => text);
     return { time, tone: toneOf(shown[0]), text: texts.join(" "), detail: (isFresh && note?.text) || detail };
   }
-  const messages = messageSentences(scene, isStill ? at : motion).slice(0, isPlaying ? 1 : 2);
+  const messages = messageSentences(scene, isStill ? at : departure + 1e-6).slice(-2);
   if (messages.length > 0) return { tone: "info", text: messages.join(" "), detail };
   if (at === timeline.start && !isPlaying) return { tone: "idle", text: "Press Play, or go step by step.", detail };
   return { tone: "idle", text: explanation(scene), detail: "" };

@@ -111,7 +111,7 @@ export class Timeline {
       (/** @type {any} */ one) => this.shows(one) && !isRoutine(one, learningTimes),
     );
     const flights = messages.map(({ left, arrived }) => arrived - left).filter((ms) => ms > 0);
-    const usualMs = Math.min(1, flights.sort((left, right) => left - right)[flights.length >> 2] ?? 1);
+    const usualMs = Math.min(1, flights.sort((left, right) => left - right)[flights.length >> 3] ?? 1);
     this.#legs = messages
       .flatMap((message) => legsOf(message, usualMs, this.end))
       .filter((leg) => leg.end > Math.max(leg.start, this.start));
@@ -131,7 +131,7 @@ export class Timeline {
     this.#times.slice(1).forEach((end, index) => {
       const start = this.#times[index];
       const [ms, isQuiet] = [end - start, rank(starts, start) === rank(ends, start)];
-      let seconds = Math.min((FLIGHT_S * ms) / usualMs, isQuiet ? PAUSE_S : FLIGHT_S);
+      let seconds = Math.min((FLIGHT_S * ms) / usualMs, isQuiet ? PAUSE_S : 1.5 * FLIGHT_S);
       if (isQuiet && ms >= PAUSE_MS) stops.push(start);
       if (isQuiet && ms >= BREAK_MS) {
         this.breaks.push({ start, end });
@@ -182,12 +182,12 @@ export class Timeline {
       });
   }
 
-  /** The last time up to this one at which a message was moving. @param {number} ms */
+  /** Returns when a message last began to move, and the last time up to this one at which any moved. @param {number} ms */
   lastMotion(ms) {
-    let last = -Infinity;
+    let [departure, motion] = [-Infinity, -Infinity];
     for (const { start, end, fate } of this.#legs)
-      if (fate !== "held" && start < ms) last = Math.max(last, Math.min(ms, end - 1e-6));
-    return last;
+      if (!fate && start < ms) [departure, motion] = [Math.max(departure, start), Math.max(motion, Math.min(ms, end))];
+    return { departure, motion };
   }
 
   /** The events of the latest moment that has any. @param {number} ms */
