@@ -261,7 +261,7 @@ IoResult<> SimDisk::sync_all() {
 
 CrashReport SimDisk::crash() {
   CrashReport report;
-  root_->crash(CrashProfile::draw(prng_), prng_, report);
+  root_->crash(options_.may_keep_unsynced ? CrashProfile::draw(prng_) : CrashProfile(), prng_, report);
   ++boot_;
   files_open_.clear();
   locked_ = false;

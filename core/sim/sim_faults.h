@@ -47,6 +47,7 @@ struct SimDiskOptions {
   uint32_t files_open_max = 65'536;
   uint32_t would_block_per_mille = 0;  // how often read_cached refuses although the bytes are cached
   uint32_t write_back_per_mille = 30;  // how often the system writes some dirty pages to the medium after a write
+  bool may_keep_unsynced = true;       // in a crash; otherwise that loses all that no sync has covered
   size_t history_max = 512;            // operations remembered
   bool ignores_case = false;           // but only make_directory() does
 };

@@ -273,7 +273,7 @@ class Simulation:
     The same seed and the same steps produce the same history, byte for byte. Whatever you set up before the first `run`
     happens at 0 ms. Queries change nothing.
 
-    seed       determines all random choices: how long messages and disks take, and what is lost in a power cut
+    seed       determines all random choices: how long messages and disks take, and when a producer sends
     nodes      from 1 to 100. With up to nine nodes, all are voters; with more, the first five are
     settings   node settings, as for ottla.Cluster. Keywords also work: min_insync_replicas=2. A setting that has no
                effect raises a SettingError

@@ -64,9 +64,10 @@ std::string explain_outage(const LabWorld& world, BrokerId node) {
 
 // Empty if there is a controller that a majority of the voters can hear.
 std::string explain_quorum(LabWorld& world) {
-  std::vector<BrokerId> voters;
-  for (size_t i = 0; i < world.node_count() && voters.empty(); ++i) {
-    if (world.world().machine(i).running()) voters = world.world().machine(i).broker().voters();
+  // A node that is starting knows no voters yet.
+  std::vector<BrokerId> voters = world.world().machine().options().voters.value_or(std::vector{BrokerId(1)});
+  for (size_t i = 0; i < world.node_count(); ++i) {
+    if (world.world().machine(i).ready()) voters = world.world().machine(i).broker().voters();
   }
   const size_t count = voters.size();
   std::erase_if(voters, [&](BrokerId voter) { return !is_responsive(world, voter); });
@@ -98,6 +99,16 @@ const Replica* leading_replica(LabWorld& world, BrokerId node, const TopicPartit
   if (node == kNoBroker || !is_responsive(world, node)) return nullptr;
   const Replica* replica = BrokerView(world.machine(node).broker()).replica(partition);
   return replica != nullptr && replica->ready() && replica->is_leader() ? replica : nullptr;
+}
+
+// A node opens a partition without other replicas only when a request needs it.
+bool leads_on_demand(LabWorld& world, BrokerId node, const TopicPartition& partition) {
+  if (node == kNoBroker || !is_responsive(world, node) || !world.machine(node).ready()) return false;
+  const Broker& broker = world.machine(node).broker();
+  const PartitionImage* known = broker.image()->find_partition(partition.topic, partition.partition);
+  if (known == nullptr || known->leader != node || known->replicas().size() > 1) return false;
+  const Replica* replica = BrokerView(broker).replica(partition);
+  return replica == nullptr || replica->state() == ReplicaState::loading;
 }
 
 // A clean election takes a member of the ISR or the ELR.
@@ -197,8 +208,10 @@ PartitionReport report_leader(LabWorld& world, BrokerId node, const Replica& lea
 
 PartitionReport report_partition(LabWorld& world, const TopicPartition& partition, const PartitionImage& image) {
   const Replica* leader = leading_replica(world, image.leader, partition);
-  if (leader == nullptr) return {.state = {}, .trouble = explain_unserved(world, partition.text(), image)};
-  return report_leader(world, image.leader, *leader);
+  if (leader != nullptr) return report_leader(world, image.leader, *leader);
+  if (!leads_on_demand(world, image.leader, partition))
+    return {.state = {}, .trouble = explain_unserved(world, partition.text(), image)};
+  return {.state = capitalized(nodes_text({image.leader})) + " leads " + partition.text() + ".", .trouble = {}};
 }
 
 // A lab cannot delete a topic.
@@ -306,7 +319,7 @@ std::string explain_position(LabWorld& world, const LabMember& member, const Gro
   const std::string name = progress.partition.text();
   const PartitionImage& image = image_of(world, progress.partition);
   const Replica* leader = leading_replica(world, image.leader, progress.partition);
-  const std::string trouble = leader == nullptr ? explain_unserved(world, name, image) : "";
+  const std::string trouble = leader == nullptr ? report_partition(world, progress.partition, image).trouble : "";
   if (!progress.position) return paragraph({member.name() + " is looking up where to start in " + name + ".", trouble});
   const std::string text = member.name() + " is at offset " + offset_text(*progress.position) + " of " + name;
   if (leader == nullptr) return paragraph({text + ".", trouble});
@@ -359,7 +372,7 @@ std::string explain_member(LabWorld& world, const LabMember& member, const Group
 }
 
 // Of the partitions that nobody reads, only the first is explained.
-std::string explain_group(LabWorld&, const GroupHistory& group) {
+std::string explain_group(const GroupHistory& group) {
   std::map<std::string, std::vector<std::string>> partitions_of_members;
   std::string unread;
   for (const TopicPartition& partition : group.partitions()) {

@@ -17,6 +17,6 @@ namespace ottla::sim {
 std::string explain_partition(LabWorld& world, const TopicPartition& partition, const PartitionImage& image);
 std::string explain_producer(LabWorld& world, const LabProducer& producer);
 std::string explain_member(LabWorld& world, const LabMember& member, const GroupHistory& group);
-std::string explain_group(LabWorld& world, const GroupHistory& group);
+std::string explain_group(const GroupHistory& group);
 
 }  // namespace ottla::sim

@@ -544,7 +544,7 @@ LabResult<std::string> Lab::explain(Step& step) {
   if (const std::string name = step.text("group", ""); !name.empty()) {
     const GroupHistory* which = group(step, name);
     OTTLA_TRY_DONE(step.end());
-    return explain_group(world_, *which);
+    return explain_group(*which);
   }
   const std::string subject = step.word("a topic or a client");
   for (const LabProducer& producer : producers_) {

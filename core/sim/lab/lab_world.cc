@@ -21,6 +21,7 @@ WorldOptions options_of(const LabOptions& lab, std::vector<size_t>& refusals) {
   options.network.split_one_in = 0;
   options.network.slow_one_in = 0;
   options.machine.disk.history_max = 1;
+  options.machine.disk.may_keep_unsynced = false;  // so that a power cut shows what a sync is for, with every seed
   options.machine.host = lab.node_count == 1 ? "node-1" : "node";  // a world numbers only the hosts of a cluster
   options.customize = [&refusals](SimMachine::Options& machine) {
     machine.make_interceptor = [&count = refusals[World::index_of(machine.node)]](Services& services, RequestPool&) {

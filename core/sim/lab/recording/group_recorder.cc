@@ -50,7 +50,7 @@ void GroupRecorder::sample() {
     if (member->membership().group == group_.group()) sample_member(*member);
   }
   sample_coordinator();
-  state().set("explanation", explain_group(lab_.world(), group_));
+  state().set("explanation", explain_group(group_));
 }
 
 // While there is no coordinator, the members and the commits stay as they were.

@@ -231,6 +231,14 @@ const PartitionImage& ClaimChecker::image_of_leader() {
 
 int ClaimChecker::leader() { return image().leader.value(); }
 
+bool ClaimChecker::is_sole_ready_leader() {
+  if (image().replicas().size() > 1 || !lab_.world().machine(image().leader).ready()) return false;
+  const TopicPartition partition = partition_named(partition_);
+  const PartitionImage* known =
+      lab_.world().machine(image().leader).broker().image()->find_partition(partition.topic, partition.partition);
+  return known != nullptr && known->leader == image().leader;
+}
+
 ClaimChecker::Nodes ClaimChecker::eligible_nodes() {
   Nodes nodes = numbers_of(image().isr());
   nodes.merge(numbers_of(image().elr()));
@@ -244,7 +252,7 @@ ClaimChecker::Row ClaimChecker::replica(int node) {
   for (size_t i = table->size(); i > 0 && row["node"] != std::to_string(node); --i) {
     for (const Table::Column& column : table->columns()) row[column.name] = cell_text(column, i - 1);
   }
-  if (row.empty()) return {{"role", "leader"}, {"log_start", "0"}, {"log_end", "0"}};
+  if (row.empty()) return {{"role", "unknown"}};
   EXPECT_EQ(row["node"], std::to_string(node));
   return row;
 }
@@ -279,6 +287,12 @@ void ClaimChecker::add_election_rules() {
     partition_ = gaps[1];
     EXPECT_EQ(ask("leader " + partition_words()), gaps[0]);
     EXPECT_NE(replica(leader()).at("role"), "leader");
+    EXPECT_FALSE(is_sole_ready_leader() && replica(leader()).at("role") != "failed");
+  });
+  add("Node {} leads {}", [this](const Gaps& gaps) {
+    EXPECT_EQ(gaps[1], partition_);
+    EXPECT_EQ(ask("leader " + partition_words()), gaps[0]);
+    EXPECT_TRUE(is_sole_ready_leader());
   });
   add("Node {} still believes that it is the leader", [this](const Gaps& gaps) {
     EXPECT_NE(ask("leader " + partition_words()), gaps[0]);

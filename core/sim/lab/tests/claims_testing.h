@@ -55,6 +55,7 @@ class ClaimChecker {
   const PartitionImage& image();
   Nodes eligible_nodes();
   int leader();  // -1: there is none
+  bool is_sole_ready_leader();  // whether the leader has the only replica, has started, and knows that it leads
   Row replica(int node);
   int64_t offset_of_leader(const char* column) { return std::stoll(replica(leader()).at(column)); }
   const PartitionImage& image_of_leader();
