@@ -112,6 +112,7 @@ void LabProducer::stop() {
 // With acks=0 a record is complete as soon as a tick sends it, and no response would lead to another turn.
 void LabProducer::poll() {
   turn_end_ = records_.size() + static_cast<size_t>(records_at_once_max());
+  if (options_.producer.acks == 0) client_.client().tick(world_.world().clock().now());
   take_deliveries();
   while (begun_ && send_due()) {
     client_.client().tick(world_.world().clock().now());
