@@ -618,7 +618,11 @@ class Simulation:
         return self._table("log", topic, partition=partition, node=node)
 
     def lost(self, topic: str | None = None) -> Table:
-        """Returns acknowledged records that no consumer will get: record, topic, partition, offset, acknowledged_ms."""
+        """Returns acknowledged records that the leader lacks: record, topic, partition, offset, acknowledged_ms.
+
+        Records that retention or compaction has removed are not among them. Neither are those of a leader that is down
+        and has no successor yet.
+        """
         return self._table("lost", *([topic] if topic is not None else []))
 
     def duplicates(self, topic: str | None = None) -> Table:

@@ -54,7 +54,7 @@ class ClaimChecker {
   void expect_outage(const std::string& node, const std::string& outage);
   const PartitionImage& image();
   Nodes eligible_nodes();
-  int leader();  // -1: there is none
+  int leader();                 // -1: there is none
   bool is_sole_ready_leader();  // whether the leader has the only replica, has started, and knows that it leads
   Row replica(int node);
   int64_t offset_of_leader(const char* column) { return std::stoll(replica(leader()).at(column)); }

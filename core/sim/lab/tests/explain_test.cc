@@ -139,8 +139,7 @@ TEST_F(Explain, is_true_in_stories_that_lead_to_every_sentence) {
 }
 
 TEST_F(Explain, is_true_after_random_steps) {
-  for (uint64_t seed = first_seed(); seed < first_seed() + seed_count(10); ++seed)
-    take_random_steps(seed);
+  for (uint64_t seed = first_seed(); seed < first_seed() + seed_count(10); ++seed) take_random_steps(seed);
 }
 
 }  // namespace

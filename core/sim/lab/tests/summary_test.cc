@@ -35,8 +35,9 @@ TEST_F(Figures, a_record_that_retention_has_deleted_is_not_lost) {
 }
 
 TEST_F(Figures, a_record_that_compaction_has_removed_is_not_lost) {
-  start(1, {"topic orders cleanup.policy=compact segment.ms=50 min.cleanable.dirty.ratio=0.01 ottla.durability=persisted",
-            "producer orders count=20 keys=2 every_ms=40", "run 2000"});
+  start(1,
+        {"topic orders cleanup.policy=compact segment.ms=50 min.cleanable.dirty.ratio=0.01 ottla.durability=persisted",
+         "producer orders count=20 keys=2 every_ms=40", "run 2000"});
   EXPECT_GT(figure("deleted"), 10);
   EXPECT_EQ(figure("deleted") + figure("stored"), 20);
   EXPECT_EQ(lost(), "");
