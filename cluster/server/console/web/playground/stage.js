@@ -27,8 +27,12 @@ export function whyTooLarge(ever) {
 /** A record with a key has the key's first letter before its number. @param {any} record */
 const cellText = ({ key, label }) => (key ? [...key][0] : "") + label;
 
-/** @param {any} ever */
-const hasLongLabels = (ever) => entries(ever.records).some(([, record]) => cellText(record).length > 2);
+/** The class that makes all cells wide enough for the longest text. @param {any} ever */
+function cellWidth(ever) {
+  const records = entries(ever.records).map(([, record]) => record);
+  const longest = records.reduce((most, record) => Math.max(most, cellText(record).length), 0);
+  return longest > 3 ? "widest-cells" : longest > 2 ? "wider-cells" : records.some(({ key }) => key) && "wide-cells";
+}
 
 /** How many cells fit into a line of each kind of box. @param {Element} stage */
 export function measureRoom(stage) {
@@ -337,7 +341,7 @@ export function stage(scene) {
   const producers = entries(ever.producers).filter(([name]) => !members.has(name));
   const classes = [
     width < (groups.length ? 800 : 640) ? "stacked" : groups.length ? "with-groups" : "without-groups",
-    hasLongLabels(ever) && "long-labels",
+    cellWidth(ever),
   ];
   return h(
     "div.stage",
