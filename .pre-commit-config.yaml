@@ -22,7 +22,7 @@ repos:
         name: prettier, if `make test-ci` has fetched it
         language: system
         entry: sh -c '[ ! -x "$0" ] || "$0" --log-level warn --print-width 120 --write "$@"' build/kafka-clients/console/node_modules/.bin/prettier
-        files: ^cluster/server/console/web/.*\.(js|css)$
+        files: ^cluster/(server/console|playground)/web/.*\.(js|css)$
       - id: mutants
         name: every mutant still applies
         language: system

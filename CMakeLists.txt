@@ -10,8 +10,10 @@ if(OTTLA_BUILT)
   include(.cmake/python.cmake)
   return()
 endif()
-include(.cmake/packages.cmake)
-include(.cmake/llhttp.cmake)
+if(NOT EMSCRIPTEN)
+  include(.cmake/packages.cmake)
+  include(.cmake/llhttp.cmake)
+endif()
 include(.cmake/modules.cmake)
 
 # These modules lie inside the folder of another module.
@@ -109,6 +111,14 @@ ottla_module(core/sim/lab
   USES core/foundation/{base,model,json,io} core/protocol/{wire,record} core/storage/log core/metadata
        core/replication/replica core/coordinators/{group,transaction} core/client core/broker/{runtime,connection,peers}
        core/broker core/sim core/sim/world)
+
+# The lab in a browser. Emscripten compiles nothing below this.
+ottla_module(cluster/playground USES core/foundation/base core/protocol/record core/sim/{world,lab})
+if(EMSCRIPTEN)
+  include(.cmake/tuning.cmake)
+  include(.cmake/playground.cmake)
+  return()
+endif()
 
 # Sockets, threads and schema formats
 ottla_module(cluster/transport/net

@@ -9,6 +9,7 @@ VENV = .venv
 EXTRAS ?= $(if $(filter notebooks,$(MAKECMDGOALS)),notebooks,sql)
 PYTHONS ?= python3
 PROCESSORS ?= x86_64
+PORT ?= 8000
 
 OTTLA = build/release/bin/ottla
 PYTHON = build/python-env/bin/python
@@ -17,7 +18,7 @@ PRE_COMMIT = build/lint-env/bin/pre-commit run --all-files
 MKDOCS = NO_MKDOCS_2_WARNING=1 build/docs-env/bin/python -m mkdocs
 
 ##@ Get started
-.PHONY: build demo demo-connectors venv notebooks clean help
+.PHONY: build demo demo-connectors venv notebooks playground clean help
 
 build: ## Build the program, build/release/bin/ottla, and the C library
 	@.ci/setup build
@@ -43,6 +44,10 @@ venv: build ## Install Ottla, its SQL extra and pytest in the Python environment
 notebooks: venv ## Add JupyterLab to that environment, and open the notebooks
 	@$(VENV)/bin/jupyter lab $$([ "$$(id -u)" != 0 ] || echo --allow-root) notebooks
 
+playground: docs-playground ## Build the playground as WebAssembly, and serve it with the site at PORT (8000); needs micromamba
+	@printf '\nOpen this address. Ctrl-C ends the server.\n\n    http://127.0.0.1:$(PORT)/playground/\n\n'
+	@python3 -m http.server --bind 127.0.0.1 --directory build/site $(PORT) > /dev/null
+
 clean: ## Remove build/
 	@rm -rf build
 
@@ -50,7 +55,7 @@ help: ## Show this list
 	@awk -F ':.*## ' '/^##@/ { printf "\n%s\n", substr($$0, 5) } /^[a-z].*## / { printf "  %-19s %s\n", $$1, $$2 }' Makefile
 
 ##@ Test and check
-.PHONY: test test-thorough test-ci test-all test-connectors test-kafka test-safety asan tsan debug format lint
+.PHONY: test test-thorough test-ci test-all test-connectors test-playground test-kafka test-safety asan tsan debug format lint
 
 test: test-env ## Check a checkout: tests of every module and binding, and librdkafka as a foreign client
 	@.ci/build test smoke_tests
@@ -70,6 +75,10 @@ test-all: test-build all-clients ## Add the long tests: the large model checks, 
 test-connectors: test-env ## Run the tests of the connectors, with a real PostgreSQL
 	@.ci/setup connectors
 	@build/connectors-env/bin/python -m pytest -q -nauto -m "not long" bindings-tests/connectors
+
+test-playground: test-env docs-playground ## Play all lessons on the playground's page, and compare them with the native build
+	@.ci/setup browser
+	@$(PYTEST) -s -rs bindings-tests/console/static_page.py
 
 test-kafka: program ## Run Apache Kafka's own integration tests against nodes; ONLY='Class set' picks some
 	@.ci/setup python test java kafka-tests
@@ -278,12 +287,17 @@ test-packages: test-build java-clients ## Test the image, the chart, the .deb an
 	@$(PYTEST) cluster/deploy/tests
 
 ##@ Document
-.PHONY: docs docs-serve docs-update docs-screenshots
+.PHONY: docs docs-playground docs-serve docs-update docs-screenshots
 
 docs: ## Build the site in build/site; a broken link is an error
 	@.ci/setup python docs
 	@$(MKDOCS) build --config-file docs/tools/mkdocs.yml
 	@echo "built build/site"
+
+docs-playground: ## Build the site with the playground in it; installs Emscripten with micromamba
+	@.ci/setup emscripten
+	@.ci/build playground
+	@OTTLA_LAB=build/playground $(MAKE) docs
 
 docs-serve: ## Serve the site, and rebuild it when a page changes
 	@.ci/setup python docs

@@ -16,11 +16,14 @@ function(ottla_second_batch target name pattern)
   set_source_files_properties(${sources} PROPERTIES UNITY_GROUP ${name})
 endfunction()
 
+# The broker is three times as large as any other module, and a parallel build would wait for it.
+ottla_second_batch(core_broker api "/api/")
+if(EMSCRIPTEN)  # It builds none of the targets below.
+  return()
+endif()
 # These files need spdlog or Cap'n Proto's RPC, which libottla.so does not link.
 ottla_second_batch(cluster_server_node program
   "/(spdlog_sink|run_node|node_threads|invitation|startup_security|secure_discovery|node_client|ca_rotation)\\.cc$")
-# The broker is three times as large as any other module, and a parallel build would wait for it.
-ottla_second_batch(core_broker api "/api/")
 
 # The linker takes the test's own copy of each template that the libraries use too. Unoptimised, those slow every seed.
 foreach(program core_sim_world_test core_coordinators_share_test cluster_clients_mirror_test)

@@ -54,9 +54,10 @@ def download(tab, kind):
 
 def test_the_pages_have_their_types_and_their_format():
     environment = fetched.languages.environment("node")
-    web = ["cluster/server/console/web/**/*.{js,css}"]
+    web = ["cluster/{server/console,playground}/web/**/*.{js,css}"]
     for tool, *words in (
         ["tsc", "-p", "cluster/server/console"],
+        ["tsc", "-p", "cluster/playground"],
         ["prettier", "--print-width", "120", "--check", *web],
     ):
         command = [tools() / "node_modules/.bin" / tool, *words]

@@ -123,6 +123,11 @@ for path in sys.argv[1:]:
     assert [member for member in members.split() if f'id="{member}"' not in built] == []
 
 
+def test_without_emscripten_the_playground_says_how_to_build_it(site):
+    assert [path.name for path in (site / "playground").iterdir()] == ["index.html"]
+    assert "make playground" in re.sub("<.*?>", "", (site / "playground/index.html").read_text())
+
+
 @pytest.fixture(scope="module")
 def browser(site):
     """Chromium, with the site on loopback. No other host resolves, so diagrams stay text."""

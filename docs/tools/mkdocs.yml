@@ -7,7 +7,7 @@ site_dir: ../../build/site
 exclude_docs: /tools/
 use_directory_urls: false  # so that the built pages also open from the disk
 dev_addr: 127.0.0.1:8000
-hooks: [hooks.py]
+hooks: [hooks.py, playground.py]
 watch: [../../notebooks, ../../python/ottla]
 
 strict: true
@@ -20,6 +20,7 @@ validation:
 extra:
   generator: false
   repository_url: !ENV OTTLA_REPOSITORY_URL  # links to source files lead there; without it they are plain text
+  lab: !ENV OTTLA_LAB  # the folder with lab.wasm; without it the playground's page only says how to build it
   revision: !ENV [OTTLA_REVISION, main]
 
 theme:
@@ -89,6 +90,7 @@ plugins:
 
 nav:
   - Home: README.md
+  - Playground: playground/README.md
   - Start:
       - start/install.md
       - start/python.md
