@@ -127,7 +127,7 @@ def test_a_record_is_late_from_the_end_of_its_window(kafka, name):
 def test_group_shows_the_assignment_the_total_lag_and_events():
     sim = ottla.Simulation()
     sim.create_topic("orders", partitions=2)
-    sim.producer("orders", every_ms=5)
+    sim.producer("orders", every_ms=5, partitioner_class="roundrobin")
     consumer = sim.consumer("orders", group_id="billing")
     sim.run(ms=300)
     consumer.kill()

@@ -132,7 +132,7 @@ def test_a_seed_gives_the_same_history_on_every_machine():
     sim.leader("orders").kill()
     sim.run(ms=80)
     rows = [tuple(row) for row in sim.history("orders")]
-    assert hashlib.sha256(repr(rows).encode()).hexdigest()[:16] == "6aac3ef3505eeeaf"
+    assert hashlib.sha256(repr(rows).encode()).hexdigest()[:16] == "c2e4072799c2ae7b"
 
 
 def test_a_cut_heals_at_the_end_of_its_block():

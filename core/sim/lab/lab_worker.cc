@@ -113,7 +113,7 @@ void LabWorker::resume() {
     process.client->resume();
     process.producer_client->resume();
   }
-  set_state(State::running);
+  if (state() == State::paused) set_state(State::running);
 }
 
 void LabWorker::poll(Process& process) {

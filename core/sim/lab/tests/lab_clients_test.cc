@@ -161,7 +161,7 @@ TEST_F(LabClients, start_where_auto_offset_reset_says_after_retention_has_delete
 }
 
 TEST_F(LabClients, leave_only_the_last_record_of_each_key_in_the_compacted_part_of_a_log) {
-  play({"topic orders cleanup.policy=compact segment.ms=100 min.cleanable.dirty.ratio=0.01",
+  play({"topic orders cleanup.policy=compact segment.ms=100 min.cleanable.dirty.ratio=0.01 ottla.durability=persisted",
         "producer orders count=9 keys=3 every_ms=40", "run 1000", "send producer-1", "run 2000", "consumer orders",
         "run 1000"},
        {{"log.cleaner.backoff.ms", "100"}, {"log.initial.task.delay.ms", "0"}});

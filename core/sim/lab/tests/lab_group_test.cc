@@ -83,6 +83,13 @@ TEST_F(LabGroup, misses_some_invoices_if_its_worker_commits_first) {
   EXPECT_EQ(table("duplicates invoices").size(), 0U);
 }
 
+TEST_F(LabGroup, leaves_a_worker_dead_when_only_its_zombie_resumes) {
+  begin(4);
+  execute_all({"worker orders invoices", "run 150", "pause workers-1", "restart workers-1", "kill workers-1",
+               "resume workers-1", "run 10"});
+  EXPECT_EQ(error_of("kill workers-1"), "kill: workers-1 is not running");
+}
+
 TEST_F(LabGroup, fences_a_worker_that_was_replaced_while_it_was_paused) {
   begin(4);
   execute("worker orders invoices group.id=billing every_ms=20 max.poll.records=5");
