@@ -41,8 +41,10 @@ venv: build ## Install Ottla, its SQL extra and pytest in the Python environment
 	@$(VENV)/bin/python -m pip install -q pytest
 	@printf '\nOttla is installed. To use it in this shell, run:\n\n    source $(VENV)/bin/activate\n'
 
+# Jupyter serves the whole checkout, because the notebooks link to the documentation.
 notebooks: venv ## Add JupyterLab to that environment, and open the notebooks
-	@$(VENV)/bin/jupyter lab $$([ "$$(id -u)" != 0 ] || echo --allow-root) notebooks
+	@$(VENV)/bin/jupyter lab $$([ "$$(id -u)" != 0 ] || echo --allow-root) \
+	  --ServerApp.root_dir=. --LabApp.default_url=/lab/tree/notebooks
 
 playground: docs-playground ## Build the playground as WebAssembly, and serve it with the site at PORT (8000); needs micromamba
 	@printf '\nOpen this address. Ctrl-C ends the server.\n\n    http://127.0.0.1:$(PORT)/playground/\n\n'
@@ -69,6 +71,7 @@ test-ci: test-build all-clients ## Add the slow tests: all clients, Apache Kafka
 	@.ci/test test-ci
 
 test-all: test-build all-clients ## Add the long tests: the large model checks, 2,000 seeds, Apache Kafka 3.9
+	@.ci/setup jupyter
 	@.ci/build test microbench
 	@.ci/test test-all
 

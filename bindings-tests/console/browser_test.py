@@ -570,9 +570,8 @@ def test_a_remote_notebook_shows_the_console_through_its_proxy_or_says_how(clust
     ):
         threading.Thread(target=jupyter.serve_forever, daemon=True).start()
         page = context.new_page()
-        for console, title in ((named.console(), "Cluster"), (ottla.Simulation().console(), "Playground")):
-            show(jupyter.server_port, console._repr_html_())
-            page.frame_locator("iframe[src*=proxy]").get_by_role("heading", name=title, level=1).wait_for()
+        show(jupyter.server_port, named.console()._repr_html_())
+        page.frame_locator("iframe[src*=proxy]").get_by_role("heading", name="Cluster", level=1).wait_for()
 
         for port, owner in ((other_site, named), (jupyter.server_port, cluster)):  # no proxy; an unknown host name
             show(port, owner.console()._repr_html_())

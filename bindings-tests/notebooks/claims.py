@@ -53,6 +53,11 @@ def billing_resumes_with_order_5(billed):
     assert billed == [5, 6, 7, 8, 9, 10, 11, 12]
 
 
+@after(1, "groups-knob")
+def one_group_shares_the_records_and_separate_groups_each_get_all(processed):
+    assert processed == {"the same": [0, 2, 2], "different": [4, 4, 4]}
+
+
 # --- 2: partitions, keys and segment files
 
 
@@ -63,6 +68,12 @@ def the_orders_of_a_city_are_in_one_partition_and_in_order(cities, found):
     for records in found.values():
         numbers = [order for _, order in records]
         assert numbers == sorted(numbers)
+
+
+@after(2, "keys-lesson")
+def a_producer_that_takes_turns_scatters_the_keys(ottla):
+    figures = ottla.lesson("keys", "RoundRobinPartitioner").summary()
+    assert figures["split_keys"] > 0 and figures["out_of_order"] > 0
 
 
 @after(2, "hot-key")
@@ -92,31 +103,56 @@ def the_latest_record_of_each_key_keeps_its_offset(contents):
     assert contents() == [(3, "mint", 3), (4, "black", 5), (5, "green", 7), (6, "white", 8)]
 
 
+@after(2, "retention-knob")
+def a_new_group_misses_four_records_and_starts_where_its_setting_says(offsets, consumer):
+    assert offsets == {"earliest": [4, 5, 6], "latest": [6], "none": []}
+    assert consumer.error is not None
+
+
+@after(2, "zero-copy")
+def records_are_copied_only_with_tls(sent):
+    assert sent[False]["zero_copy"] > 10_000_000 and 0 < sent[False]["copied"] < 100_000
+    assert sent[True]["zero_copy"] == 0 and sent[True]["copied"] > 10_000_000
+
+
 # --- 3: producer settings
 
 
 @after(3, "linger")
 def lingering_saves_requests(requests):
-    assert requests[0] > 4 * requests[5] > 16 * requests[50]
+    assert requests == {0: 6, 5: 3, 25: 1}
+
+
+@after(3, "acks-knob")
+def only_acks_all_keeps_what_no_follower_had(missing):
+    assert missing[0] == missing[1] != [] and missing["all"] == []
 
 
 @after(3, "seeds")
 def acks_0_loses_nearly_always_acks_1_seldom_and_acks_all_never(lost):
     bad = {acks: sum(count > 0 for count in counts) for acks, counts in lost.items()}
-    assert bad["acks=0"] > 160
-    assert 0 < bad["acks=1"] < 40
+    assert bad["acks=0"] > 80
+    assert 0 < bad["acks=1"] < 20
     assert bad["acks=all"] == 0
 
 
-@after(3, "latency")
-def acks_all_costs_a_little_latency(median_latency_ms):
-    assert median_latency_ms(1) < median_latency_ms("all") < 5
-
-
 @after(3, "retries")
-def only_idempotence_prevents_duplicates(plain, idempotent):
-    assert plain == {"lost": 0, "duplicates": 10}
-    assert idempotent == {"lost": 0, "duplicates": 0}
+def only_idempotence_prevents_duplicates(stored):
+    assert stored == {False: ["order 1", "order 1"], True: ["order 1"]}
+
+
+@after(3, "in-flight")
+def a_later_batch_overtakes_unless_it_waits_or_has_a_sequence_number(ottla, logs):
+    assert logs == {5: ["order 2", "order 1"], 1: ["order 1", "order 2"]}
+    sim = ottla.Simulation(nodes=1)
+    sim.create_topic("orders")
+    producer = sim.producer("orders", count=1, linger_ms=0, batch_size=1, enable_idempotence=True)
+    sim.run(ms=10)
+    sim.step("refuse leader")
+    producer.send(2)
+    sim.run(ms=1_000)
+    assert sim.log("orders")["record"] == ["order 1", "order 2", "order 3"]
+    assert producer.request_count == 5  # the broker has refused the last batch too
 
 
 @after(3, "power")
@@ -134,7 +170,6 @@ def assignment(sim):
 
 
 @after(4, "first")
-@after(4, "takeover")
 @after(4, "slow")
 def the_first_member_reads_all_partitions(sim):
     assert assignment(sim) == [1, 1, 1, 1]
@@ -145,20 +180,17 @@ def each_member_has_two_partitions(sim):
     assert assignment(sim) == [1, 1, 2, 2]
 
 
-@after(4, "plot")
-def two_partitions_wait_for_the_session_timeout(sim):
-    history = sim.history(group="billing")
-    assert {row.partition for row in history if row.member is None and row.ms >= 4_000} == {2, 3}
-    assert 4_500 < min(row.ms for row in history if row.partition == 2 and row.member and row.ms > 4_000) < 5_100
+@after(4, "racks")
+def the_consumer_fetches_in_its_rack_and_does_not_hold_up_the_producer(ottla, sources):
+    assert sources == {"rack-1": [1] * 4, "rack-3": [3] * 4}
+    figures = ottla.lesson("pull", "rack-3").summary()
+    assert figures["processing_ms"] > 10 * figures["acknowledgement_ms"]
 
 
-@after(4, "plot")
-def the_lag_grows_until_the_rebalance_and_then_shrinks(sim):
-    latest, totals = {}, []
-    for row in sim.history(group="billing"):
-        latest[row.partition] = row.lag
-        totals.append(sum(latest.values()))
-    assert max(totals) > 100 and totals[-1] < 25
+@after(4, "timeouts")
+def a_record_waits_for_the_session_timeout_unless_the_member_closes(waited):
+    default, shorter, closed = waited.values()
+    assert default > 40_000 > 16_000 > shorter > 5_000 > closed > 0
 
 
 def pauses(history, joined):
@@ -185,47 +217,31 @@ def the_slow_member_still_processes_a_record_that_the_first_has_processed(sim, s
     assert "is processing" in sim.explain(slow)
     later = sim.at(ms=sim.ms)
     later.run(ms=500)
-    first, second = later.readers
+    first, second = later.consumers
     assert second.handled["record"][0] in first.handled["record"]
 
 
 # --- 5: leader failover
 
 
-def states(sim, leader, moments):
-    """The role and the log end offset of the first leader, the second leader and the third node, at each moment."""
-    history = sim.history("orders")
-    second = next(row.node for row in history.where(role="leader") if row.node != leader.number)
-    nodes = [leader.number, second, *{1, 2, 3} - {leader.number, second}]
-    latest = [{row.node: row for row in history if row.ms <= ms} for ms in moments.values()]
-    return [[(at[node].role if at[node].alive else "down", at[node].log_end) for node in nodes] for at in latest]
-
-
 @after(5, "waiting")
-def the_producer_waits_for_the_high_watermark(reason):
-    assert "is waiting for" in reason and "The high watermark is at 60" in reason
+def only_the_leader_has_the_last_three_records(before):
+    assert before.leader("orders").number == 2
+    assert [len(before.log("orders", node=node)) for node in (1, 2, 3)] == [2, 5, 2]
 
 
-@after(5, "failover")
-def the_new_leader_gets_the_last_records_from_the_producer(sim, leader, moments):
-    assert states(sim, leader, moments) == [
-        [("leader", 60), ("follower", 60), ("follower", 60)],
-        [("leader", 80), ("follower", 60), ("follower", 60)],
-        [("down", 80), ("follower", 60), ("follower", 60)],
-        [("down", 80), ("leader", 60), ("follower", 60)],
-        [("down", 80), ("leader", 80), ("follower", 80)],
-    ]
-
-
-@after(5, "truncation")
-def the_old_leader_truncates_and_catches_up(sim, leader, moments):
-    old = [first for first, _, _ in states(sim, leader, moments)]
-    assert old == [("starting", 80), ("follower", 60), ("follower", 80)]
+@after(5, "explain")
+def the_producer_waits_for_the_high_watermark(before, reason):
+    assert "The high watermark is at 2" in reason
+    assert before.summary()["waiting"] == 3
 
 
 @after(5, "history")
-def the_plot_shows_the_truncation(history):
-    assert "truncated: 20" in [text.get_text() for text in history.plot().texts]
+def the_old_leader_truncates_to_the_high_watermark_and_catches_up(history):
+    old = history.where(node=2)
+    assert [end for end, _ in itertools.groupby(old["log_end"])][-3:] == [5, 2, 6]
+    assert max(old.where(role="leader")["high_watermark"]) == 2
+    assert "truncated: 3" in [text.get_text() for text in history.plot().texts]
 
 
 @after(5, "outcome")
@@ -235,7 +251,18 @@ def acks_all_loses_and_duplicates_nothing(sim):
 
 @after(5, "acks-1")
 def acks_1_loses_the_truncated_records(sim):
-    assert len(sim.lost()) == 20
+    assert sim.lost()["record"] == ["order 3", "order 4", "order 5"]
+    assert all(sim.log("orders", node=node)["record"] == ["order 1", "order 2", "order 6"] for node in (1, 2, 3))
+
+
+@after(5, "min-isr-knob")
+def the_leader_refuses_a_write_if_the_isr_is_too_small(accepted):
+    assert accepted == {2: 2, 3: 1}
+
+
+@after(5, "quorum-knob")
+def only_five_voters_survive_two_failures(written):
+    assert written == {3: 1, 5: 2}
 
 
 @after(5, "real")
@@ -246,9 +273,14 @@ def a_real_cluster_fails_over_without_loss(moved, values):
 # --- 6: transactions
 
 
-@after(6, "at-least-once")
-def three_invoices_are_duplicates(sim):
-    assert sim.duplicates("invoices")["record"] == [f"invoice for order {number}" for number in (4, 5, 6)]
+@after(6, "commit-knob")
+def the_order_gets_two_invoices_none_or_one(billed):
+    assert {commit: len(invoices) for commit, invoices in billed.items()} == {"last": 2, "first": 0, "transaction": 1}
+
+
+@after(6, "open")
+def the_second_transaction_is_open(sim):
+    assert sim.log("invoices").where(state="open")["record"] == [f"invoice for order {n}" for n in (4, 5, 6)]
 
 
 @after(6, "restart")

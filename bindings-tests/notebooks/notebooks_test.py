@@ -12,6 +12,7 @@ import io
 import pathlib
 import re
 
+import ottla
 import pytest
 import suite
 from claims import CLAIMS
@@ -32,6 +33,7 @@ NOTEBOOKS = sorted(FOLDER.glob("*.ipynb"))
 WITH_CONNECTORS = [FOLDER / "11-change-data-capture.ipynb"]  # ../connectors/guides_test.py runs these
 CELL_SECONDS = 300  # nothing here takes as long, unless it hangs
 UPDATES = suite.options.update
+WIDGET = "application/vnd.jupyter.widget-view+json"
 
 
 def number_of(path):
@@ -61,11 +63,14 @@ def run(notebook, number=None):
         timeout=CELL_SECONDS,
         kernel_name="python3",
         coalesce_streams=True,
+        store_widget_state=False,
         resources={"metadata": {"path": str(FOLDER)}},
     ).execute()
     fresh.cells = own
     for count, cell in enumerate(code_cells(fresh), 1):
         cell.metadata.pop("execution", None)  # when it ran
+        for output in cell.outputs:
+            output.get("data", {}).pop(WIDGET, None)  # without its kernel, it would be an error instead of the picture
         for counted in (cell, *(output for output in cell.outputs if "execution_count" in output)):
             counted.execution_count = count  # without the cells that checked claims
     fresh.metadata = {
@@ -145,6 +150,35 @@ def test_the_notebooks_were_run_from_top_to_bottom():
 def test_the_notebooks_sort_in_order_and_the_readme_lists_them():
     assert [number_of(path) for path in NOTEBOOKS] == list(range(1, len(NOTEBOOKS) + 1))
     assert re.findall(r"\((\S+\.ipynb)\)", (FOLDER / "README.md").read_text()) == [path.name for path in NOTEBOOKS]
+
+
+def links(path):
+    cells = nbformat.read(path, as_version=4).cells
+    return re.findall(r"]\((\S+?)\)", "\n".join(cell.source for cell in cells if cell.cell_type == "markdown"))
+
+
+def test_every_link_leads_to_a_file_that_jupyter_serves():
+    """GitHub serves the whole repository. The site's build checks the links there, and their anchors."""
+    [root] = re.findall(r"--ServerApp.root_dir=(\S+)", (FOLDER.parent / "Makefile").read_text())
+    targets = {(FOLDER / link.partition("#")[0]).resolve() for path in NOTEBOOKS for link in links(path)}
+    assert len(targets) > len(NOTEBOOKS)
+    assert [it for it in targets if not (it.is_file() and it.is_relative_to((FOLDER.parent / root).resolve()))] == []
+
+
+def test_every_lesson_has_a_picture_and_a_link_to_the_playground():
+    pictured = set()
+    for path in NOTEBOOKS:
+        for cell in code_cells(nbformat.read(path, as_version=4)):
+            if (found := re.search(r'ottla\.lesson\("(.+?)".*\)\Z', cell.source)) and "image/png" in dict(shown(cell)):
+                assert f"../docs/playground/README.md#lesson={found[1]}" in links(path)
+                pictured.add(found[1])
+    assert pictured == {lesson.id for lesson in ottla.lessons()}
+
+
+def test_no_notebook_is_saved_with_a_widget():
+    """GitHub may refuse a notebook with the state of widgets. Without the state, Jupyter shows an error for each."""
+    for path in NOTEBOOKS:
+        assert WIDGET not in path.read_text() and "widgets" not in nbformat.read(path, as_version=4).metadata, path.name
 
 
 def test_every_claim_has_its_cell_and_every_notebook_has_claims():

@@ -4,7 +4,7 @@ import datetime
 
 import ottla
 import pytest
-from ottla._display.plots import COLOURS, GREY, RED
+from ottla._display.plots import COLOURS, GREY, LIGHT_BLUE, RED
 
 pytestmark = pytest.mark.usefixtures("pyplot")
 
@@ -144,31 +144,36 @@ def test_group_shows_the_assignment_the_total_lag_and_events():
         ottla.plot.group(sim.history("orders"))
 
 
-def test_replicas_shows_what_only_an_isolated_leader_has():
+def test_a_partition_has_a_lane_for_each_replica_with_what_only_an_isolated_leader_has():
+    from matplotlib.colors import same_color
+
     sim = ottla.Simulation()
-    sim.create_topic("orders")
-    leader = sim.leader("orders")
+    sim.create_topic("orders", replicas=[1, 2, 3])
+    producer = sim.producer("orders", acks=1, count=0, linger_ms=0)
+    for step in (f"send {producer} 5", "isolate 1", f"send {producer} 5", "kill 1", "heal all"):
+        sim.step(step)
+        sim.run(ms=1_000)
+    sim.node(1).restart()
+    sim.run(ms=1_000)
+    axes = drawn(sim.history("orders").plot())
 
-    def write_until(count):
-        producer = sim.producer("orders", acks=1, every_ms=20, records=5)
-        while len(sim.log("orders")) < count:
-            sim.run(ms=1)
-        producer.stop()
-        sim.run(ms=50)
+    def colour(ms, offset):
+        """In the lane of node 1, which is 0.62 high and has room for ten records. Later fills cover earlier ones."""
+        point = ms, 0.4 - 0.062 * (offset + 0.5)
+        fills = [fill for fill in axes.collections if len(fill.get_facecolor()) and fill.get_paths()]
+        found = [fill.get_facecolor()[0] for fill in fills if fill.get_paths()[0].contains_point(point)]
+        return found and next(known for known in (COLOURS[0], LIGHT_BLUE, GREY) if same_color(known, found[-1]))
 
-    write_until(5)
-    leader.isolate()
-    write_until(10)
-    leader.kill()
-    sim.run(ms=1)
-    panels = drawn(ottla.plot.replicas(sim.history("orders"), {"cut": sim.ms - 2, "killed": sim.ms})).figure.axes
-    row = leader.number - 1
-    assert [axes.get_title("left") for axes in panels] == ["cut", "killed"]
-    assert [texts(axes.texts)[row] for axes in panels] == ["leader: 10", "down: 10"]
-    assert bars(panels[0], COLOURS[0]) == [(0, 0, 5), (1, 0, 5), (2, 0, 5)]
-    assert (row, 0, 10) in bars(panels[0], "#A5CDE8") and bars(panels[1], GREY) == [(row, 0, 10)]
-    with pytest.raises(TypeError, match=r"expects the table of Simulation.history\(topic\)"):
-        ottla.plot.replicas(sim.log("orders"), {"now": 1})
+    assert [[colour(ms, offset) for offset in (4, 5)] for ms in (900, 2_900, 3_900, 5_900)] == [
+        [COLOURS[0], []],
+        [COLOURS[0], LIGHT_BLUE],
+        [GREY, GREY],
+        [COLOURS[0], []],
+    ]
+    assert texts(axes.get_yticklabels()) == ["node 1", "node 2", "node 3"]
+    labels = texts(axes.texts)
+    assert [labels.count(text) for text in ("truncated: 5", "end 5", "leader")] == [1, 3, 2]
+    assert "//" in labels and axes.get_xlim() == (0, 6_000)
 
 
 def test_runs_has_a_dot_for_each_run():

@@ -24,7 +24,7 @@ from ottla._client.topic import Topic
 from ottla._display.plots import BOXES_MAX, COLOURS, DARK_GREY, GREY, RED, label_rows, legend_below, matplotlib, panels
 from ottla._display.table import Table
 
-__all__ = ["group", "jobs", "late_records", "offsets", "replicas", "runs", "schema_ids", "segment"]
+__all__ = ["group", "jobs", "late_records", "offsets", "runs", "schema_ids", "segment"]
 
 
 _BATCH_HEADER_SIZE = 61
@@ -255,11 +255,6 @@ def schema_ids(records: Iterable[Record[Any, Any]]) -> Any:
     return axes
 
 
-def _check_history(history: Table, column: str, call: str) -> None:
-    if column not in history.columns:
-        raise TypeError(f"history: expects the table of Simulation.{call}, not {history!r}")
-
-
 def group(history: Table, *, events: Mapping[str, float] | None = None, start_ms: float = 0, lag: bool = True) -> Any:
     """Plots which member of a simulated consumer group reads each partition over time. In a gap, no member does.
 
@@ -276,7 +271,8 @@ def group(history: Table, *, events: Mapping[str, float] | None = None, start_ms
     >>> sim.run(ms=100)
     >>> axes = ottla.plot.group(sim.history(group="billing"), events={"crash": 200})
     """
-    _check_history(history, "member", "history(group=...)")
+    if "member" not in history.columns:
+        raise TypeError(f"history: expects the table of Simulation.history(group=...), not {history!r}")
     rows = panels(4.8, rows=2, sharex=True, height_ratios=[3, 2]) if lag else panels(2.7)
     history.plot(ax=rows[0]).set_xlabel("")
     if lag:
@@ -293,47 +289,6 @@ def group(history: Table, *, events: Mapping[str, float] | None = None, start_ms
         rows[0].annotate(label, (ms, 1), color=RED, ha="center", **above)
     rows[-1].set(xlabel="milliseconds", xlim=(start_ms, max(history["ms"], default=None)))
     return rows[0]
-
-
-def replicas(history: Table, moments: Mapping[str, float]) -> Any:
-    """Plots the replicas of a simulated partition at several moments: each one's role, and the length of its log.
-
-    The part of a log above the highest high watermark that its node has known is drawn in a lighter color, because it
-    may still be truncated.
-
-    history   the result of `Simulation.history(topic)`
-    moments   the title of each panel, with its time in milliseconds. A panel includes what happened at that time
-
-    >>> sim = ottla.Simulation()
-    >>> sim.create_topic("orders")
-    >>> producer = sim.producer("orders")
-    >>> sim.run(ms=50)
-    >>> sim.leader("orders").kill()
-    >>> sim.run(ms=10)
-    >>> axes = ottla.plot.replicas(sim.history("orders"), {"before": 49, "after": 60})
-    """
-    _check_history(history, "log_start", "history(topic)")
-    if not moments:
-        raise ValueError("moments: expects at least one title with a time")
-    nodes = sorted(set(history["node"]))
-    frames = panels(1.4 + 0.45 * len(nodes), columns=len(moments), sharex=True, sharey=True)
-    for axes, (title, ms) in zip(frames, moments.items()):
-        for place, node in enumerate(nodes):
-            past = [row for row in history.where(node=node) if row.ms <= ms]
-            if not past:
-                continue
-            now = past[-1]
-            mark = min(now.log_end, max(row.high_watermark for row in past))  # a node that restarts forgets it
-            dark, light = (COLOURS[0], "#A5CDE8") if now.alive else (DARK_GREY, GREY)
-            for end, colour in ((now.log_end, light), (mark, dark)):
-                axes.barh(place + 0.15, max(0, end - now.log_start), left=now.log_start, height=0.4, color=colour)
-            words = f"{now.role if now.alive else 'down'}: {now.log_end}"
-            axes.text(0, place - 0.14, words, fontsize=9, transform=axes.get_yaxis_transform())
-        label_rows(axes, [f"node {node}" for node in nodes])
-        axes.set_title(title, fontsize=10, weight="bold", loc="left")
-        axes.set_xlabel("offset")
-    legend_below(frames[0], {"below the high watermark": COLOURS[0], "above it": "#A5CDE8", "node is down": DARK_GREY})
-    return frames[0]
 
 
 def runs(counts: Mapping[str, Sequence[int]], *, label: str) -> Any:

@@ -273,6 +273,9 @@ class Simulation:
     The same seed and the same steps produce the same history, byte for byte. Whatever you set up before the first `run`
     happens at 0 ms. Queries change nothing.
 
+    A notebook cell that ends in a simulation shows it in the playground, if anywidget is installed. Steps that you take
+    there change only a copy. Otherwise the cell shows a plot and an explanation.
+
     seed       determines all random choices: how long messages and disks take, and when a producer sends
     nodes      from 1 to 100. With up to nine nodes, all are voters; with more, the first five are
     settings   node settings, as for ottla.Cluster. Keywords also work: min_insync_replicas=2. A setting that has no
@@ -673,12 +676,17 @@ class Simulation:
         recording: dict[str, Any] = json.loads(simulate(self.script))
         return recording
 
-    def console(self, *, height: int = 720) -> Console:
-        """Returns the console, whose playground shows this simulation up to now. A notebook shows it in a frame.
+    def console(self) -> Console:
+        """Serves this simulation in the playground, for a browser: `sim.console().open()`. A notebook needs only `sim`.
 
         The page works on a replay, so steps that you take there do not change this simulation.
         """
-        return Console(self, self._native.console_url(), height)
+        return Console(self, self._native.console_url(), None)
+
+    def _repr_mimebundle_(self, include: object = None, exclude: object = None) -> dict[str, Any]:
+        from ottla._display.simulation import mime_bundle  # imported late, because only a notebook needs it
+
+        return mime_bundle(self) if self._workload_result is None else {"text/plain": self._workload_result}
 
     def __repr__(self) -> str:
         when = f"at {self.ms:g} ms" if self._workload_result is None else "after a workload"

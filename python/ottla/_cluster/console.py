@@ -28,7 +28,7 @@ _USE_PROXY = """async (id, shownMs) => {
 
 
 class Console:
-    """The web console of a `Cluster` or a `Simulation`. Display it in a notebook cell, or open its `url` in a browser.
+    """The web console of a `Cluster` or a `Simulation`. Open its `url` in a browser, or display a cluster's in a cell.
 
     Provisional: this API may change in a minor release.
 
@@ -37,15 +37,15 @@ class Console:
     or for as long as its simulation or this object exists.
 
     url      its address, including a token. Anyone who has the token can do whatever a client can, and can kill nodes
-    height   the height of its frame in a notebook, in pixels
+    height   the height of its frame in a notebook, in pixels. A simulation's console has no frame
 
     >>> with ottla.Cluster(nodes=3) as cluster:
     ...     print(cluster.console().url)
     http://127.0.0.1:.../#/?link=...
     """
 
-    def __init__(self, owner: object, url: str, height: int) -> None:
-        if not isinstance(height, int) or height <= 0:
+    def __init__(self, owner: object, url: str, height: int | None) -> None:
+        if height is not None and (not isinstance(height, int) or height <= 0):
             raise ValueError(f"height: expects a number of pixels, not {height!r}")
         self._owner = owner  # whose end would close the port
         self.url = url
@@ -57,7 +57,9 @@ class Console:
 
         webbrowser.open(self.url)
 
-    def _repr_html_(self) -> str:
+    def _repr_html_(self) -> str | None:
+        if self.height is None:
+            return None
         url = html.escape(self.url)
         address = url.split("/")[2]
         port = address.rpartition(":")[2]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import importlib
+import itertools
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Protocol
 
@@ -19,7 +20,9 @@ class Table(Protocol):
 
 # These can be told apart by people who do not see all colours, and on paper.
 COLOURS = ("#0072B2", "#E69F00", "#009E73", "#CC79A7", "#56B4E9", "#D55E00", "#8C6D31", "#4B4B4B", "#999999")
-RED, GREY, DARK_GREY = "#C4361E", "#CFCABD", "#6B675C"
+RED, LIGHT_BLUE, GREY, DARK_GREY = "#C4361E", "#A5CDE8", "#CFCABD", "#6B675C"
+_QUIET_MS = 25  # a longer time without a change may be drawn as if it were this long
+_BOXES_MIN = 10
 BOXES_MAX = 30  # more offsets than these leave no room for a text in each
 
 
@@ -87,86 +90,79 @@ def _columns(table: Table, columns: Sequence[str], axes: Any) -> None:
 
 
 def _topic(table: Table, axes: Any) -> None:
-    """The log end offset of each replica as steps, with the high watermark beneath them.
-
-    Records that a node truncated are a hollow box.
-    """
+    """A lane for each replica, in which its log grows upwards. The lanes have the same scale."""
     nodes = sorted(set(table["node"]))
-    for node in nodes:
-        rows = list(table.where(node=node))
-        colour = COLOURS[(node - 1) % len(COLOURS)]
-        ends = [row.log_end if row.alive else float("nan") for row in rows]
-        axes.step(
-            [row.ms for row in rows],
-            ends,
-            where="post",
-            color=colour,
-            linewidth=1.6 * (len(nodes) - nodes.index(node)),
-            label=f"node {node}",
-            zorder=3,
-        )
-        for before, after in zip(rows, rows[1:]):
-            if before.alive and not after.alive:
-                axes.axvline(after.ms, color=RED, linewidth=1.4, zorder=1)
-                axes.annotate(
-                    f" node {node} dies", (after.ms, 1), xycoords=("data", "axes fraction"), color=RED, va="top"
-                )
-        for start, end, low, high in _truncated_tails(table, rows):
-            axes.fill_between(
-                [start, end], low, high, facecolor="none", edgecolor=colour, linestyle="--", linewidth=1.3, zorder=2
-            )
-            place = (start, (low + high) / 2)  # further to the right, the new leader's line crosses the box
-            axes.annotate(
-                f"truncated: {high - low}",
-                place,
-                (6, 0),
-                textcoords="offset points",
-                color=colour,
-                va="center",
-                weight="bold",
-                zorder=4,
-            )
-    times, marks = _high_watermark(table)
-    axes.step(
-        times,
-        marks,
-        where="post",
-        color=GREY,
-        linewidth=2 * len(nodes) + 7,
-        solid_capstyle="butt",
-        label="high watermark",
-        zorder=1,
-    )
-    axes.set_ylabel("offset")
-    axes.legend(frameon=False, loc="best")
+    longest = max([1, *table["log_end"]])
+    for place, node in enumerate(nodes):
+        _replica(list(table.where(node=node)), axes, ground=place + 0.4, record_height=0.62 / longest)
+    label_rows(axes, [f"node {node}" for node in nodes])
+    axes.margins(x=0)
+    _shorten_quiet_time(sorted(set(table["ms"])), axes)
+    parts = {
+        "below the node's high watermark": COLOURS[0],
+        "above it": LIGHT_BLUE,
+        "the node is down or starting": GREY,
+    }
+    patches = [matplotlib("patches").Patch(color=colour, label=label) for label, colour in parts.items()]
+    where = {"loc": "lower left", "bbox_to_anchor": (0, 1), "borderaxespad": 0, "borderpad": 0}
+    axes.legend(handles=patches, title="records in the log", alignment="left", ncols=3, frameon=False, **where)
 
 
-def _truncated_tails(table: Table, rows: list[Any]) -> Iterator[tuple[float, float, int, int]]:
-    """What each node held from an old leader epoch beyond the start of the next: the time span and the offsets."""
-    begins = {row.epoch: row for row in reversed(list(table)) if row.role == "leader"}
-    ended = None
-    for before, after in zip(rows, rows[1:]):
-        if before.alive and not after.alive:
-            ended = after.ms
-        next_leads = min(
-            (row for epoch, row in begins.items() if epoch > before.epoch), key=lambda row: row.epoch, default=None
-        )
-        if after.epoch > before.epoch and next_leads is not None and next_leads.log_end < before.log_end:
-            until = next((row.ms for row in rows if row.ms > after.ms and row.log_end != before.log_end), after.ms)
-            yield ended or next_leads.ms, until, next_leads.log_end, before.log_end
+def _replica(rows: list[Any], axes: Any, ground: float, record_height: float) -> None:
+    def y(offset: int) -> float:
+        return ground - offset * record_height
+
+    def fill(colour: str, ends: list[int]) -> None:
+        starts = [y(min(row.log_start, end)) for row, end in zip(rows, ends)]
+        axes.fill_between([row.ms for row in rows], starts, list(map(y, ends)), step="post", color=colour, linewidth=0)
+
+    def write(text: str, ms: float, height: float, **style: Any) -> None:
+        axes.annotate(text, (ms, height), (4, 0), textcoords="offset points", fontsize=9, **style)
+
+    marks = [0]
+    for row in rows:  # a node that restarts forgets its high watermark for a moment
+        marks.append(min(row.log_end, max(marks[-1], row.high_watermark)))
+    # Until a node has loaded its log, the history repeats the last offsets, which a power cut may have made false.
+    serving = [row.alive and row.role != "starting" for row in rows]
+    fill(GREY, [0 if serves else row.log_end for row, serves in zip(rows, serving)])
+    fill(LIGHT_BLUE, [row.log_end if serves else 0 for row, serves in zip(rows, serving)])
+    fill(COLOURS[0], [mark if serves else 0 for mark, serves in zip(marks[1:], serving)])
+    axes.hlines(ground, rows[0].ms, rows[-1].ms, color=GREY, linewidth=0.8)
+    write(f"end {rows[-1].log_end}", rows[-1].ms, y(rows[-1].log_end), va="center")
+
+    top, since = ground - 0.68, None
+    for row in rows:
+        leads = row.alive and row.role == "leader"
+        if since is None and leads:
+            since = row.ms
+            write("leader", since, top, va="bottom", weight="bold")
+        if since is not None and (not leads or row is rows[-1]):
+            axes.hlines(top, since, row.ms, color="black", linewidth=1.2)
+            since = None
+    for before, after in itertools.pairwise(rows):
+        if after.log_end < before.log_end:
+            axes.vlines(after.ms, y(after.log_end), y(before.log_end), color=RED, linewidth=2.5)
+            write(f"truncated: {before.log_end - after.log_end}", after.ms, top, va="bottom", color=RED, weight="bold")
 
 
-def _high_watermark(table: Table) -> tuple[list[float], list[int]]:
-    """The current leader's high watermark. Followers learn it slightly later."""
-    times: list[float] = []
-    marks: list[int] = []
-    highest = 0
-    for row in table:
-        if row.alive and row.role == "leader":
-            highest = max(highest, row.high_watermark)
-        times.append(row.ms)
-        marks.append(highest)
-    return times, marks
+def _shorten_quiet_time(times: list[float], axes: Any) -> None:
+    """A failover takes seconds, and what leads to it takes milliseconds. A linear axis could not show both."""
+    gaps = list(itertools.pairwise(times))
+    places = list(itertools.accumulate((min(end - start, _QUIET_MS) for start, end in gaps), initial=0.0))
+    if not gaps or places[-1] > (times[-1] - times[0]) / 3:
+        return
+    interpolate = importlib.import_module("numpy").interp
+    scale = (lambda ms: interpolate(ms, times, places)), (lambda place: interpolate(place, places, times))
+    axes.set_xscale("function", functions=scale)
+    ticks = [0]
+    for index, place in enumerate(places):
+        if place - places[ticks[-1]] > places[-1] / 14:
+            ticks.append(index)
+    axes.set_xticks([times[index] for index in ticks], [f"{times[index]:.0f}" for index in ticks])
+    style = {"transform": axes.get_xaxis_transform(), "ha": "center", "va": "center"}
+    for start, end in gaps:
+        if end - start > 2 * _QUIET_MS:
+            axes.text((start + end) / 2, 0, "//", fontsize=8, bbox={"color": "white", "pad": 0}, **style)
 
 
 def _group(table: Table, axes: Any) -> None:
@@ -189,7 +185,7 @@ def _group(table: Table, axes: Any) -> None:
         axes.barh(0, 0, color=COLOURS[members.index(member) % len(COLOURS)], label=member)
     label_rows(axes, [f"{topic}-{partition}" for topic, partition in partitions])
     if members:
-        axes.legend(frameon=False, loc="upper left", bbox_to_anchor=(1, 1))
+        axes.legend(title="read by", frameon=False, loc="upper left", bbox_to_anchor=(1, 1))
 
 
 def _transaction(table: Table, axes: Any) -> None:
@@ -206,7 +202,7 @@ def _transaction(table: Table, axes: Any) -> None:
 
 
 def _log(table: Table, axes: Any) -> Any:
-    """A box for each offset, in the colour of its state. It shows the record's number, or the kind of the marker."""
+    """A box for each offset, in the colour of its state. It shows a record's number and key, or a marker's kind."""
     rows = list(table)
     colours = {"committed": COLOURS[0], "aborted": GREY, "open": COLOURS[1]}
     few = len(rows) <= BOXES_MAX
@@ -221,7 +217,8 @@ def _log(table: Table, axes: Any) -> Any:
         centred = {"ha": "center", "va": "center"}
         if row.kind == "record":
             ink = "white" if row.state == "committed" else "black"
-            axes.text(row.offset, 0.5, row.record.rpartition(" ")[2], color=ink, **centred)
+            number = row.record.rpartition(" ")[2]
+            axes.text(row.offset, 0.5, f"{number}\n{row.key}" if row.key else number, color=ink, **centred)
         else:
             axes.text(row.offset, 0.5, row.kind, rotation=90, **centred)
     stable = next((row.offset for row in rows if row.state == "open"), None)
@@ -229,10 +226,13 @@ def _log(table: Table, axes: Any) -> Any:
         axes.axvline(stable - 0.5, color=RED, linewidth=2, label="last stable offset")
     axes.set(xlabel="offset", ylim=(-0.1, 1.1), yticks=[])
     axes.margins(x=0.01)
+    if rows:  # a few boxes should not fill the width
+        axes.update_datalim([(rows[0].offset + _BOXES_MIN, 0)])
+        axes.autoscale_view()
     axes.spines[["top", "right", "left"]].set_visible(False)
     if few:
         axes.set_xticks([row.offset for row in rows])
-    if rows:
+    if any(row.kind != "record" or row.state != "committed" for row in rows):
         axes.legend(frameon=False, loc="lower center", bbox_to_anchor=(0.5, 1), ncols=5)
     return axes
 
