@@ -74,7 +74,8 @@ class Learner:
         return self
 
     def check_texts(self):
-        assert self.view.evaluate(FIND_BAD_TEXTS) == [], self.page.url
+        problems = self.view.evaluate(FIND_BAD_TEXTS)
+        assert problems == [], (problems, self.page.url)
 
     def figures(self):
         """The outcome's table: for each value of the knob that has been tried, the figures by their labels."""
