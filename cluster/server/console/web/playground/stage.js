@@ -321,7 +321,7 @@ function groupBox(scene, name) {
   const offsets = entries(group?.committed).map(([, offset]) => offset);
   return h(
     "section.box.group",
-    { key: name, class: group ? null : "absent" },
+    { key: name, "data-end": `group ${name}`, class: group ? null : "absent" },
     h(
       "div.label",
       h("span.name", `Group ${name}`),
