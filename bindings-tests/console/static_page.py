@@ -16,7 +16,6 @@ from playground_player import LESSONS, Learner, play_lesson
 
 SITE = ROOT / "build/site"
 MARKUP = "<img/src=x/onerror=alert(1)>"
-LARGE_PRODUCER = "producer a value_bytes=1000000 every_ms=1"
 each_lesson = pytest.mark.parametrize("lesson", LESSONS, ids=lambda lesson: lesson["id"])
 
 # Returns the script that the page makes of a link, and its recording.
@@ -120,6 +119,7 @@ def test_the_site_and_the_page_lead_to_each_other(site, browser):
         page.goto(urllib.parse.urljoin(site.page, "../index.html"))
         page.get_by_role("link", name="the playground", exact=True).click()
         page.get_by_role("heading", name=LESSONS[0]["question"]).wait_for()
+        page.evaluate("location.hash = 'lesson=acks'")
         difference = page.locator(".playground a[href*=differences]").first.get_attribute("href")
         assert page.request.get(difference).ok
         page.get_by_role("link", name="Documentation").click()
@@ -160,13 +160,21 @@ def test_a_link_of_a_stranger_stays_text_and_the_policy_stops_scripts(site, open
     [
         ({"step": "topik orders"}, "topik"),
         ({"step": ["topic a", "producer a compression.type=gzip"], "end": 100}, "cannot compress"),
-        ({"nodes": 1, "step": ["topic a", *[LARGE_PRODUCER] * 30, "5@pause 1"], "end": 100}, "more memory"),
     ],
-    ids=["a wrong step", "a codec", "too much memory"],
+    ids=["a wrong step", "a codec"],
 )
 def test_a_run_that_fails_says_why_and_the_next_one_works(site, open_tab, state, complaint):
     tab = open_tab(f"{site.page}#{link(seed=1, **state)}").sees(complaint, within="[role=alert]")
     Learner(follow(tab, lesson=LESSONS[0]["id"]).sees(LESSONS[0]["question"])).sees("orders-0", within=".stage")
+
+
+def test_a_run_without_memory_is_stopped_and_the_next_one_works(site, open_tab):
+    refusal = "WebAssembly.Memory.prototype.grow = () => { throw new RangeError(); };"
+    site.replaced["lab.js"] = refusal + (SITE / "playground/lab.js").read_text()
+    state = link(seed=1, step=["topic a", "producer a value_bytes=900000"], end=100)
+    tab = open_tab(f"{site.page}#{state}").sees("more memory", within="[role=alert]")
+    site.replaced.clear()
+    Learner(follow(tab, lesson="acks").sees("orders-0", within=".stage"))
 
 
 def test_a_run_that_never_ends_is_stopped_and_the_next_one_works(site, open_tab):
