@@ -171,7 +171,11 @@ export const differences = (notes, docs) =>
           anchor &&
           h(
             "a",
-            { href: `${docs}reference/differences/#${encodeURIComponent(anchor)}`, target: "_blank", rel: "noopener" },
+            {
+              href: `${docs}reference/differences.html#${encodeURIComponent(anchor)}`,
+              target: "_blank",
+              rel: "noopener",
+            },
             "Details",
           ),
       ),
