@@ -5,6 +5,7 @@
 
 #include "core/foundation/base/endian.h"
 #include "core/protocol/wire/frame.h"
+#include "core/protocol/wire/messages/03_metadata.h"
 #include "core/sim/lab/recording/client_messages.h"
 #include "core/sim/lab/recording/group_recorder.h"
 
@@ -152,6 +153,7 @@ MessageRecorder::MessagePtr MessageRecorder::read_request(Connection& connection
   wire::RequestHeader header;
   const auto body = wire::decode_request_header(frame, header);
   if (!body.ok()) return nullptr;
+  if (header.api_key == wire::MetadataRequest::kApi.key && is_dead(connection.client)) return nullptr;
   header.client_id = wire::null;  // it points into the frame
   MessagePtr request = depart(summarize_request(world_, recording_, header, *body), connection.client, connection.node);
   connection.unanswered[header.correlation_id] = {header, request};

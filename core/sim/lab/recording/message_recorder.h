@@ -28,6 +28,9 @@ class MessageRecorder {
   // Is called for each message between a client and a node, when it leaves.
   std::function<void(const std::string& client, BrokerId node, const MessageSummary& message)> on_client_message;
 
+  // The simulated client of a dead member still refreshes its metadata, which the real process could not do.
+  std::function<bool(const std::string& client)> is_dead;
+
   // To be called after each event of the world.
   void sample();
   // To be called after each step, which may have cut a link.

@@ -59,7 +59,7 @@ void PartitionRecorder::sample_explanation() {
 void PartitionRecorder::sample_replica(BrokerId node) {
   const auto found = replicas_.find(node);
   if (found == replicas_.end()) return;
-  recording_.add_work(1);
+  recording_.add_work(3);
   KnownReplica& known = found->second;
   StateObject& fields = state()["replicas"][node.value()];
   SimMachine& machine = world_.machine(node);

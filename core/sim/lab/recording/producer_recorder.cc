@@ -126,7 +126,14 @@ void ProducerRecorder::sample_losses() {
       if (record.completed && record.error == ErrorCode::none) doubted_.push_back(index);
     }
   }
-  recording_.add_work((1 + doubted_.size()) * (1 + lab_.histories().size() / 16) / 4);
+  // A lost record may still arrive, or come back with another leader. That is rare, so each call looks at only a few.
+  constexpr size_t kRecheckedMax = 16;
+  auto next = lost_.upper_bound(rechecked_);
+  for (size_t count = std::min(lost_.size(), kRecheckedMax); count > 0; --count) {
+    if (next == lost_.end()) next = lost_.begin();
+    doubted_.push_back(rechecked_ = *next++);
+  }
+  recording_.add_work(doubted_.size() * (1 + lab_.histories().size() / 16));
   std::vector<RecordNumber> lost;
   std::erase_if(doubted_, [&](size_t index) {
     const LeaderLog* log = leader_log(producer_.records()[index].partition);
@@ -136,7 +143,7 @@ void ProducerRecorder::sample_losses() {
       recording_.record(numbers_[index]).set("state", is_lost_now ? "lost" : "acknowledged");
       if (is_lost_now) lost.push_back(numbers_[index]);
     }
-    return log->contains(producer_.value(index));
+    return is_lost_now || log->contains(producer_.value(index));
   });
   if (lost.empty()) return;
   std::ranges::sort(lost);

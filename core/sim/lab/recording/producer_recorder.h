@@ -36,8 +36,9 @@ class ProducerRecorder {
   // Records are named by their indexes in LabProducer::records().
   std::vector<RecordNumber> numbers_;
   std::vector<size_t> incomplete_;
-  std::vector<size_t> doubted_;  // acknowledged, but not found in the leader's log since it last lacked something
+  std::vector<size_t> doubted_;  // acknowledged, but neither found in the leader's log nor lost
   std::set<size_t> lost_;
+  size_t rechecked_ = 0;  // the last of lost_ that was looked at again
   uint64_t log_revisions_ = 0;
   ErrorCode last_error_ = ErrorCode::none;  // of the last event about a retry
 };

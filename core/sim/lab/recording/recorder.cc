@@ -1,5 +1,6 @@
 #include "core/sim/lab/recording/recorder.h"
 
+#include <algorithm>
 #include <ranges>
 #include <utility>
 
@@ -13,6 +14,11 @@ Recorder::Recorder(Lab& lab)
       node_turns_(lab.world().node_count()) {
   messages_.on_client_message = [this](const std::string& client, BrokerId node, const MessageSummary& message) {
     for (GroupRecorder& group : groups_) group.on_message(client, node, message);
+  };
+  messages_.is_dead = [this](const std::string& client) {
+    return std::ranges::any_of(lab_.members(), [&](const auto& member) {
+      return member->name() == client && member->consumer() == nullptr;
+    });
   };
 }
 

@@ -54,7 +54,7 @@ int64_t ReplicaCopy::read(Recording& recording, SimMachine& machine, const Log& 
   peek_stored_batches(machine, log.partition(), visit, segment_, position_);
   // Each read looks at all names in the folder, also at those of segments that wait for their deletion.
   const SimNode* folder = machine.disk().root().find(log.directory());
-  recording.add_work(2 + (folder == nullptr ? 0 : folder->directory->names().size() / 4));
+  recording.add_work(2 + (folder == nullptr ? 0 : folder->directory->names().size()));
   segment_ = log.segments.active().base();
   position_ = log.segments.active().size();
   return size;

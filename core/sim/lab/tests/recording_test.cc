@@ -264,6 +264,11 @@ TEST(Recording, folds_heartbeats_and_empty_fetches_into_pulses) {
   }
 }
 
+TEST(Recording, has_no_message_from_a_dead_member) {
+  const json recording = recording_of(script_with({"topic orders", "consumer orders", "500@kill owner"}, 1000));
+  EXPECT_LT(matching(recording["messages"], {{"from", "consumers-1"}}).back()["left"], 500);
+}
+
 // Each timer is followed by what it announces.
 TEST(Recording, has_the_timers_that_run_out) {
   const auto expect_timer = [](const json& script, double at, const char* kind, const char* event, double delay_max) {
