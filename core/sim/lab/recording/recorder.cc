@@ -16,9 +16,8 @@ Recorder::Recorder(Lab& lab)
     for (GroupRecorder& group : groups_) group.on_message(client, node, message);
   };
   messages_.is_dead = [this](const std::string& client) {
-    return std::ranges::any_of(lab_.members(), [&](const auto& member) {
-      return member->name() == client && member->consumer() == nullptr;
-    });
+    return std::ranges::any_of(
+        lab_.members(), [&](const auto& member) { return member->name() == client && member->consumer() == nullptr; });
   };
 }
 
