@@ -85,13 +85,13 @@ class Summary {
     for (const TopicHistory& history : lab_.histories()) {
       const TopicPartition& partition = history.partition();
       std::set<std::string> values;
-      std::map<const LabProducer*, size_t> latest;
+      std::map<std::string, size_t> latest;  // by the name of the producer
       for (const StoredRecord& record : read_stored_log(lab_.world(), lab_.serving_node(partition), partition)) {
         if (record.kind != StoredRecord::Kind::record) continue;
         ++stored;
         const bool is_first_copy = values.insert(record.value).second;
         if (const Origin* from = origin(record.value)) {
-          size_t& index = latest[from->producer];
+          size_t& index = latest[from->producer->name()];
           if (is_first_copy && from->index < index) ++reordered;
           index = std::max(index, from->index);
         } else if (record.status == StoredRecord::Status::committed) {

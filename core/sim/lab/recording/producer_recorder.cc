@@ -46,7 +46,7 @@ void ProducerRecorder::sample_batches() {
     recording_.add_work(2);
     StateObject& fields = state()["batches"][*names.insert(std::to_string(batch.number)).first];
     const auto records = [&] {
-      recording_.add_work(batch.tokens.size() / 2);
+      recording_.add_work(3 * batch.tokens.size());
       std::vector<RecordNumber> numbers;
       for (const uint64_t token : batch.tokens) numbers.push_back(numbers_[static_cast<size_t>(token)]);
       return numbers;

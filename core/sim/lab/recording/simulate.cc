@@ -1,7 +1,6 @@
 #include "core/sim/lab/recording/simulate.h"
 
 #include <algorithm>
-#include <cmath>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -134,7 +133,7 @@ class ScriptRun {
     JsonFields summary;
     // A figure is a count or a time, so it has at most three decimal places, like a time.
     for (const Figure& figure : summarize(lab))
-      summary.add(figure.name, Duration::from_us(std::llround(figure.value * 1000)));
+      summary.add(figure.name, Duration::from_us(static_cast<int64_t>(figure.value * 10000 + 5) / 10));
     return JsonText(json.add("summary", summary)).text();
   }
 
