@@ -290,7 +290,7 @@ test-packages: test-build java-clients ## Test the image, the chart, the .deb an
 	@$(PYTEST) cluster/deploy/tests
 
 ##@ Document
-.PHONY: docs docs-playground docs-serve docs-update docs-screenshots
+.PHONY: docs docs-playground docs-serve docs-update docs-screenshots docs-animation
 
 docs: ## Build the site in build/site; a broken link is an error
 	@.ci/setup python docs
@@ -315,6 +315,9 @@ docs-update: test-env ## Regenerate the reference pages and the kits' generated 
 
 docs-screenshots: test-env all-clients ## Take a screenshot of each page of the console, into build/screenshots
 	@$(PYTHON) bindings-tests/console/screenshots.py build/screenshots
+
+docs-animation: test-env all-clients ## Record the lesson on acks as the README's animation, docs/playground.gif
+	@$(PYTHON) docs/tools/record_playground.py
 
 ##@ Prepare. The targets above run these when they need them
 .PHONY: program test-env test-build bench-build java-clients all-clients
