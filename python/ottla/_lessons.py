@@ -50,7 +50,7 @@ class Lesson:
     def script(self, value: str | int | None = None) -> dict[str, Any]:
         """Returns the experiment for a value of the knob: nodes, settings, steps and end."""
         choice = self._choice(value)
-        script = {"settings": {}} | self._script | choice.get("script", {})
+        script: dict[str, Any] = {"settings": {}} | self._script | choice.get("script", {})
         return script | {
             "settings": {name: text.replace("{value}", choice["value"]) for name, text in script["settings"].items()},
             "steps": [step.replace("{value}", choice["value"]) for step in script["steps"]],
