@@ -61,6 +61,7 @@ export class Clock {
     this.stop();
     const distance = Math.abs(timeline.position(goal) - timeline.position(this.at));
     this.#glide(timeline, goal, () => Math.max(2, distance / STEP_S_MAX));
+    this.#onChange();
   }
 
   /** Calls `advance` for each frame with the seconds since the one before, until the motion is stopped. */
