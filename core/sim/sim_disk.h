@@ -84,7 +84,6 @@ class SimDisk final : public Disk {
   // --- What happened
   // For an observer that must leave no trace: what it reads here is not counted, not hashed and not cached.
   [[nodiscard]] const SimDirectory& root() const { return *root_; }
-  [[nodiscard]] int64_t used_size() const { return space_.used; }
   [[nodiscard]] const SimCounters& counters() const { return history_.counters(); }
   [[nodiscard]] uint64_t trace_hash() const { return history_.trace_hash(); }
   [[nodiscard]] std::string history() const { return history_.text(); }

@@ -168,7 +168,8 @@ std::string explain_delay(LabWorld& world, BrokerId leader, const std::vector<Br
 }
 
 // The leader acts on the ISR that it knows, which may be older than that of the newest metadata.
-PartitionReport report_leader(LabWorld& world, BrokerId node, const Replica& leader) {
+PartitionReport report_leader(LabWorld& world, const PartitionImage& image, const Replica& leader) {
+  const BrokerId node = image.leader;
   const Offset watermark = leader.high_watermark();
   const bool is_persisted = leader.log().settings().persisted;
   std::vector<BrokerId> in_sync;
@@ -189,11 +190,12 @@ PartitionReport report_leader(LabWorld& world, BrokerId node, const Replica& lea
     report.state += ".";
   } else {
     report.state += ": the leader is waiting for " + nodes_text(awaited) +
-                    (is_persisted ? " to confirm a sync of offset " : " to confirm offset ") + offset_text(watermark) +
-                    ".";
+                    (is_persisted ? " to confirm a sync of the next record." : " to confirm the next record.");
     report.trouble = explain_delay(world, node, awaited);
   }
-  if (!leader.has_min_isr() && !in_sync.empty()) {
+  if (!leader.has_min_isr() && !in_sync.empty() && image.isr().size() > in_sync.size()) {
+    report.trouble = "The leader has yet to learn that the ISR has grown, so it still refuses writes with acks=all.";
+  } else if (!leader.has_min_isr() && !in_sync.empty()) {
     report.trouble = "Only " + nodes_are(in_sync) +
                      " in sync, which is below min.insync.replicas, so the leader refuses writes with acks=all.";
   }
@@ -208,7 +210,7 @@ PartitionReport report_leader(LabWorld& world, BrokerId node, const Replica& lea
 
 PartitionReport report_partition(LabWorld& world, const TopicPartition& partition, const PartitionImage& image) {
   const Replica* leader = leading_replica(world, image.leader, partition);
-  if (leader != nullptr) return report_leader(world, image.leader, *leader);
+  if (leader != nullptr) return report_leader(world, image, *leader);
   if (!leads_on_demand(world, image.leader, partition))
     return {.state = {}, .trouble = explain_unserved(world, partition.text(), image)};
   return {.state = capitalized(nodes_text({image.leader})) + " leads " + partition.text() + ".", .trouble = {}};
@@ -278,11 +280,14 @@ std::string fate_of(const LabMember& member) {
   OTTLA_UNREACHABLE("the member has not stopped");
 }
 
-constexpr const char* kNoCoordinator = "The group has no coordinator at the moment.";
+// Empty if a node is the coordinator, even if it has not loaded its groups yet.
+std::string explain_coordinator(const GroupHistory& group) {
+  return group.has_coordinating_node() ? "" : "The group has no coordinator at the moment.";
+}
 
 // Of a member that does not run.
 std::string explain_membership(const LabMember& member, const GroupHistory& group) {
-  if (!group.has_coordinator()) return kNoCoordinator;
+  if (!group.has_coordinator()) return explain_coordinator(group);
   if (!std::ranges::contains(group.members(), member.name())) return "The group does not count it as a member.";
   if (member.state() == LabMember::State::has_left) return "The group still counts it as a member.";
   return "The group still counts it as a member, because its session of " + duration_text(member.session()) +
@@ -291,10 +296,10 @@ std::string explain_membership(const LabMember& member, const GroupHistory& grou
 
 // Of a partition that no running member owns.
 std::string explain_unread(const TopicPartition& partition, const GroupHistory& group) {
-  const std::string text = "Nobody in the group is reading " + partition.text() + ".";
+  const std::string text = "Nobody in the group " + group.group() + " is reading " + partition.text() + ".";
   const LabMember* owner = group.last_owner(partition);
   if (owner == nullptr || owner->state() == LabMember::State::running)
-    return paragraph({text, group.has_coordinator() ? "" : kNoCoordinator});
+    return paragraph({text, explain_coordinator(group)});
   return paragraph(
       {text, "Its last owner, " + owner->name() + ", " + fate_of(*owner) + ".", explain_membership(*owner, group)});
 }
@@ -305,7 +310,7 @@ const LabMember* running_owner(const TopicPartition& partition, const GroupHisto
 }
 
 std::string explain_unassigned(const LabMember& member, const GroupHistory& group) {
-  if (!group.has_coordinator()) return paragraph({member.name() + " has no partition.", kNoCoordinator});
+  if (!group.has_coordinator()) return paragraph({member.name() + " has no partition.", explain_coordinator(group)});
   if (!std::ranges::contains(group.members(), member.name())) return member.name() + " has yet to join its group.";
   for (const TopicPartition& partition : group.partitions()) {
     if (partition.topic == member.membership().topic && running_owner(partition, group) == nullptr)
@@ -371,20 +376,24 @@ std::string explain_member(LabWorld& world, const LabMember& member, const Group
   return member.name() + " is at the high watermark of " + join_list(names) + ", so it has nothing more to read.";
 }
 
-// Of the partitions that nobody reads, only the first is explained.
+// A busy member is described by its work. Of the partitions that nobody reads, only the first is explained.
 std::string explain_group(const GroupHistory& group) {
   std::map<std::string, std::vector<std::string>> partitions_of_members;
+  std::map<std::string, std::string> activities;
   std::string unread;
   for (const TopicPartition& partition : group.partitions()) {
     if (const LabMember* owner = running_owner(partition, group)) {
       partitions_of_members[owner->name()].push_back(partition.text());
+      activities[owner->name()] = owner->activity();
     } else if (unread.empty()) {
       unread = explain_unread(partition, group);
     }
   }
   std::string text;
-  for (const auto& [name, partitions] : partitions_of_members)
-    text = paragraph({text, name + " is reading " + join_list(partitions) + "."});
+  for (const auto& [name, partitions] : partitions_of_members) {
+    const std::string& activity = activities[name];
+    text = paragraph({text, activity.empty() ? name + " is reading " + join_list(partitions) + "." : activity});
+  }
   return paragraph({text, unread});
 }
 

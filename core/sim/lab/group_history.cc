@@ -37,6 +37,10 @@ const GroupCoordinator* GroupHistory::coordinator() const {
   return leader == nullptr ? nullptr : BrokerView(*leader).groups();
 }
 
+bool GroupHistory::has_coordinating_node() const {
+  return world_.leader_of({std::string(kOffsetsTopic), PartitionIndex(0)}) != nullptr;
+}
+
 std::vector<std::string> GroupHistory::members() const {
   std::vector<std::string> found;
   const GroupCoordinator* group = coordinator();

@@ -33,6 +33,8 @@ class GroupHistory {
   [[nodiscard]] std::vector<std::string> members() const;
   // Without a coordinator, members() is empty and committed() is unknown.
   [[nodiscard]] bool has_coordinator() const { return coordinator() != nullptr; }
+  // Whether a running node is in charge of the group. It may still have to load it.
+  [[nodiscard]] bool has_coordinating_node() const;
   // The member that has the partition, or else had it last; null if none ever had it.
   [[nodiscard]] const LabMember* last_owner(const TopicPartition& partition) const;
 

@@ -58,7 +58,13 @@ LabWorld::LabWorld(const LabOptions& options)
 
 LabResult<> LabWorld::start() {
   for (size_t i = 0; i < node_count(); ++i) {
-    if (!world_.machine(i).start()) return Failure(LabError{ErrorCode::bad_setting, world_.machine(i).start_error()});
+    if (world_.machine(i).start()) continue;
+    // The settings come from no file, so they have no lines.
+    constexpr std::string_view kLine = "line 0: ";
+    std::string text = world_.machine(i).start_error();
+    for (size_t at = text.find(kLine); at != text.npos; at = text.find(kLine, at)) text.erase(at, kLine.size());
+    if (text.ends_with('\n')) text.pop_back();
+    return Failure(LabError{ErrorCode::bad_setting, text});
   }
   session_ = Duration::from_ms(world_.machine().settings().get(settings::kGroupConsumerSessionTimeoutMs));
   if (wait([this] { return is_one_cluster(); })) return {};

@@ -120,6 +120,7 @@ class ClientMessageReader {
         const BrokerId preferred(partition.preferred_read_replica);
         if (partition.records.or_empty().empty() && preferred == kNoBroker && partition.error_code == 0) continue;
         summary_.is_pulse = false;
+        if (preferred != kNoBroker) summary_.preferred_replica = preferred;
         add_partition(topic.topic.view(), topic.topic_id, partition.partition_index,
                       preferred != kNoBroker      ? "fetch from " + node_text(preferred)
                       : partition.error_code == 0 ? "high watermark " + std::to_string(partition.high_watermark)

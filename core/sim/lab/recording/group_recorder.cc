@@ -6,6 +6,7 @@
 #include "core/foundation/model/topic_name.h"
 #include "core/sim/lab/explain.h"
 #include "core/sim/lab/lab_worker.h"
+#include "core/sim/lab/recording/recording_limits.h"
 
 namespace ottla::sim {
 
@@ -86,6 +87,7 @@ void GroupRecorder::sample_member(const LabMember& member) {
       producer.set("acks", options.producer.acks == -1 ? "all" : std::to_string(options.producer.acks));
     }
   }
+  if (member.kind() == std::string_view("consumer")) sample_pace(member);
   sample_processed(member, fields);
   const MemberStateWords words = words_of_member(member);
   const bool was_paused = std::exchange(members_[member.name()].is_paused, member.state() == LabMember::State::paused);
@@ -125,6 +127,26 @@ void GroupRecorder::sample_assignment(const LabMember& member, StateObject& fiel
   });
 }
 
+// A slow consumer sends nothing while it works, so its first records get events.
+void GroupRecorder::sample_pace(const LabMember& member) {
+  KnownMember& known = members_[member.name()];
+  if (known.processed_count >= kRoutineEventsMax) return;
+  const std::string activity = member.activity();
+  const bool was_busy = std::exchange(known.is_busy, !activity.empty());
+  if (!was_busy && known.is_busy)
+    recording_.add_event("busy", Layer::groups, Tone::neutral, activity.substr(0, activity.size() - 1));
+  if (!was_busy || member.processed().size() == known.processed_count) return;
+  const LabMember::ProcessedRecord& record = member.processed().back();
+  std::string text = member.name() + " has processed " + recording_.records_text({recording_.record_number(record.value)});
+  const Broker* leader = lab_.world().leader_of(record.partition);
+  const Replica* replica = leader == nullptr ? nullptr : BrokerView(*leader).replica(record.partition);
+  if (replica != nullptr && replica->ready()) {
+    const int64_t lag = replica->high_watermark().value() - record.offset.value() - 1;
+    if (lag > 0) text += ", and still lags behind by " + std::to_string(lag);
+  }
+  recording_.add_event("processed", Layer::groups, Tone::neutral, text);
+}
+
 void GroupRecorder::sample_processed(const LabMember& member, StateObject& fields) {
   std::vector<RecordNumber> repeated;
   for (size_t& index = members_[member.name()].processed_count; index < member.processed().size(); ++index) {
@@ -150,6 +172,11 @@ void GroupRecorder::on_message(const std::string& client, BrokerId node, const M
     for (const std::string& partition : message.partitions) {
       if (assigned.has(partition)) assigned[partition].set("node", node);
     }
+  }
+  if (message.preferred_replica != kNoBroker) {
+    recording_.add_event("redirect", Layer::fetch, Tone::neutral,
+                         capitalized(node_text(node)) + " tells " + client + " to fetch from " +
+                             node_text(message.preferred_replica) + ", which is in the consumer's rack");
   }
   if (message.kind != "Produce" || message.error != ErrorCode::none) return;
   constexpr std::string_view kPrefix = "invoice for ";

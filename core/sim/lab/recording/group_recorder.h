@@ -28,6 +28,7 @@ class GroupRecorder {
  private:
   struct KnownMember {
     bool is_paused = false;
+    bool is_busy = false;  // a consumer that takes time for a record
     size_t processed_count = 0;
     std::set<std::string> positioned{};  // the partitions that it owns, and whose position it has found
   };
@@ -36,6 +37,7 @@ class GroupRecorder {
   void sample_coordinator();
   void sample_member(const LabMember& member);
   void sample_assignment(const LabMember& member, StateObject& fields);
+  void sample_pace(const LabMember& member);
   void sample_processed(const LabMember& member, StateObject& fields);
 
   Lab& lab_;

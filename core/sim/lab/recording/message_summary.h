@@ -19,6 +19,7 @@ struct MessageSummary {
   std::vector<RecordNumber> records{};
   ErrorCode error = ErrorCode::none;
   JsonFields fields{};
+  BrokerId preferred_replica = kNoBroker;  // to which a Fetch response sends the consumer
 
   // The members of the message's JSON that this determines.
   [[nodiscard]] JsonFields json() const;

@@ -5,6 +5,7 @@
 
 #include "core/replication/replica/durability_policy.h"
 #include "core/sim/lab/explain.h"
+#include "core/sim/lab/recording/recording_limits.h"
 
 namespace ottla::sim {
 
@@ -42,7 +43,7 @@ void PartitionRecorder::sample_metadata() {
 
 void PartitionRecorder::add_leader_event(const PartitionImage& image) {
   if (image.leader == kNoBroker)
-    return recording_.add_event("leader", Layer::replication, Tone::bad, name_ + " has no leader");
+    return recording_.add_event("leader", Layer::replication, Tone::bad, name_ + " has lost its leader");
   recording_.add_event("leader", Layer::replication, Tone::good,
                        capitalized(node_text(image.leader)) + " now leads " + name_);
   const bool was_healthy = leader_ != kNoBroker && world_.state(leader_) == LabWorld::NodeState::running &&
@@ -85,11 +86,44 @@ void PartitionRecorder::sample_replica(BrokerId node) {
   fields.set("log_start", replica->log_start());
   fields.set("log_end", replica->log_end());
   fields.set("synced_end", replica->log().durability.synced_end());
-  fields.set("high_watermark", known.high_watermark = replica->high_watermark());
+  fields.set("high_watermark", replica->high_watermark());
   const ReplicaCopy::Change change = known.copy.update(recording_, machine, replica->log(), fields);
   const bool has_restarted = !std::exchange(known.was_running, true);
   if (replica->is_leader() && !has_restarted) add_append_events(known.copy, change);
   if (!change.removed.empty()) add_removal_events(node, *replica, change.removed, has_restarted);
+  add_progress_events(node, *replica, has_restarted);
+}
+
+void PartitionRecorder::add_progress_events(BrokerId node, const Replica& replica, bool has_restarted) {
+  KnownReplica& known = replicas_.at(node);
+  const Offset watermark = std::exchange(known.high_watermark, replica.high_watermark());
+  const Offset synced_end = std::exchange(known.synced_end, replica.log().durability.synced_end());
+  if (has_restarted && replica.is_leader()) {
+    add_event("watermark", Layer::replication, Tone::neutral, known.copy.records_between(known.high_watermark, watermark),
+              capitalized(node_text(node)) + " still has ",
+              ", but its high watermark starts lower, until the followers confirm again");
+  }
+  if (has_restarted || known.synced_end <= synced_end || ++known.sync_count > kRoutineEventsMax) return;
+  add_event("synced", Layer::disk, Tone::good, known.copy.records_between(synced_end, known.synced_end),
+            capitalized(node_text(node)) + " has synced ", " to its disk");
+}
+
+void PartitionRecorder::on_message(BrokerId node, const MessageSummary& message) {
+  const auto found = replicas_.find(node);
+  if (message.kind != "Produce" || found == replicas_.end() || !std::ranges::contains(message.partitions, name_)) return;
+  KnownReplica& known = found->second;
+  recording_.add_work(message.records.size() / 16);
+  std::vector<RecordNumber> recognized;
+  for (const RecordNumber record : message.records) {
+    if (!message.is_response) {
+      known.resent.erase(record);
+      if (known.copy.contains(record)) known.resent.insert(record);
+    } else if (known.resent.erase(record) > 0 && message.error == ErrorCode::none && known.copy.has_once(record)) {
+      recognized.push_back(record);
+    }
+  }
+  add_event("recognized", Layer::produce, Tone::good, recognized,
+            capitalized(node_text(node)) + " recognizes the retry of ", ", and stores no second copy");
 }
 
 void PartitionRecorder::add_event(const char* kind, Layer layer, Tone tone, const std::vector<RecordNumber>& records,
@@ -119,7 +153,7 @@ void PartitionRecorder::add_append_events(const ReplicaCopy& copy, const Replica
   add_event("duplicate", Layer::produce, Tone::bad, duplicates, "The leader has stored ", " a second time");
   add_event("reordered", Layer::produce, Tone::bad, late, "The leader has stored ", " after a later record");
   add_event("committed", Layer::transactions, Tone::good, change.committed, "The transaction with ", " is committed");
-  add_event("aborted", Layer::transactions, Tone::bad, change.aborted, "The transaction with ", " is aborted");
+  add_event("aborted", Layer::transactions, Tone::bad, change.aborted, "The coordinator has aborted the transaction with ", "");
 }
 
 void PartitionRecorder::add_removal_events(BrokerId node, const Replica& replica, const ReplicaCopy::Entries& removed,

@@ -27,7 +27,9 @@ void ProducerRecorder::sample_explanation() {
   state().set("explanation", explain_producer(lab_.world(), producer_));
 }
 
+// A record that cannot leave causes no message, so the first one gets an event.
 void ProducerRecorder::sample_new_records() {
+  const bool was_idle = incomplete_.empty();
   for (size_t index = numbers_.size(); index < producer_.records().size(); ++index) {
     StateObject& record = recording_.record(numbers_.emplace_back(recording_.record_number(producer_.value(index))));
     record.set("key", producer_.records()[index].key);
@@ -36,6 +38,13 @@ void ProducerRecorder::sample_new_records() {
     incomplete_.push_back(index);
     recording_.add_work(4 + producer_.options().value_size / 256);
   }
+  if (!was_idle || incomplete_.empty()) return;
+  const ClientTopic* topic = producer_.metadata().find(producer_.options().topic);
+  const auto has_leader = [](const auto& partition) { return partition.leader != kNoBroker; };
+  if (topic == nullptr || topic->partitions.empty() || std::ranges::any_of(topic->partitions, has_leader)) return;
+  recording_.add_event("stuck", Layer::produce, Tone::bad,
+                       name_ + " has " + recording_.records_text({numbers_[incomplete_.front()]}) +
+                           " to send, but knows no leader for it");
 }
 
 void ProducerRecorder::sample_batches() {

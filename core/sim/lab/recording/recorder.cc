@@ -14,6 +14,7 @@ Recorder::Recorder(Lab& lab)
       node_turns_(lab.world().node_count()) {
   messages_.on_client_message = [this](const std::string& client, BrokerId node, const MessageSummary& message) {
     for (GroupRecorder& group : groups_) group.on_message(client, node, message);
+    for (PartitionRecorder& partition : partitions_) partition.on_message(node, message);
   };
   messages_.is_dead = [this](const std::string& client) {
     return std::ranges::any_of(
@@ -39,7 +40,8 @@ void Recorder::on_step(const std::string& line) {
   if (step.command() == "stop" && subject.starts_with("producer-")) text = subject + " stops sending";
   if (step.command() == "kill" && !before.empty()) text = subject + " will die before its next " + before;
   if (step.command() == "refuse") {
-    text = (subject.contains(',') ? "Each of the nodes " : "Node ") + subject + " will refuse its next Produce request";
+    text = (subject.contains(',') ? "Each of the nodes " : "Node ") + subject +
+           " will refuse its next Produce request, with an injected error";
   }
   if (!text.empty()) recording_.add_event("step", Layer::steps, Tone::neutral, text);
   sample_state(true);

@@ -24,10 +24,10 @@ constexpr DifferenceNote kDifferenceNotes[] = {
     {"pushed-metadata", Layer::quorum, "missing-features",
      "Ottla's controller pushes metadata to the other nodes. Kafka's nodes fetch it."},
     {"refused-port", Layer::replication, "cluster-and-settings",
-     "Ottla fences a dead node as soon as its port refuses connections. Kafka waits until the node's session has "
+     "Ottla gives up on a node as soon as its port refuses connections. Kafka waits until the node's session has "
      "expired, which takes 9 s by default."},
     {"broker-session", Layer::replication, "defaults",
-     "By default, Ottla fences a silent node after 1.5 s, and Kafka after 9 s."},
+     "By default, Ottla gives up on a silent node after 1.5 s, and Kafka after 9 s."},
     {"replica-lag", Layer::replication, "defaults",
      "By default, Ottla's leader removes a stalled follower from the ISR after 3 to 9 s, and Kafka's after 30 s."},
     {"election-timeout", Layer::quorum, "cluster-and-settings",

@@ -80,6 +80,14 @@ void ReplicaCopy::add(Recording& recording, const BatchView& batch, Offset log_s
   }
 }
 
+std::vector<RecordNumber> ReplicaCopy::records_between(Offset start, Offset end) const {
+  std::vector<RecordNumber> records;
+  for (auto entry = entries_.lower_bound(start); entry != entries_.end() && entry->first < end; ++entry) {
+    if (entry->second.record != 0) records.push_back(entry->second.record);
+  }
+  return records;
+}
+
 void ReplicaCopy::end_transaction(ProducerId producer, Status status, Change& change) {
   for (const Offset offset : std::exchange(open_[producer], {})) {
     Entry& entry = entries_[offset];

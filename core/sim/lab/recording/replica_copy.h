@@ -34,6 +34,8 @@ class ReplicaCopy {
 
   [[nodiscard]] const Entries& entries() const { return entries_; }
   [[nodiscard]] bool contains(RecordNumber record) const { return copies_.contains(record); }
+  [[nodiscard]] bool has_once(RecordNumber record) const { return contains(record) && copies_.at(record) == 1; }
+  [[nodiscard]] std::vector<RecordNumber> records_between(Offset start, Offset end) const;
   [[nodiscard]] Offset end() const { return seen_.end; }
 
  private:

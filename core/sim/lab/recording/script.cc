@@ -63,7 +63,7 @@ LabResult<Script> Script::parse(std::string_view json) {
   for (const auto& [name, value] : parsed->members()) {
     if (name == "seed") {
       const auto seed = script_integer(value);
-      if (!seed) return wrong_member(name, "a non-negative whole number", value);
+      if (!seed) return wrong_member(name, "a whole number from 0 to 18446744073709551615", value);
       script.options.seed = *seed;
     } else if (name == "nodes") {
       const auto count = script_integer(value);

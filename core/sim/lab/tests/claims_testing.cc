@@ -130,6 +130,10 @@ void ClaimChecker::check(const std::string& text) {
     const auto rule = std::ranges::find_if(rules_, [&](const Rule& it) { return matches(it.pattern, sentence, gaps); });
     ASSERT_TRUE(rule != rules_.end()) << "no rule checks this: " << sentence;
     rule->was_used = true;
+    // A group's explanation speaks of several members.
+    for (const auto& each : lab_.members()) {
+      if (sentence.starts_with(each->name() + " ")) member_ = each.get();
+    }
     rule->check(gaps);
   }
 }
@@ -306,7 +310,6 @@ void ClaimChecker::add_election_rules() {
 void ClaimChecker::expect_awaited(const Gaps& gaps, const char* column) {
   const int64_t watermark = offset_of_leader("high_watermark");
   EXPECT_EQ(std::stoll(gaps[0]), watermark);
-  EXPECT_EQ(std::stoll(gaps[2]), watermark);
   EXPECT_GT(offset_of_leader("log_end"), watermark);
   const Nodes awaited = numbers_in(gaps[1]);
   EXPECT_EQ(awaited.contains(leader()), offset_of_leader(column) <= watermark);
@@ -346,9 +349,9 @@ void ClaimChecker::add_leader_rules() {
         }
       });
   add("The high watermark is at {}, the end of the log", expect_at_end);
-  add("The high watermark is at {}: the leader is waiting for {} to confirm offset {}",
+  add("The high watermark is at {}: the leader is waiting for {} to confirm the next record",
       [this](const Gaps& gaps) { expect_awaited(gaps, "log_end"); });
-  add("The high watermark is at {}: the leader is waiting for {} to confirm a sync of offset {}",
+  add("The high watermark is at {}: the leader is waiting for {} to confirm a sync of the next record",
       [this](const Gaps& gaps) { expect_awaited(gaps, "synced_end"); });
   add("The high watermark is at {}",
       [this](const Gaps& gaps) { EXPECT_EQ(gaps[0], replica(leader()).at("high_watermark")); });
@@ -357,6 +360,12 @@ void ClaimChecker::add_leader_rules() {
         EXPECT_EQ(numbers_in(gaps[0]), numbers_of(image_of_leader().isr()));
         EXPECT_LT(image_of_leader().isr().size(), std::stoul(lab_.options().settings.at("min.insync.replicas")));
         EXPECT_LT(image_of_leader().isr().size(), image().replicas().size());
+        EXPECT_LE(image().isr().size(), image_of_leader().isr().size());
+      });
+  add("The leader has yet to learn that the ISR has grown, so it still refuses writes with acks=all",
+      [this](const Gaps&) {
+        EXPECT_GT(image().isr().size(), image_of_leader().isr().size());
+        EXPECT_LT(image_of_leader().isr().size(), std::stoul(lab_.options().settings.at("min.insync.replicas")));
       });
   const auto add_delay = [this](const char* pattern, std::function<bool(BrokerId)> holds) {
     add(pattern, [holds = std::move(holds)](const Gaps& gaps) {
@@ -544,8 +553,11 @@ void ClaimChecker::add_member_rules() {
     expect_fate(gaps[0], "has failed");
     EXPECT_EQ(ask("error " + gaps[0]), gaps[1]);
   });
-  add("The group has no coordinator at the moment",
-      [this](const Gaps&) { EXPECT_EQ(counts_as_member(), std::nullopt); });
+  add("The group has no coordinator at the moment", [this](const Gaps&) {
+    EXPECT_EQ(counts_as_member(), std::nullopt);
+    const std::string node = ask("node coordinator");
+    EXPECT_TRUE(node.empty() || !lab_.world().machine(BrokerId(std::stoi(node))).ready());
+  });
   add("The group does not count it as a member", [this](const Gaps&) { EXPECT_EQ(counts_as_member(), false); });
   add("The group still counts it as a member", [this](const Gaps&) { EXPECT_EQ(counts_as_member(), true); });
   add("The group still counts it as a member, because its session of {} has not timed out", [this](const Gaps& gaps) {
@@ -556,8 +568,9 @@ void ClaimChecker::add_member_rules() {
                                    : std::stoll(lab_.options().settings.at("group.consumer.session.timeout.ms"));
     EXPECT_EQ(std::stoll(gaps[0]) * (gaps[0].ends_with(" ms") ? 1 : 1000), session_ms);
   });
-  add("Nobody in the group is reading {}", [this](const Gaps& gaps) {
-    partition_ = gaps[0];
+  add("Nobody in the group {} is reading {}", [this](const Gaps& gaps) {
+    EXPECT_EQ(gaps[0], group_);
+    partition_ = gaps[1];
     EXPECT_TRUE(running_owners(partition_).empty());
   });
   add("{} is reading {}", [this](const Gaps& gaps) {

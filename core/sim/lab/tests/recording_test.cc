@@ -339,6 +339,26 @@ TEST(Recording, lists_a_refused_step_and_continues) {
   EXPECT_THAT(event_texts(recording, "node"), ElementsAre("Node 1 is killed.", "Node 2 is killed."));
 }
 
+TEST(Recording, narrates_what_leaves_no_message) {
+  const auto events = [](const char* kind, const std::vector<std::string>& steps) {
+    return event_texts(recording_of(script_with(steps, 1000)), kind);
+  };
+  const std::string topic = "topic orders replicas=1,2,3";
+  const std::string producer = "producer orders count=0 linger.ms=0";
+  const auto retry = [&](const std::string& options) {
+    return events("recognized",
+                  {topic, producer + options, "9@latency 1 2 50", "10@send producer-1", "90@drop producer-1"});
+  };
+  EXPECT_THAT(retry(""), ElementsAre("Node 1 recognizes the retry of record 1, and stores no second copy."));
+  EXPECT_THAT(retry(" enable.idempotence=false"), ElementsAre());
+  EXPECT_THAT(events("stuck", {topic, producer, "10@send producer-1", "100@kill 1,2", "900@send producer-1"}),
+              ElementsAre("producer-1 has record 2 to send, but knows no leader for it."));
+  EXPECT_THAT(events("synced", {"topic orders replicas=2 ottla.durability=persisted", producer, "10@send producer-1"}),
+              ElementsAre("Node 2 has synced record 1 to its disk."));
+  EXPECT_THAT(events("processed", {topic, producer, "consumer orders group.id=a record_ms=50", "200@send producer-1 2"}),
+              ElementsAre("a-1 has processed record 1, and still lags behind by 1.", "a-1 has processed record 2."));
+}
+
 TEST(StateObject, erases_the_old_members_of_an_object_that_comes_back) {
   StateObject state;
   state["batch"].set("node", 1);

@@ -20,7 +20,7 @@ TEST(Scripts, that_are_wrong_get_an_error_that_says_why) {
       {"{", "is not valid JSON"},
       {"[]", "must be an object, not an array"},
       {R"({"node": 3})", R"(has no member "node"; its members are seed, nodes,)"},
-      {R"({"seed": -1})", R"(a non-negative whole number for "seed", not -1)"},
+      {R"({"seed": -1})", R"(a whole number from 0 to 18446744073709551615 for "seed", not -1)"},
       {R"({"nodes": "0"})", R"(a number from 1 to 20 for "nodes", not "0")"},
       {R"({"end": "soon"})", R"(milliseconds for "end", not "soon")"},
       {R"({"settings": {"a": null}})", R"(a string for "a", not null)"},
