@@ -137,7 +137,8 @@ void GroupRecorder::sample_pace(const LabMember& member) {
     recording_.add_event("busy", Layer::groups, Tone::neutral, activity.substr(0, activity.size() - 1));
   if (!was_busy || member.processed().size() == known.processed_count) return;
   const LabMember::ProcessedRecord& record = member.processed().back();
-  std::string text = member.name() + " has processed " + recording_.records_text({recording_.record_number(record.value)});
+  std::string text =
+      member.name() + " has processed " + recording_.records_text({recording_.record_number(record.value)});
   const Broker* leader = lab_.world().leader_of(record.partition);
   const Replica* replica = leader == nullptr ? nullptr : BrokerView(*leader).replica(record.partition);
   if (replica != nullptr && replica->ready()) {

@@ -38,7 +38,8 @@ void NodeRecorder::sample(BrokerId node) {
   if (image == nullptr) return;
   state.set("rack", image->rack);
   if (!state.set("fenced", image->fenced) || !image->fenced) return;
-  recording_.add_event("fenced", Layer::quorum, Tone::neutral, "The controller counts " + node_text(node) + " as down, and fences it");
+  recording_.add_event("fenced", Layer::quorum, Tone::neutral,
+                       "The controller counts " + node_text(node) + " as down, and fences it");
   if (is_killed_in_plain_sight(node)) recording_.add_note(KafkaDifference::refused_port);
 }
 

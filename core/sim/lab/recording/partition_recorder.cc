@@ -99,8 +99,8 @@ void PartitionRecorder::add_progress_events(BrokerId node, const Replica& replic
   const Offset watermark = std::exchange(known.high_watermark, replica.high_watermark());
   const Offset synced_end = std::exchange(known.synced_end, replica.log().durability.synced_end());
   if (has_restarted && replica.is_leader()) {
-    add_event("watermark", Layer::replication, Tone::neutral, known.copy.records_between(known.high_watermark, watermark),
-              capitalized(node_text(node)) + " still has ",
+    add_event("watermark", Layer::replication, Tone::neutral,
+              known.copy.records_between(known.high_watermark, watermark), capitalized(node_text(node)) + " still has ",
               ", but its high watermark starts lower, until the followers confirm again");
   }
   if (has_restarted || known.synced_end <= synced_end || ++known.sync_count > kRoutineEventsMax) return;
@@ -110,7 +110,8 @@ void PartitionRecorder::add_progress_events(BrokerId node, const Replica& replic
 
 void PartitionRecorder::on_message(BrokerId node, const MessageSummary& message) {
   const auto found = replicas_.find(node);
-  if (message.kind != "Produce" || found == replicas_.end() || !std::ranges::contains(message.partitions, name_)) return;
+  if (message.kind != "Produce" || found == replicas_.end() || !std::ranges::contains(message.partitions, name_))
+    return;
   KnownReplica& known = found->second;
   recording_.add_work(message.records.size() / 16);
   std::vector<RecordNumber> recognized;
@@ -153,7 +154,8 @@ void PartitionRecorder::add_append_events(const ReplicaCopy& copy, const Replica
   add_event("duplicate", Layer::produce, Tone::bad, duplicates, "The leader has stored ", " a second time");
   add_event("reordered", Layer::produce, Tone::bad, late, "The leader has stored ", " after a later record");
   add_event("committed", Layer::transactions, Tone::good, change.committed, "The transaction with ", " is committed");
-  add_event("aborted", Layer::transactions, Tone::bad, change.aborted, "The coordinator has aborted the transaction with ", "");
+  add_event("aborted", Layer::transactions, Tone::bad, change.aborted,
+            "The coordinator has aborted the transaction with ", "");
 }
 
 void PartitionRecorder::add_removal_events(BrokerId node, const Replica& replica, const ReplicaCopy::Entries& removed,

@@ -100,7 +100,8 @@ void TimerRecorder::sample_quorum(BrokerId node) {
          .setting = "broker.session.timeout.ms",
          .length = session->timeout,
          .end = world_time(node, session->end),
-         .text = "The controller waits for a heartbeat of " + node_text(other) + ", before it counts that node as down"});
+         .text =
+             "The controller waits for a heartbeat of " + node_text(other) + ", before it counts that node as down"});
     recording_.add_note(KafkaDifference::broker_session);
   }
 }

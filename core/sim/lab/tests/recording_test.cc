@@ -355,8 +355,9 @@ TEST(Recording, narrates_what_leaves_no_message) {
               ElementsAre("producer-1 has record 2 to send, but knows no leader for it."));
   EXPECT_THAT(events("synced", {"topic orders replicas=2 ottla.durability=persisted", producer, "10@send producer-1"}),
               ElementsAre("Node 2 has synced record 1 to its disk."));
-  EXPECT_THAT(events("processed", {topic, producer, "consumer orders group.id=a record_ms=50", "200@send producer-1 2"}),
-              ElementsAre("a-1 has processed record 1, and still lags behind by 1.", "a-1 has processed record 2."));
+  EXPECT_THAT(
+      events("processed", {topic, producer, "consumer orders group.id=a record_ms=50", "200@send producer-1 2"}),
+      ElementsAre("a-1 has processed record 1, and still lags behind by 1.", "a-1 has processed record 2."));
 }
 
 TEST(StateObject, erases_the_old_members_of_an_object_that_comes_back) {
