@@ -23,10 +23,13 @@ export function tables(scene) {
     const parts = ranges(states.labels(all));
     return (parts.length > LABELS_MAX ? "…, " : "") + parts.slice(-LABELS_MAX).join(", ") || null;
   };
+  /** @type {Record<string, [string, any][]>} */
+  const byProducer = Object.create(null);
+  for (const entry of entries(state.records)) (byProducer[entry[1].producer] ??= []).push(entry);
   const recordsOf = (/** @type {string} */ name, /** @type {string[]} */ ...kinds) =>
     numbers(
-      entries(state.records)
-        .filter(([, record]) => record.producer === name && kinds.includes(record.state))
+      (byProducer[name] ?? [])
+        .filter(([, record]) => kinds.includes(record.state))
         .map(([number]) => Number(number)),
     );
   const nodes = entries(state.nodes).map(([id, node]) => {
