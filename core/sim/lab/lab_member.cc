@@ -34,6 +34,22 @@ GroupConsumerOptions LabMember::next_options() {
   return options;
 }
 
+// A poll returns the same fetch until all of it is delivered. Decoding it each time would take quadratic time.
+void LabMember::decode(const CompletedFetch& fetched) {
+  const bool is_same = !unpolled_.empty() && decoded_.view().data() == fetched.records.view().data();
+  if (is_same && unpolled_.front().offset == fetched.position) return;
+  decoded_ = fetched.records;
+  unpolled_.clear();
+  const auto read = for_each_record(fetched, scratch_, [&](const BatchView&, const RecordView& record) {
+    unpolled_.push_back({.partition = fetched.partition,
+                         .offset = record.offset(),
+                         .key = key_of(record),
+                         .value = unpadded(record.value().value_or(BytesView())),
+                         .source = fetched.source});
+  });
+  OTTLA_ASSERT(read.ok());  // nothing is damaged in a lab
+}
+
 LabResult<std::deque<LabMember::ProcessedRecord>> LabMember::next_records(GroupConsumer& consumer) {
   std::deque<ProcessedRecord> records;
   for (GroupConsumer::PollResult taken; records.empty() && consumer.poll(taken);) {
@@ -45,22 +61,17 @@ LabResult<std::deque<LabMember::ProcessedRecord>> LabMember::next_records(GroupC
     }
     const PartitionImage* image = world_.image()->find_partition(fetched.partition.topic, fetched.partition.partition);
     std::vector<int64_t> offsets;
-    std::optional<Offset> rest;
-    const auto read = for_each_record(fetched, scratch_, [&](const BatchView&, const RecordView& record) {
-      if (records.size() == membership_.poll_records_max) {
-        if (!rest) rest = record.offset();
-        return;
-      }
-      offsets.push_back(record.offset().value());
-      records.push_back({.partition = fetched.partition,
-                         .offset = record.offset(),
-                         .key = key_of(record),
-                         .value = unpadded(record.value().value_or(BytesView())),
-                         .source = fetched.source,
-                         .is_from_follower = image != nullptr && image->leader != fetched.source});
-    });
-    OTTLA_ASSERT(read.ok());  // nothing is damaged in a lab
-    if (!(rest ? consumer.deliver_below(*rest, offsets) : consumer.deliver(offsets))) records.clear();
+    decode(fetched);
+    while (!unpolled_.empty() && records.size() < membership_.poll_records_max) {
+      ProcessedRecord& record = records.emplace_back(std::move(unpolled_.front()));
+      unpolled_.pop_front();
+      record.is_from_follower = image != nullptr && image->leader != fetched.source;
+      offsets.push_back(record.offset.value());
+    }
+    if (unpolled_.empty()) decoded_ = Bytes();
+    const bool is_delivered =
+        unpolled_.empty() ? consumer.deliver(offsets) : consumer.deliver_below(unpolled_.front().offset, offsets);
+    if (!is_delivered) records.clear();
   }
   consumer.set_waiting(records.empty());
   // The consumer repeats by itself what has failed with a retriable error.

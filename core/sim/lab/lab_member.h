@@ -90,12 +90,16 @@ class LabMember {
   LabError last_error_{ErrorCode::none, {}};
 
  private:
+  void decode(const CompletedFetch& fetched);
+
   const std::string name_;
   const Membership membership_;
   State state_ = State::not_started;
   Duration since_{};
   size_t processes_ = 0;
   DecompressionScratch scratch_;
+  Bytes decoded_;                         // the latest fetch, while it has unpolled records
+  std::deque<ProcessedRecord> unpolled_;
 };
 
 }  // namespace ottla::sim
