@@ -85,6 +85,14 @@ def test_a_simulation_goes_back_in_time_and_takes_other_steps(open_tab):
     Learner(tab).sees(explained, within=".caption").sees("cut off", within=".node")
 
 
+def test_the_run_in_python_allows_for_steps_that_take_time(open_link):
+    learner = Learner(open_link(step=["topic orders", "0@refuse 3", "20@consumer orders", "900@kill 2"], end=1000))
+    learner.wait()
+    python = learner.press("Steps").view.locator(".command code").first.inner_text()
+    exec(python, names := {})
+    assert names["sim"].script["steps"] == ["topic orders", "0@refuse 3", "20@consumer orders", "900@kill 2"]
+
+
 def test_a_lesson_does_not_claim_its_outcome_for_another_run(open_link):
     learner = Learner(open_link(lesson="acks", knob="1", step="25@heal all")).press("Skip to the end")
     learner.sees("ended differently", within=".outcome")

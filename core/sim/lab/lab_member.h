@@ -98,7 +98,7 @@ class LabMember {
   Duration since_{};
   size_t processes_ = 0;
   DecompressionScratch scratch_;
-  Bytes decoded_;                         // the latest fetch, while it has unpolled records
+  Bytes decoded_;  // the latest fetch, while it has unpolled records
   std::deque<ProcessedRecord> unpolled_;
 };
 

@@ -35,9 +35,16 @@ std::optional<Duration> script_time(std::string_view text) {
   return Step::parse_ms(text.substr(0, point + 4));
 }
 
+// People paste a script's texts into a terminal, where a control character could end the quotes and run a command.
+LabResult<> check_printable(std::string_view text) {
+  if (std::ranges::none_of(text, [](unsigned char c) { return c < ' ' || c == 0x7f; })) return {};
+  return wrong_script("has a control character in a step or a setting");
+}
+
 LabResult<Script::TimedStep> parse_timed_step(const std::string& text) {
   if (text.size() > kScriptStepSizeMax)
     return wrong_script("has a step of more than " + std::to_string(kScriptStepSizeMax) + " characters");
+  OTTLA_TRY_DONE(check_printable(text));
   Script::TimedStep step{.at = std::nullopt, .line = text};
   if (const size_t mark = text.find('@'); mark != text.npos && text.find(' ') > mark) {
     step = {.at = script_time(text.substr(0, mark)), .line = text.substr(mark + 1)};
@@ -74,6 +81,7 @@ LabResult<Script> Script::parse(std::string_view json) {
       if (!value.is_object()) return wrong_member(name, "an object", value);
       for (const auto& [setting, text] : value.members()) {
         if (text.is_null() || text.is_array() || text.is_object()) return wrong_member(setting, "a string", text);
+        OTTLA_TRY_DONE(check_printable(setting + text.text()));
         script.options.settings[setting] = text.text();
       }
     } else if (name == "steps") {

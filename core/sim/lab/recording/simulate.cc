@@ -57,13 +57,16 @@ class ScriptRun {
   // A step that had an effect before it failed is part of the history, as it was when a person first took it.
   LabResult<> take_step(Lab& lab, const Script::TimedStep& step) {
     JsonFields json;
-    json.add("step", step.text()).add("at", step.at ? JsonText(lab.now()) : JsonText());
+    const Duration at = lab.now();
+    json.add("step", step.text()).add("at", step.at ? JsonText(at) : JsonText());
     const size_t count = lab.recorded_steps().size();
     const auto done = lab.execute(step.line);
     const bool is_taken = lab.recorded_steps().size() > count;
     const std::string error = !done.ok() ? done.error().text : is_taken ? "" : "this is a query, and not a step";
-    if (!is_taken && !step.at)
-      return Failure(LabError{done.ok() ? ErrorCode::invalid_argument : done.error().code, step.line + ": " + error});
+    if (!error.empty() && !first_error_)
+      first_error_ = LabError{done.ok() ? ErrorCode::invalid_argument : done.error().code, step.line + ": " + error};
+    if (!is_taken && !step.at) return Failure(*first_error_);
+    if (lab.now() > at) json.add("until", lab.now());
     const std::string& text = is_taken ? lab.recorded_steps().back().resolved : step.line;
     steps_.push_back(json.add("text", text).add("error", has_ended() ? "" : error));
     recorder_->recording().add_size(json.size());
@@ -142,6 +145,7 @@ class ScriptRun {
   Lab* watched_ = nullptr;
   Recorder* recorder_ = nullptr;  // null while the nodes start
   std::vector<JsonText> steps_;
+  std::optional<LabError> first_error_;  // later ones may only follow from it
   int64_t event_work_ = 0;
   std::string limit_;  // the one that the run has reached
   bool is_stopped_ = false;

@@ -176,7 +176,10 @@ TEST_F(Recordings, come_from_the_script_of_a_lab) {
   const json recording = json::parse(execute("simulate"));
   EXPECT_EQ(recording["trace_hash"], std::format("{:016x}", lab_->world().world().trace_hash()));
   EXPECT_EQ(recording, recording_of(json::parse(execute("script"))));
-  EXPECT_EQ(recording["steps"][2], json({{"step", "20.5@topic later"}, {"text", "topic later"}, {"at", 20.5}}));
+  const json until = recording["steps"][2].at("until");
+  EXPECT_GT(until, 20.5);
+  EXPECT_EQ(recording["steps"][2],
+            json({{"step", "20.5@topic later"}, {"text", "topic later"}, {"at", 20.5}, {"until", until}}));
 }
 
 TEST(Recording, follows_a_record_from_the_buffer_to_its_loss) {

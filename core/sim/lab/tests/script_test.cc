@@ -31,6 +31,9 @@ TEST(Scripts, that_are_wrong_get_an_error_that_says_why) {
       {R"({"steps": ["5@run 1000000"]})", "and no run"},
       {R"({"steps": ["5@ simulate {}"]})", "and no simulate"},
       {R"({"steps": ["kill 9"]})", "there is no node 9"},
+      {R"({"steps": ["topic orders replication_factor=5", "producer orders"]})", "only 3 broker(s)"},
+      {R"({"steps": ["topic orders", "producer orders keys=\u0003id\r"]})", "control character"},
+      {R"({"settings": {"super.users": "\u001b[201~"}})", "control character"},
       {R"({"steps": [")" + std::string(kScriptStepSizeMax + 1, 'x') + R"("]})", "more than 1000 characters"},
       {std::string(kScriptSizeMax + 1, ' '), "more than 262144 bytes"},
   };
@@ -38,6 +41,7 @@ TEST(Scripts, that_are_wrong_get_an_error_that_says_why) {
     const auto result = simulate(script);
     ASSERT_FALSE(result.ok()) << script;
     EXPECT_THAT(result.error().text, HasSubstr(error));
+    EXPECT_THAT(result.error().text, testing::Not(HasSubstr("line 0")));
   }
 }
 
@@ -88,6 +92,13 @@ TEST(Scripts, cannot_pile_up_records_for_one_turn_of_a_producer) {
   steps.insert(steps.begin(), {"topic orders", "producer orders count=0 max.request.size=1"});
   const json recording = recording_of({{"nodes", 1}, {"steps", steps}, {"end", 10}});
   EXPECT_EQ(recording["summary"]["sent"], 30'000);
+}
+
+// This takes minutes if each poll decompresses the whole fetch.
+TEST(Scripts, cannot_make_a_consumer_decode_a_fetch_for_each_record) {
+  const json steps = {"topic orders", "producer orders records=2000 count=8000 value_bytes=2000 compression.type=gzip",
+                      "100@consumer orders max.poll.records=1"};
+  EXPECT_EQ(recording_of({{"nodes", 1}, {"steps", steps}, {"end", 500}})["summary"]["processed"], 8000);
 }
 
 TEST(Scripts, may_end_while_a_topic_is_being_created) {

@@ -11,14 +11,18 @@ const SHOWN_MAX = 500;
 
 /** The steps that the lab has taken, and between them the times that pass. @param {any} recording @returns {(string | number)[]} */
 function commandsOf(recording) {
-  let now = 0;
-  const runTo = (/** @type {number} */ ms) => {
-    const passed = rounded(ms - now, 3);
-    now = Math.max(now, ms);
-    return passed > 0 ? [passed] : [];
+  /** @type {number | null} Time begins with the first run, even if that lasts 0 ms. */
+  let now = null;
+  /** @param {number | undefined} at @param {number} [until] */
+  const runTo = (at, until) => {
+    if (at === undefined) return [];
+    const passed = at === now ? [] : [rounded(at - (now ?? 0), 3)];
+    now = until ?? at;
+    return passed;
   };
   const taken = (recording.steps ?? []).filter((/** @type {any} */ step) => !step.error);
-  return [...taken.flatMap((/** @type {any} */ step) => [...runTo(step.at ?? 0), step.text]), ...runTo(recording.end)];
+  const commands = taken.flatMap((/** @type {any} */ { at, until, text }) => [...runTo(at, until), text]);
+  return [...commands, ...runTo(recording.end)];
 }
 
 /** A JSON string is also a Python string. @param {any} script @param {any} recording */

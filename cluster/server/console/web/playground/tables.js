@@ -28,9 +28,7 @@ export function tables(scene) {
   for (const entry of entries(state.records)) (byProducer[entry[1].producer] ??= []).push(entry);
   const recordsOf = (/** @type {string} */ name, /** @type {string[]} */ ...kinds) =>
     numbers(
-      (byProducer[name] ?? [])
-        .filter(([, record]) => kinds.includes(record.state))
-        .map(([number]) => Number(number)),
+      (byProducer[name] ?? []).filter(([, record]) => kinds.includes(record.state)).map(([number]) => Number(number)),
     );
   const nodes = entries(state.nodes).map(([id, node]) => {
     const cuts = cutFrom(state, id);
