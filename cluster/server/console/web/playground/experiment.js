@@ -13,6 +13,7 @@
  */
 
 export const LAYERS = ["batches", "replication", "quorum", "groups", "disk"];
+const SUGGESTED_STEP_MS = 10;
 
 /** @type {Experiment} */
 const EMPTY = { lesson: null, knob: null, seed: null, nodes: null, settings: [], steps: [], end: null, layers: null };
@@ -107,6 +108,34 @@ export function scriptOf({ lesson, knob, seed, nodes, settings, steps, end }) {
     ...(ending != null && { end: ending }),
   };
 }
+
+/** A step near the end makes the run longer by this, so that its effect can be seen. @param {number} end */
+export const aftermath = (end) => Math.min(3000, Math.max(200, end));
+
+/** The lesson's own run with a value of its knob, on any seed. @param {Experiment} experiment @returns {Experiment} */
+export const unchanged = ({ lesson, knob, seed }) => ({ ...EMPTY, lesson, knob, seed });
+
+/** Equal for experiments that differ only in their seed, or in what is shown. @param {Experiment} experiment */
+export const identityOf = (experiment) => JSON.stringify(scriptOf({ ...experiment, seed: null }));
+
+/** @param {Experiment} experiment */
+export const isChanged = (experiment) => identityOf(experiment) !== identityOf(unchanged(experiment));
+
+/** What a lesson suggests to try next. Its steps begin where the lesson's own run ends. @param {any} lesson */
+export function suggestionOf(lesson) {
+  const { value, steps } = lesson.next;
+  const own = { ...EMPTY, lesson, knob: lesson.knob.values.find((/** @type {any} */ one) => one.value === value) };
+  /** @type {number} */
+  const start = scriptOf(own).end;
+  const timeOf = (/** @type {number} */ index) => start + index * SUGGESTED_STEP_MS;
+  const timed = steps.map((/** @type {string} */ step, /** @type {number} */ index) => `${timeOf(index)}@${step}`);
+  return { start, experiment: { ...own, steps: timed, end: timeOf(steps.length) + aftermath(start) } };
+}
+
+/** The suggestion's outcome is checked only for its own seed. @param {Experiment} experiment */
+export const isSuggestion = (experiment) =>
+  Boolean(experiment.lesson?.next) &&
+  JSON.stringify(scriptOf(experiment)) === JSON.stringify(scriptOf(suggestionOf(experiment.lesson).experiment));
 
 /** The same experiment without its lesson, so that every step can be changed. @param {Experiment} experiment */
 export function withoutLesson(experiment) {

@@ -1,8 +1,9 @@
 // What surrounds the picture: the course, a lesson's question and knob, and its outcome.
 
 import { h } from "../dom.js";
-import { FREE_PLAY, LAYERS, ofLesson } from "./experiment.js";
+import { FREE_PLAY, LAYERS, isChanged, isSuggestion, ofLesson, unchanged } from "./experiment.js";
 import { button, entries, table } from "./parts.js";
+import { list, sentence } from "./words.js";
 
 /** @typedef {import("./playground.js").Actions} Actions @typedef {import("./experiment.js").Experiment} Experiment */
 
@@ -33,6 +34,7 @@ export function course(lessons, current, finished, actions) {
 /** @param {Experiment} experiment @param {Actions} actions */
 export function knobBar(experiment, actions) {
   const { lesson, knob } = experiment;
+  const kept = isSuggestion(experiment) ? unchanged(experiment) : experiment;
   const choice = (/** @type {any} */ one) =>
     h(
       "label",
@@ -41,7 +43,7 @@ export function knobBar(experiment, actions) {
         type: "radio",
         name: "knob",
         checked: one === knob,
-        onchange: () => actions.change({ ...experiment, knob: one }, 0),
+        onchange: () => actions.change({ ...kept, knob: one }, 0),
       }),
       h("span", one.value),
     );
@@ -109,51 +111,83 @@ function verdict(guess, figure, summary) {
 }
 
 /** A learner's own steps can change the result, and then the lesson's text would be false. */
-export function outcomeText(/** @type {Experiment} */ { knob, steps, settings }, /** @type {any} */ summary) {
+export function outcomeText(/** @type {Experiment} */ experiment, /** @type {any} */ summary) {
+  const { lesson, knob } = experiment;
+  if (isSuggestion(experiment)) return lesson.next.outcome;
   const holds = entries(knob.conditions).every(([figure, bounds]) => isWithin(summary[figure] ?? 0, bounds));
-  if (!holds) return "This run has ended differently from the lesson's own. The table has its figures.";
-  return steps.length + settings.length > 0 ? `Without your changes: ${knob.outcome}` : knob.outcome;
+  if (!holds) return "Your run has another result than the lesson's own. The table has its figures.";
+  return isChanged(experiment) ? `Without your changes: ${knob.outcome}` : knob.outcome;
 }
 
+/** The knob cannot show that a link has replaced its setting. @param {Experiment} experiment */
+export function overrides({ lesson, settings, nodes }) {
+  const texts = [...(nodes === null ? [] : [`nodes=${nodes}`]), ...settings];
+  return lesson && texts.length > 0 && h("p.notice.info", `This run overrides the lesson with ${brief(texts)}.`);
+}
+
+/** @param {string[]} texts */
+const brief = (texts) =>
+  list([...texts.slice(0, 3).map((text) => text.slice(0, 80)), ...(texts.length > 3 ? [`${texts.length - 3} more`] : [])]);
+
+/** A setting's name may break after its dots. @param {string} name */
+const breakable = (name) => name.split(/(?<=\.)/).map((part) => [part, h("wbr")]);
+
 /**
+ * A value's column always has the lesson's own run, so a learner's changes neither erase nor replace its figures.
  * @param {Experiment} experiment
- * @param {(knob: any) => {summary?: any, guess?: string}} trial What the learner has done with a value of the knob.
+ * @param {(experiment: Experiment) => {summary?: any, guess?: string}} trial What the learner has guessed and seen.
  * @param {Record<string, string>} labels of the figures
  * @param {any} next lesson
  * @param {Actions} actions
  */
 export function outcome(experiment, trial, labels, next, actions) {
   const { lesson, knob } = experiment;
-  const { summary, guess } = trial(knob);
-  const untried = lesson.knob.values.find((/** @type {any} */ one) => !trial(one).summary);
+  const { summary, guess } = trial(experiment);
+  const [isOwn, isSuggested] = [!isChanged(experiment), isSuggestion(experiment)];
+  /** @type {{title: string, run: Experiment, isShown: boolean}[]} */
+  const columns = lesson.knob.values.map((/** @type {any} */ one) => ({
+    title: one.value,
+    run: unchanged({ ...experiment, knob: one }),
+    isShown: isOwn && one === knob,
+  }));
+  if (!summary && (isOwn || !columns.some(({ run }) => trial(run).summary))) return null;
+  const untried = columns.find(({ run }) => !trial(run).summary);
+  if (!isOwn && !isSuggested) columns.push({ title: "Your run", run: experiment, isShown: true });
   const rows = lesson.figures.map((/** @type {string} */ figure) => [
-    labels[figure] ?? figure,
-    ...lesson.knob.values.map((/** @type {any} */ one) => {
-      const value = trial(one).summary ? figureText(trial(one).summary[figure]) : "?";
-      return h(one === knob ? "b" : "span", value);
-    }),
+    lesson.labels?.[figure] ?? labels[figure] ?? figure,
+    ...columns.map(({ run, isShown }) =>
+      h(isShown ? "b" : "span", trial(run).summary ? figureText(trial(run).summary[figure]) : "?"),
+    ),
   ]);
+  const setting = `${lesson.knob.name}: ${knob.value}`;
+  const primary = (/** @type {string} */ text, /** @type {Experiment} */ run) =>
+    button(text, () => actions.open(run), { class: "primary" });
   return h(
     "section.card.outcome",
     { "aria-label": "Outcome" },
     h(
       "div",
-      h("h3", `With ${lesson.knob.name}: ${knob.value}`),
-      guess ? h("p", verdict(guess, lesson.guess.figure, summary)) : null,
-      h("p.result", outcomeText(experiment, summary)),
+      h("h3", isOwn ? `With ${setting}` : isSuggested ? lesson.next.title : "With your changes"),
+      guess && summary ? h("p", verdict(guess, lesson.guess.figure, summary)) : null,
+      h("p.result", summary ? outcomeText(experiment, summary) : "The result appears here when the run ends."),
       !untried && h("p.notice.info", lesson.takeaway),
-      !untried && lesson.next && h("p.summary", lesson.next),
       h(
-        "div",
+        "div.onwards",
         untried
-          ? button(`Now try ${untried.value}`, () => actions.open({ ...experiment, knob: untried }), {
-              class: "primary",
-            })
-          : next && button(`Next lesson: ${next.title}`, () => actions.open(ofLesson(next)), { class: "primary" }),
+          ? primary(`Now try ${untried.title}${isOwn || isSuggested ? "" : " without your changes"}`, untried.run)
+          : next && primary(`Next lesson: ${next.title}`, ofLesson(next)),
+        !untried && lesson.next && button(`Try it: ${lesson.next.title}`, () => actions.follow(lesson)),
       ),
     ),
-    table("Figures", [lesson.knob.name, ...lesson.knob.values.map((/** @type {any} */ one) => one.value)], rows),
+    table("Figures", [breakable(lesson.knob.name), ...columns.map(({ title }) => title)], rows),
   );
+}
+
+/** @param {any} recording */
+export function refusals(recording) {
+  const [first, ...others] = (recording.steps ?? []).filter((/** @type {any} */ step) => step.error);
+  const more = others.length > 0 ? ` Steps lists ${others.length} more.` : "";
+  return first && h("p.notice.warn", `The step "${brief([first.step])}" was refused. ${sentence(first.error)}${more}`);
 }
 
 /** @param {{text: string, anchor?: string}[]} notes @param {string} [docs] */

@@ -34,7 +34,7 @@ export const copying = (text) => async (/** @type {any} */ event) => {
   setTimeout(() => (label.data = before), 2000);
 };
 
-/** @param {string} label @param {string[]} titles @param {any[][]} rows */
+/** @param {string} label @param {any[]} titles @param {any[][]} rows */
 export const table = (label, titles, rows) =>
   h(
     "div.scrolling",

@@ -9,6 +9,7 @@ import { list, moment, parties, party, records, span } from "./words.js";
 
 const SLIDER_MAX = 1000;
 const MARKS_MAX = 60;
+const SENTENCES_MAX = 3;
 const DETAIL_MAX = 170;
 const READING_S = 1.8;
 const SPEEDS = [0.5, 1, 2, 4, 16];
@@ -39,25 +40,52 @@ const PHRASES = {
   Follow: "asks TO up to where their logs match",
 };
 
-/** Messages that differ only in their receiver share a sentence. @param {Scene} scene @param {number} at */
+/** The first few sentences, and how many are left out. @param {string[]} texts @param {string} noun */
+const abridged = (texts, noun) =>
+  texts.length <= SENTENCES_MAX + 1
+    ? texts.join(" ")
+    : `${texts.slice(0, SENTENCES_MAX).join(" ")} There are ${texts.length - SENTENCES_MAX} more ${noun}.`;
+
+/**
+ * What one sender does in the same way shares a sentence. Those about records come first.
+ * @param {Scene} scene @param {number} at
+ */
 function messageSentences({ timeline, states }, at) {
+  /** @type {Map<string, {from: any, phrase: string, numbers: Map<any, number[]>}>} The records for each receiver. */
   const sentences = new Map();
   for (const { message, fate } of timeline.flights(at)) {
     if (fate === "held") continue;
-    const { kind, response, error, from, to } = message;
-    const labels = states.labels(message.records);
+    const { kind, response, error, from, to, records: carried = [] } = message;
     let phrase = PHRASES[response ? `${kind} response` : kind];
     if (error) phrase = `answers the ${kind} of TO with ${error}`;
-    else if (!phrase || (phrase.includes("THEM") && labels.length === 0))
+    else if (!phrase || (phrase.includes("THEM") && carried.length === 0))
       phrase = response ? `answers the ${kind} of TO` : `sends ${kind} to TO`;
-    const them = records(labels, states.ever.records?.[message.records?.[0]]?.source ? "invoice" : "record");
-    const key = JSON.stringify([from, phrase, them]);
-    sentences.set(key, { from, phrase, them, ends: new Set([...(sentences.get(key)?.ends ?? []), to]) });
+    const key = JSON.stringify([from, phrase]);
+    const numbers = sentences.get(key)?.numbers ?? new Map();
+    sentences.set(key, { from, phrase, numbers: numbers.set(to, [...(numbers.get(to) ?? []), ...carried]) });
   }
-  return [...sentences.values()].map(({ from, phrase, them, ends }) => {
-    const words = (/** @type {string} */ word) => (word === "TO" ? parties([...ends]) : them);
-    return `${typeof from === "number" ? `Node ${from}` : from} ${phrase.replace(/\b(TO|THEM)\b/g, words)}.`;
-  });
+  const named = (/** @type {number[]} */ numbers) =>
+    records(
+      states.labels([...new Set(numbers)].sort((left, right) => left - right)),
+      states.ever.records?.[numbers[0]]?.source ? "invoice" : "record",
+    );
+  return [...sentences.values()]
+    .sort((left, right) => Number(right.phrase.includes("THEM")) - Number(left.phrase.includes("THEM")))
+    .map(({ from, phrase, numbers }) => {
+      /** @type {Map<string, any[]>} */
+      const receivers = new Map();
+      for (const [to, some] of numbers) {
+        const them = phrase.includes("THEM") ? named(some) : "";
+        receivers.set(them, [...(receivers.get(them) ?? []), to]);
+      }
+      const clauses = [...receivers].map(([them, ends], index) =>
+        phrase
+          .slice(index > 0 ? phrase.indexOf("THEM") : 0)
+          .replace(/\b(TO|THEM)\b/g, (word) => (word === "TO" ? parties(ends) : them)),
+      );
+      const last = clauses.length > 1 ? `, and ${clauses.pop()}` : "";
+      return `${typeof from === "number" ? `Node ${from}` : from} ${clauses.join(", ")}${last}.`;
+    });
 }
 
 /** What the lab says about the part of the cluster that the layers are about. @param {Scene} scene */
@@ -92,12 +120,13 @@ export function captionOf(scene) {
   if (events.length > 0 && (isFresh || time >= motion)) {
     const note = recording.notes?.find((/** @type {any} */ note) => note.at === time && timeline.shows(note));
     const isWeighty = (/** @type {any} */ event) => event.tone === "bad";
-    const shown = [...events.filter(isWeighty), ...events.filter((event) => !isWeighty(event))].slice(0, 3);
-    const texts = events.filter((event) => shown.includes(event)).map(({ text }) => text);
-    return { time, tone: toneOf(shown[0]), text: texts.join(" "), detail: (isFresh && note?.text) || detail };
+    const weighed = [...events.filter(isWeighty), ...events.filter((event) => !isWeighty(event))];
+    const texts = (events.length > SENTENCES_MAX + 1 ? weighed : events).map(({ text }) => text);
+    const text = abridged(texts, "events");
+    return { time, tone: toneOf(weighed[0]), text, detail: (isFresh && note?.text) || detail };
   }
-  const messages = messageSentences(scene, isStill ? at : departure + 1e-6).slice(-2);
-  if (messages.length > 0) return { tone: "info", text: messages.join(" "), detail };
+  const messages = messageSentences(scene, isStill ? at : departure + 1e-6);
+  if (messages.length > 0) return { tone: "info", text: abridged(messages, "messages"), detail };
   if (at === timeline.start && !isPlaying) return { tone: "idle", text: "Press Play, or go step by step.", detail };
   return { tone: "idle", text: explanation(scene), detail: "" };
 }

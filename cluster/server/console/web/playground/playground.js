@@ -16,8 +16,8 @@
 
 import { h, render } from "../dom.js";
 import { Clock } from "./clock.js";
-import { readLink, scriptOf, writeLink } from "./experiment.js";
-import { course, differences, guessField, knobBar, layerBar, outcome, outcomeText } from "./lesson.js";
+import { aftermath, identityOf, isChanged, readLink, scriptOf, suggestionOf, unchanged, writeLink } from "./experiment.js";
+import { course, differences, guessField, knobBar, layerBar, outcome, outcomeText, overrides, refusals } from "./lesson.js";
 import { button, copying, entries } from "./parts.js";
 import { captionOf, player } from "./player.js";
 import { legend, marksOf, measureRoom, stage, whyTooLarge } from "./stage.js";
@@ -52,8 +52,6 @@ import { rounded, sentence } from "./words.js";
 const TABS = ["Picture", "Table", "Steps"];
 // A browser limits how often the URL may change.
 const WRITE_DELAY_MS = 300;
-// A step near the end makes the run longer by at most this, so that its effect can be seen.
-const AFTER_STEP_MS = 3000;
 
 /**
  * Shows the playground in an empty element. Its headings begin at h2, so a page supplies the h1.
@@ -88,8 +86,10 @@ async function addStyles(shadow, text) {
   await Promise.all(loads);
 }
 
-/** A script without a lesson shows the layers for which it has something to show. @param {any} ever */
-const usualLayers = (ever) => ["replication", ...(entries(ever.groups).length > 0 ? ["groups"] : [])];
+/** Consumers are shown even in a lesson that has none of its own. @param {Experiment} experiment @param {any} ever */
+const usualLayers = ({ lesson }, ever) => [
+  ...new Set([...(lesson?.layers ?? ["replication"]), ...(entries(ever.groups).length > 0 ? ["groups"] : [])]),
+];
 
 class Playground {
   /** @type {Experiment} The one that is asked for. Its run may not be there yet. */
@@ -140,10 +140,10 @@ class Playground {
   actions = {
     playOrPause: () => {
       if (this.#clock.isPlaying) return this.#clock.seek(this.#clock.at);
-      this.#root.querySelector(".picture")?.scrollIntoView({ block: "nearest" });
+      this.#revealPicture();
       this.#clock.play();
     },
-    step: (/** @type {number} */ direction) => this.#clock.step(direction),
+    step: (/** @type {number} */ direction) => (this.#clock.step(direction), this.#revealPicture()),
     seek: (/** @type {number} */ at) => this.#clock.seek(at),
     setSpeed: (/** @type {number} */ speed) => ((this.#clock.speed = speed), this.draw()),
     inspect: (/** @type {boolean} */ isOn) => ((this.#isInspecting = isOn), this.#clock.seek(this.#clock.at)),
@@ -154,7 +154,7 @@ class Playground {
     change: (/** @type {Experiment} */ experiment, at = this.#clock.at) => {
       this.#warning = "";
       this.#write(experiment, at, true);
-      this.#show(experiment, at);
+      return this.#show(experiment, at);
     },
     /** Begins another experiment. The button that leads there disappears, so the heading gets the focus. */
     open: (/** @type {Experiment} */ experiment) => {
@@ -162,7 +162,20 @@ class Playground {
       this.actions.change(experiment, 0);
       this.#root.querySelector("h2")?.focus();
     },
+    /** Plays what a lesson suggests. The slider gets the focus, so that the keyboard can pause it or step through it. */
+    follow: async (/** @type {any} */ lesson) => {
+      const { experiment, start } = suggestionOf(lesson);
+      this.#tab = "Picture";
+      await this.actions.change(experiment, start);
+      if (this.#run?.experiment !== experiment || this.#awaited || this.#hasEnded) return;
+      /** @type {HTMLElement | null} */ (this.#root.querySelector(".slider input"))?.focus({ preventScroll: true });
+      this.actions.playOrPause();
+    },
   };
+
+  #revealPicture() {
+    this.#root.querySelector(".picture")?.scrollIntoView({ block: "nearest" });
+  }
 
   refresh() {
     if (this.#host.read() === this.#link) return;
@@ -213,7 +226,7 @@ class Playground {
   /** @param {Experiment} experiment @param {any} recording @param {number} at */
   #load(experiment, recording, at) {
     const states = new States(recording.changes);
-    const layers = experiment.layers ?? experiment.lesson?.layers ?? usualLayers(states.ever);
+    const layers = experiment.layers ?? usualLayers(experiment, states.ever);
     const timeline = new Timeline(recording, layers, experiment.knob?.start ?? experiment.lesson?.start ?? 0);
     [this.#experiment, this.#run] = [experiment, { experiment, recording, states, timeline, layers }];
     this.#clock.load(timeline, at);
@@ -225,9 +238,11 @@ class Playground {
     const at = rounded(this.#clock.at, 3);
     const step = `${at}@${line}`;
     const { end } = this.#run.recording;
-    const needed = Math.ceil(at + Math.min(AFTER_STEP_MS, Math.max(200, end)));
+    const needed = Math.ceil(at + aftermath(end));
     const before = this.#experiment;
     const experiment = { ...before, steps: [...before.steps, step], end: needed > end ? needed : before.end };
+    if (before.layers && /^(consumer|worker)\s/.test(line))
+      experiment.layers = [...new Set([...before.layers, "groups"])];
     const recording = await this.#simulate(experiment);
     const refusal = recording?.steps?.findLast((/** @type {any} */ taken) => taken.step === step)?.error;
     if (refusal) this.#error = sentence(refusal);
@@ -239,7 +254,7 @@ class Playground {
 
   /** @param {Experiment} experiment */
   #trial(experiment) {
-    const key = JSON.stringify(scriptOf(experiment));
+    const key = identityOf(experiment);
     if (!this.#trials.has(key)) this.#trials.set(key, {});
     return this.#trials.get(key) ?? {};
   }
@@ -257,10 +272,11 @@ class Playground {
     clearTimeout(this.#writeTimer);
     if (!run || this.#awaited) return this.draw();
     const { experiment, recording, timeline } = run;
-    const isFirstEnd = experiment.lesson && at >= timeline.end && !this.#trial(experiment).summary;
-    if (isFirstEnd) {
+    const isEnd = experiment.lesson && at >= timeline.end;
+    const isFirstEnd = isEnd && !this.#trial(experiment).summary;
+    if (isEnd) {
       this.#trial(experiment).summary = recording.summary ?? {};
-      const isTried = (/** @type {any} */ knob) => this.#trial({ ...experiment, knob }).summary;
+      const isTried = (/** @type {any} */ knob) => this.#trial(unchanged({ ...experiment, knob })).summary;
       if (experiment.lesson.knob.values.every(isTried)) this.#finished.add(experiment.lesson.id);
     }
     // The link may have changed from outside, shortly before the host says so.
@@ -356,7 +372,8 @@ class Playground {
       button(name, () => ((this.#tab = name), this.draw()), { "aria-pressed": String(name === this.#tab) });
     const next = host.hasCourse !== false && this.#lessons[this.#lessons.indexOf(lesson) + 1];
     const notes = lesson?.differences ?? scene?.recording.notes?.filter(scene.timeline.shows) ?? [];
-    const asksGuess = lesson?.guess && !trial.summary && !scene?.isPlaying && scene?.at === scene?.timeline.start;
+    const isNew = lesson?.guess && !trial.summary && !isChanged(experiment);
+    const asksGuess = isNew && !scene?.isPlaying && scene?.at === scene?.timeline.start;
     const isPicture = scene && this.#tab === "Picture" && !whyTooLarge(scene.ever);
     return [
       this.#heading(),
@@ -364,6 +381,8 @@ class Playground {
       lesson ? h("p.introduction", lesson.introduction) : null,
       this.#warning ? h("p.notice.warn", this.#warning) : null,
       scene?.recording.cut ? h("p.notice.warn", scene.recording.cut) : null,
+      overrides(experiment),
+      scene && refusals(scene.recording),
       h(
         "section.card.player",
         { "aria-busy": String(this.#awaited !== null), "data-at": this.#clock.isMoving ? null : scene?.at },
@@ -382,9 +401,7 @@ class Playground {
           scene && player(scene, asksGuess && guessField(experiment, trial.guess ?? "", actions)),
         ),
       ),
-      lesson && trial.summary
-        ? outcome(experiment, (knob) => this.#trial({ ...experiment, knob }), host.lessons.figures, next, actions)
-        : null,
+      lesson && outcome(experiment, (one) => this.#trial(one), host.lessons.figures, next, actions),
       differences(notes, host.docs),
       h("div.unseen", { role: "status" }, scene && !this.#clock.isMoving ? this.#spoken(scene) : null),
     ];

@@ -128,6 +128,8 @@ function producerBox(scene, name) {
       numbers.length,
       lastCells(numbers, (number) => cell(scene, number, kind), room.producer, linesFor(most, room.producer)),
     );
+  const { acks } = ever.producers[name];
+  const [pending, done] = acks === "0" ? ["Not sent yet", "Counted as delivered"] : ["Not acknowledged", "Acknowledged"];
   const isWorker = entries(ever.groups).some(([, group]) => group.members?.[name]);
   return h(
     "section.box.producer",
@@ -135,7 +137,7 @@ function producerBox(scene, name) {
     h(
       "header",
       h("b", name),
-      h("span.facts", `acks=${ever.producers[name].acks}`),
+      h("span.facts", `acks=${acks}`),
       !isWorker &&
         menu(scene, name, [
           Boolean(producer) && !producer.stopped && ["Send a record", `send ${name}`],
@@ -145,8 +147,8 @@ function producerBox(scene, name) {
     ),
     showsBatches
       ? [batches("In the buffer", false), batches("In flight", true)]
-      : results("Not acknowledged", own(state.records, "waiting", "buffered", "sent"), "hollow"),
-    results("Acknowledged", own(state.records, "acknowledged", "lost", "deleted"), "done", all.length - failed.length),
+      : results(pending, own(state.records, "waiting", "buffered", "sent"), "hollow"),
+    results(done, own(state.records, "acknowledged", "lost", "deleted"), "done", all.length - failed.length),
     failed.length > 0 && results("Failed", own(state.records, "failed"), "failed", failed.length),
   );
 }
@@ -279,6 +281,19 @@ function nodeBox(scene, id) {
 
 // --- Groups
 
+/** The records that a member has processed after a later one with the same producer and key. */
+function lateRecords(/** @type {any} */ state, /** @type {any} */ member) {
+  const [newest, late] = [new Map(), new Set()];
+  for (const [, { record: number, repeated }] of entries(member?.processed)) {
+    const { producer, key } = state.records?.[number] ?? {};
+    if (!key || repeated) continue;
+    const series = JSON.stringify([producer, key]);
+    if (number < newest.get(series)) late.add(number);
+    else newest.set(series, number);
+  }
+  return late;
+}
+
 /** @param {Scene} scene @param {string} group @param {string} name */
 function memberBox(scene, group, name) {
   const { state, ever, room } = scene;
@@ -289,7 +304,9 @@ function memberBox(scene, group, name) {
   const reads = assigned.length > 1 ? `reads ${assigned.length} partitions` : `reads ${assigned[0]}`;
   const inGroup = member?.joined ? "still a member" : "not a member";
   const work = !member ? "not started" : !isRunning ? inGroup : assigned.length ? reads : "has no partition";
-  const draw = (/** @type {[string, any]} */ [, one]) => cell(scene, one.record, "read", one.repeated && "duplicate");
+  const late = lateRecords(state, member);
+  const draw = (/** @type {[string, any]} */ [, one]) =>
+    cell(scene, one.record, "read", one.repeated ? "duplicate" : late.has(one.record) && "late");
   return h(
     "div.member",
     { key: name, "data-end": `member ${name}` },
@@ -382,7 +399,9 @@ export function legend({ ever, layers, marks }) {
     marks.has("lost") && key("lost", "lost"),
     marks.has("duplicate") && key("duplicate", "repeated"),
     marks.has("aborted") && key("aborted", "aborted"),
-    marks.has("marker") && key("marker", "commits or aborts a transaction", "C"),
+    marks.has("late") && key("late", "after a later record of its key"),
+    marks.has("commit") && key("marker", "commits a transaction", "C"),
+    marks.has("abort") && key("marker", "aborts a transaction", "A"),
     marks.has("deleted") && key("removed", "deleted", ""),
     hasGroups && [h("span", "Small numbers are offsets"), h("span.key.offsets", "committed offset")],
   );
@@ -391,12 +410,12 @@ export function legend({ ever, layers, marks }) {
 /** The special cells that a state has. The legend names them only once they appear. @param {any} state */
 export function marksOf(state) {
   const logs = entries(state.partitions).flatMap(([, one]) => entries(one.replicas).flatMap(([, r]) => entries(r.log)));
-  const processed = entries(state.groups).flatMap(([, group]) =>
-    entries(group.members).flatMap(([, member]) => entries(member.processed)),
-  );
+  const members = entries(state.groups).flatMap(([, group]) => entries(group.members).map(([, member]) => member));
+  const processed = members.flatMap((member) => entries(member.processed));
   return new Set([
     ...entries(state.records).map(([, record]) => record.state),
-    ...logs.map(([, entry]) => (entry.marker ? "marker" : entry.mark)),
+    ...logs.map(([, entry]) => entry.marker ?? entry.mark),
+    members.some((member) => lateRecords(state, member).size > 0) && "late",
     ...processed.map(([, one]) => one.repeated && "duplicate"),
   ]);
 }

@@ -106,6 +106,7 @@ export function stepsPanel(experiment, scene, actions) {
       settings: settings.split(/\s+/).filter(Boolean),
     }),
   );
+  const shown = { ...experiment, layers: scene?.layers ?? experiment.layers };
   const topic = Object.values(scene?.ever.partitions ?? {})[0]?.topic;
   return h(
     "div.script",
@@ -136,7 +137,7 @@ export function stepsPanel(experiment, scene, actions) {
       experiment.lesson &&
         h(
           "p",
-          button("Continue in free play", () => actions.change(withoutLesson(experiment)), { class: "link" }),
+          button("Continue in free play", () => actions.change(withoutLesson(shown)), { class: "link" }),
           " to change the lesson's own steps.",
         ),
     ),
