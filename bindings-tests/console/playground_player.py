@@ -94,7 +94,7 @@ def play_lesson(tab, lesson, steps_max=12):
     tab.page.emulate_media(reduced_motion="reduce")
     learner = Learner(tab).press("All lessons").press(lesson["question"], exact=False)
     learner.sees(lesson["question"], within="h2")
-    values = lesson["knob"]["values"]
+    values, labels = lesson["knob"]["values"], COURSE["figures"] | lesson.get("labels", {})
     for index, knob in enumerate(values):
         scheme, size = (("light", WIDE), ("dark", NARROW))[index % 2]
         tab.page.emulate_media(color_scheme=scheme)
@@ -128,6 +128,14 @@ def play_lesson(tab, lesson, steps_max=12):
         for figure in set(lesson["figures"]) & set(knob["conditions"]):
             bounds = knob["conditions"][figure]
             lowest, highest = bounds if isinstance(bounds, list) else (bounds, bounds)
-            assert lowest <= figures[knob["value"]][COURSE["figures"][figure]] <= highest, (knob["value"], figure)
-    learner.sees(lesson["takeaway"], within=".outcome").press("Table").check_texts()
+            assert lowest <= figures[knob["value"]][labels[figure]] <= highest, (knob["value"], figure)
+
+    suggestion = lesson["next"]
+    learner.sees(lesson["takeaway"], within=".outcome").press(f"Try it: {suggestion['title']}")
+    learner.view.locator(".slider input:focus").wait_for()
+    learner.keyboard.press("End")
+    learner.sees(suggestion["outcome"], lesson["takeaway"], within=".outcome").check_texts()
+    assert learner.view.get_by_role("radio", name=suggestion["value"], exact=True).is_checked()
+    assert learner.figures() == figures and learner.view.locator(".notice.warn").count() == 0
+    learner.press("Table").check_texts()
     tab.audit()

@@ -95,8 +95,30 @@ def test_the_run_in_python_allows_for_steps_that_take_time(open_link):
 
 def test_a_lesson_does_not_claim_its_outcome_for_another_run(open_link):
     learner = Learner(open_link(lesson="acks", knob="1", step="25@heal all")).press("Skip to the end")
-    learner.sees("ended differently", within=".outcome")
-    assert learner.figures()["1"]["Acknowledged, but lost"] == 0
+    learner.sees("With your changes", "another result", within=".outcome")
+    assert learner.figures() == {"Your run": {"Sent": 6, "Counted as delivered": 6, "Of those, lost": 0}}
+    learner.press("Now try 1 without your changes").wait()
+    learner.press("Skip to the end").sees("With acks: 1", within=".outcome")
+    assert learner.figures()["1"]["Of those, lost"] == 3
+
+
+def test_a_lesson_shows_what_a_link_has_added(open_link):
+    tab = open_link(lesson="duplicates", step=["600@consumer orders", "5@melt"], set="num.partitions=1", end=900, at=900)
+    tab.sees("consumers-1", within=".member:has(.cell.duplicate)")
+    tab.sees("num.partitions=1", '"5@melt" was refused', within=".notice")
+
+
+def test_captions_name_every_record_and_the_picture_marks_what_is_out_of_order(open_link):
+    tab = open_link(lesson="keys", knob="RoundRobinPartitioner")
+    learner = Learner(tab)
+    while learner.view.locator(".token.records").count() == 0:
+        before = learner.wait()
+        assert learner.press("Step forwards").wait() > before
+    learner.sees("records 1 and 4 to node", "records 2 and 5 to node", "records 3 and 6 to node", within=".headline")
+    learner.press("Skip to the end").sees("after a later record of its key", within=".legend")
+    late = learner.figures()["RoundRobinPartitioner"]["Processed after a later record of their key"]
+    assert learner.view.locator(".member .cell.late").count() == late > 0
+    tab.go("/simulation?lesson=acks&knob=0").sees("Counted as delivered", within=".producer")
 
 
 def test_a_link_of_a_stranger_stays_text(open_link):
@@ -105,6 +127,7 @@ def test_a_link_of_a_stranger_stays_text(open_link):
     learner = Learner(tab).sees(MARKUP, within=".notice").sees("Group __proto__", "__proto__-0", within=".stage")
     learner.press("Table").press("Steps").sees(MARKUP, within=".refused")
     assert tab.page.evaluate("Object.keys(Object.prototype)") == []
+    tab.sees(f'"5@{MARKUP}" was refused', within=".notice")
 
     tab.go(f"/simulation?lesson={MARKUP}").sees("There is no lesson", LESSONS[0]["question"])
     tab.go("/simulation?seed=1&step=topik+orders").sees("topik", within="[role=alert]")

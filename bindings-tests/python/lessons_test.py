@@ -51,37 +51,34 @@ def node_2_has_the_leaders_log(sim):
     return list(sim.log("orders", node=2)["record"]) == ["order 1", "order 2", "order 6"]
 
 
-# For each lesson's `next`, the value of the knob, and a check of what it promises.
+# For each lesson's `next`, a check of its outcome.
 PROMISES = {
-    "groups": (
-        "the same",
-        lambda sim: sim.summary()["idle_consumers"] == 0 and "Nobody" not in sim.explain(group="billing"),
-    ),
-    "keys": ("default", lambda sim: len(set(sim.producers[1].deliveries["partition"])) == 1),
-    "batching": ("0", first_record_is_early),
-    "retention": ("none", figures(processed=3)),
-    "acks": ("1", node_2_has_the_leaders_log),
-    "min-isr": ("3", figures(acknowledged=2)),
-    "quorum": ("3", figures(acknowledged=2)),
-    "durability": ("replicated", figures(acknowledged=5, lost=4, stored=1)),
-    "duplicates": ("false", figures(processed=2)),
-    "reordering": ("5", lambda sim: list(sim.consumers[0].handled["record"]) == ["order 2", "order 1"]),
-    "pull": ("rack-1", figures(acknowledged=7, processed=4)),
-    "sessions": ("45000", lambda sim: sim.explain("billing-1").startswith("billing-1 is idle")),
-    "commits": ("transaction", lambda sim: len(sim.consumers[0].handled) == 2),
+    "groups": lambda sim: sim.summary()["idle_consumers"] == 0 and "Nobody" not in sim.explain(group="billing"),
+    "keys": lambda sim: len(set(sim.producers[1].deliveries["partition"])) == 1,
+    "batching": first_record_is_early,
+    "retention": figures(processed=3),
+    "acks": node_2_has_the_leaders_log,
+    "min-isr": figures(acknowledged=2),
+    "quorum": figures(acknowledged=2),
+    "durability": figures(acknowledged=5, lost=4, stored=1),
+    "duplicates": figures(processed=2),
+    "reordering": lambda sim: list(sim.consumers[0].handled["record"]) == ["order 2", "order 1"],
+    "pull": figures(acknowledged=7, processed=4),
+    "sessions": lambda sim: sim.explain("billing-1").startswith("billing-1 is idle"),
+    "commits": lambda sim: len(sim.consumers[0].handled) == 2,
 }
 
 
 @pytest.mark.parametrize("fields", FILE["lessons"], ids=list(LESSONS))
 def test_the_steps_to_try_next_do_what_they_promise(fields):
-    value, holds = PROMISES[fields["id"]]
+    value = fields["next"]["value"]
     sim = ottla.lesson(fields["id"], value)
-    for step in re.findall('"(.*?)"', fields["next"]):
+    for step in fields["next"]["steps"]:
         sim.step(step)
         sim.run(ms=10)
     # The playground continues for so long after a step.
-    sim.run(ms=min(3000, max(200, fields["script"]["end"])))
-    assert holds(sim), sim.summary()
+    sim.run(ms=min(3000, max(200, sim.lesson.script(value)["end"])))
+    assert PROMISES[fields["id"]](sim), sim.summary()
 
 
 def test_an_outcome_is_withheld_if_the_run_does_not_show_it():
@@ -99,7 +96,8 @@ def test_each_lesson_is_complete(request):
     anchors = {title.lower().replace(" ", "-") for title in re.findall(r"^## (.*)", differences, re.MULTILINE)}
     assert len(LESSONS) == len(FILE["lessons"]) == 13
     for lesson in FILE["lessons"]:
-        assert lesson["next"]
+        assert lesson["next"].keys() == {"title", "value", "steps", "outcome"}
+        assert lesson.get("labels", {}).keys() <= set(lesson["figures"])
         assert set(lesson["layers"]) <= {"batches", "replication", "quorum", "groups", "disk"}
         assert lesson["guess"]["figure"] in lesson["figures"]
         assert set(lesson["figures"]) <= FILE["figures"].keys()

@@ -127,7 +127,10 @@ export function overrides({ lesson, settings, nodes }) {
 
 /** @param {string[]} texts */
 const brief = (texts) =>
-  list([...texts.slice(0, 3).map((text) => text.slice(0, 80)), ...(texts.length > 3 ? [`${texts.length - 3} more`] : [])]);
+  list([
+    ...texts.slice(0, 3).map((text) => text.slice(0, 80)),
+    ...(texts.length > 3 ? [`${texts.length - 3} more`] : []),
+  ]);
 
 /** A setting's name may break after its dots. @param {string} name */
 const breakable = (name) => name.split(/(?<=\.)/).map((part) => [part, h("wbr")]);
@@ -176,7 +179,9 @@ export function outcome(experiment, trial, labels, next, actions) {
         untried
           ? primary(`Now try ${untried.title}${isOwn || isSuggested ? "" : " without your changes"}`, untried.run)
           : next && primary(`Next lesson: ${next.title}`, ofLesson(next)),
-        !untried && lesson.next && button(`Try it: ${lesson.next.title}`, () => actions.follow(lesson)),
+        !untried &&
+          lesson.next &&
+          button(isSuggested ? "Play it again" : `Try it: ${lesson.next.title}`, () => actions.follow(lesson)),
       ),
     ),
     table("Figures", [breakable(lesson.knob.name), ...columns.map(({ title }) => title)], rows),

@@ -123,7 +123,8 @@ export function captionOf(scene) {
     const weighed = [...events.filter(isWeighty), ...events.filter((event) => !isWeighty(event))];
     const texts = (events.length > SENTENCES_MAX + 1 ? weighed : events).map(({ text }) => text);
     const text = abridged(texts, "events");
-    return { time, tone: toneOf(weighed[0]), text, detail: (isFresh && note?.text) || detail };
+    const news = detail.split(/(?<=\.) /).filter((/** @type {string} */ one) => !texts.includes(one));
+    return { time, tone: toneOf(weighed[0]), text, detail: (isFresh && note?.text) || news.join(" ") };
   }
   const messages = messageSentences(scene, isStill ? at : departure + 1e-6);
   if (messages.length > 0) return { tone: "info", text: abridged(messages, "messages"), detail };

@@ -16,8 +16,27 @@
 
 import { h, render } from "../dom.js";
 import { Clock } from "./clock.js";
-import { aftermath, identityOf, isChanged, readLink, scriptOf, suggestionOf, unchanged, writeLink } from "./experiment.js";
-import { course, differences, guessField, knobBar, layerBar, outcome, outcomeText, overrides, refusals } from "./lesson.js";
+import {
+  aftermath,
+  identityOf,
+  isChanged,
+  readLink,
+  scriptOf,
+  suggestionOf,
+  unchanged,
+  writeLink,
+} from "./experiment.js";
+import {
+  course,
+  differences,
+  guessField,
+  knobBar,
+  layerBar,
+  outcome,
+  outcomeText,
+  overrides,
+  refusals,
+} from "./lesson.js";
 import { button, copying, entries } from "./parts.js";
 import { captionOf, player } from "./player.js";
 import { legend, marksOf, measureRoom, stage, whyTooLarge } from "./stage.js";
@@ -166,7 +185,8 @@ class Playground {
     follow: async (/** @type {any} */ lesson) => {
       const { experiment, start } = suggestionOf(lesson);
       this.#tab = "Picture";
-      await this.actions.change(experiment, start);
+      // With reduced motion, playing jumps to the next event at once, and that must be the first step.
+      await this.actions.change(experiment, start - 0.001);
       if (this.#run?.experiment !== experiment || this.#awaited || this.#hasEnded) return;
       /** @type {HTMLElement | null} */ (this.#root.querySelector(".slider input"))?.focus({ preventScroll: true });
       this.actions.playOrPause();

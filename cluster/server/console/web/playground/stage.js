@@ -129,7 +129,8 @@ function producerBox(scene, name) {
       lastCells(numbers, (number) => cell(scene, number, kind), room.producer, linesFor(most, room.producer)),
     );
   const { acks } = ever.producers[name];
-  const [pending, done] = acks === "0" ? ["Not sent yet", "Counted as delivered"] : ["Not acknowledged", "Acknowledged"];
+  const [pending, done] =
+    acks === "0" ? ["Not sent yet", "Counted as delivered"] : ["Not acknowledged", "Acknowledged"];
   const isWorker = entries(ever.groups).some(([, group]) => group.members?.[name]);
   return h(
     "section.box.producer",
@@ -395,6 +396,7 @@ export function legend({ ever, layers, marks }) {
       key("hollow", "above it, so not readable yet"),
       h("span", "ISR: in-sync replicas"),
     ],
+    layers.includes("quorum") && h("span", "The epoch counts elections"),
     layers.includes("disk") && key("synced", "on disk"),
     marks.has("lost") && key("lost", "lost"),
     marks.has("duplicate") && key("duplicate", "repeated"),

@@ -82,7 +82,11 @@ export function tables(scene) {
     "div.tables",
     section("Nodes", ["Node", "State", "Quorum", "Rack"], nodes),
     section("Replicas", ["Replica", "Role", "Log start", "High watermark", "On disk", "Log end", "Records"], replicas),
-    section("Producers", ["Producer", "Not sent yet", "In flight", "Counted as delivered", "Failed", "Lost"], producers),
+    section(
+      "Producers",
+      ["Producer", "Not sent yet", "In flight", "Counted as delivered", "Failed", "Lost"],
+      producers,
+    ),
     section("Consumers", ["Consumer", "Group", "State", "Reads", "Committed", "Processed"], members),
     section(
       "Explanations",

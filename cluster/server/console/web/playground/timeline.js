@@ -133,7 +133,8 @@ export class Timeline {
       const [ms, isQuiet] = [end - start, rank(starts, start) === rank(ends, start)];
       let seconds = Math.min((FLIGHT_S * ms) / usualMs, isQuiet ? PAUSE_S : 1.5 * FLIGHT_S);
       // A node needs a moment for a message that has arrived, so a step ends a little after the pause has begun.
-      if (isQuiet && ms >= PAUSE_MS && !eventTimes.has(start)) stops.push(start + PAUSE_MS / 2);
+      const hasBegun = start > this.start;
+      if (isQuiet && hasBegun && ms >= PAUSE_MS && !eventTimes.has(start)) stops.push(start + PAUSE_MS / 2);
       if (isQuiet && ms >= BREAK_MS) {
         this.breaks.push({ start, end });
         seconds = end === this.end ? BREAK_S / 2 : BREAK_S;
