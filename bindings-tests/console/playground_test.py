@@ -103,7 +103,9 @@ def test_a_lesson_does_not_claim_its_outcome_for_another_run(open_link):
 
 
 def test_a_lesson_shows_what_a_link_has_added(open_link):
-    tab = open_link(lesson="duplicates", step=["600@consumer orders", "5@melt"], set="num.partitions=1", end=900, at=900)
+    tab = open_link(
+        lesson="duplicates", step=["600@consumer orders", "5@melt"], set="num.partitions=1", end=1500, at=1500
+    )
     tab.sees("consumers-1", within=".member:has(.cell.duplicate)")
     tab.sees("num.partitions=1", '"5@melt" was refused', within=".notice")
 

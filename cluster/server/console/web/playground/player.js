@@ -36,7 +36,9 @@ const PHRASES = {
   ConsumerGroupHeartbeat: "sends a heartbeat to TO, its coordinator",
   "ConsumerGroupHeartbeat response": "answers the heartbeat of TO",
   TxnOffsetCommit: "adds its offsets to the transaction at TO",
+  "TxnOffsetCommit response": "confirms to TO that its offsets are in the transaction",
   EndTxn: "asks TO to end the transaction",
+  "EndTxn response": "confirms the end of the transaction to TO",
   Follow: "asks TO up to where their logs match",
 };
 
@@ -92,7 +94,7 @@ function messageSentences({ timeline, states }, at) {
 function explanation({ state, layers }) {
   const parts = [
     layers.includes("groups") && !layers.includes("replication") && state.groups,
-    layers.includes("batches") && state.producers,
+    (layers.includes("batches") || !layers.includes("replication")) && state.producers,
     state.partitions,
   ];
   const texts = parts.map((part) => entries(part || {}).flatMap(([, one]) => one.explanation?.split("\n") ?? []));
