@@ -155,7 +155,7 @@ export function outcome(experiment, trial, labels, next, actions) {
   }));
   if (!summary && (isOwn || !columns.some(({ run }) => trial(run).summary))) return null;
   const untried = columns.find(({ run }) => !trial(run).summary);
-  if (!isOwn && !isSuggested) columns.push({ title: "Your run", run: experiment, isShown: true });
+  if (!isOwn && !isSuggested) columns.unshift({ title: "Your run", run: experiment, isShown: true });
   const rows = lesson.figures.map((/** @type {string} */ figure) => [
     lesson.labels?.[figure] ?? labels[figure] ?? figure,
     ...columns.map(({ run, isShown }) =>

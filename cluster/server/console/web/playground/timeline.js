@@ -133,7 +133,8 @@ export class Timeline {
       const [ms, isQuiet] = [end - start, rank(starts, start) === rank(ends, start)];
       let seconds = Math.min((FLIGHT_S * ms) / usualMs, isQuiet ? PAUSE_S : 1.5 * FLIGHT_S);
       // A node needs a moment for a message that has arrived, so a step ends a little after the pause has begun.
-      const hasBegun = start > this.start;
+      // Before the first message, only a producer's buffer has anything to show.
+      const hasBegun = rank(starts, start) > 0 || (start > this.start && layers.includes("batches"));
       if (isQuiet && hasBegun && ms >= PAUSE_MS && !eventTimes.has(start)) stops.push(start + PAUSE_MS / 2);
       if (isQuiet && ms >= BREAK_MS) {
         this.breaks.push({ start, end });
