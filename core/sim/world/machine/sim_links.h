@@ -61,7 +61,8 @@ class SimLinks {
   // Called once for a message that is about to be delivered. If it returns true, the events that are due now run first.
   std::function<bool(BrokerId from, BrokerId to, const PeerMessage& message)> on_arrival;
   // These two follow each message by its number. It is `due` when it would arrive if nothing held it up.
-  std::function<void(uint64_t number, BrokerId from, BrokerId to, const PeerMessage& message, Instant due)> on_departure;
+  std::function<void(uint64_t number, BrokerId from, BrokerId to, const PeerMessage& message, Instant due)>
+      on_departure;
   std::function<void(uint64_t number, bool has_arrived)> on_end;
 
   [[nodiscard]] bool has_link(BrokerId node, BrokerId peer) const;  // as `node` sees it
