@@ -183,6 +183,8 @@ def test_a_run_that_never_ends_is_stopped_and_the_next_one_works(site, open_tab)
     tab.sees("stopped after 10 seconds", within="[role=alert]")
     site.replaced.clear()
     Learner(follow(tab, lesson=LESSONS[1]["id"]).sees("orders-0", within=".stage"))
+    if len(tab.page.workers) > 1:  # Chromium gives a busy worker two seconds before it ends it.
+        tab.page.workers[0].wait_for_event("close")
     assert len(tab.page.workers) == 1
 
 
