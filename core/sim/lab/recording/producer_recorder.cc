@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/sim/lab/explain.h"
+#include "core/sim/lab/recording/recording_limits.h"
 #include "core/sim/lab/summary.h"
 
 namespace ottla::sim {
@@ -54,21 +55,23 @@ void ProducerRecorder::sample_batches() {
   for (const Producer::BatchStatus& batch : producer_.producer().batches()) {
     recording_.add_work(2);
     StateObject& fields = state()["batches"][*names.insert(std::to_string(batch.number)).first];
-    const auto records = [&] {
-      recording_.add_work(3 * batch.tokens.size());
+    const size_t count = batch.tokens.size();
+    const auto records_from = [&](size_t first) {
+      recording_.add_work(count - first);
       std::vector<RecordNumber> numbers;
-      for (const uint64_t token : batch.tokens) numbers.push_back(numbers_[static_cast<size_t>(token)]);
+      for (size_t i = first; i < count; ++i) numbers.push_back(numbers_[static_cast<size_t>(batch.tokens[i])]);
       return numbers;
     };
     fields.set("partition", batch.partition.text());
     fields.set("node", batch.node);
-    const bool has_grown = fields.set("count", batch.tokens.size());
-    if (has_grown) fields.set("records", records());
-    if (fields.set("state", kStates[static_cast<size_t>(batch.state)]) || has_grown) {
-      for (const RecordNumber number : records()) {
-        recording_.record(number).set("partition", batch.partition.text());
-        recording_.record(number).set("state", batch.state == State::in_flight ? "sent" : "buffered");
-      }
+    if (fields.set("count", count)) fields.set("records", records_from(count - std::min(count, kBatchRecordsMax)));
+    // A batch grows by one record at a time, so looking at all its records each time would take quadratic time.
+    const size_t known_count = std::min(count, std::exchange(batch_counts_[batch.number], count));
+    const bool has_new_state = fields.set("state", kStates[static_cast<size_t>(batch.state)]);
+    for (const RecordNumber number : records_from(has_new_state ? 0 : known_count)) {
+      recording_.add_work(2);
+      recording_.record(number).set("partition", batch.partition.text());
+      recording_.record(number).set("state", batch.state == State::in_flight ? "sent" : "buffered");
     }
     if (batch.retry_count == 0 || !fields.set("retries", batch.retry_count)) continue;
     if (std::exchange(last_error_, batch.last_error) == batch.last_error && batch.retry_count > 1) continue;
@@ -76,10 +79,12 @@ void ProducerRecorder::sample_batches() {
     const std::string what = batch.last_error == ErrorCode::none ? "an error"
                              : is_local(batch.last_error)        ? "no response"
                                                                  : std::string(error_name(batch.last_error));
-    recording_.add_event("retry", Layer::produce, Tone::bad,
-                         name_ + " got " + what + " for " + recording_.records_text(records()) + ", and will retry");
+    recording_.add_event(
+        "retry", Layer::produce, Tone::bad,
+        name_ + " got " + what + " for " + recording_.records_text(records_from(0)) + ", and will retry");
   }
   state()["batches"].erase_all_but(names);
+  std::erase_if(batch_counts_, [&](const auto& entry) { return !names.contains(std::to_string(entry.first)); });
 }
 
 void ProducerRecorder::sample_results() {

@@ -36,7 +36,8 @@ class ProducerRecorder {
   // Records are named by their indexes in LabProducer::records().
   std::vector<RecordNumber> numbers_;
   std::vector<size_t> incomplete_;
-  std::vector<size_t> doubted_;  // acknowledged, but neither found in the leader's log nor lost
+  std::map<uint64_t, size_t> batch_counts_;  // The records that each batch had in the last sample, by its number.
+  std::vector<size_t> doubted_;              // acknowledged, but neither found in the leader's log nor lost
   std::set<size_t> lost_;
   size_t rechecked_ = 0;  // the last of lost_ that was looked at again
   uint64_t log_revisions_ = 0;

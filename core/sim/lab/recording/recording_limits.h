@@ -28,6 +28,9 @@ inline constexpr uint64_t kRecordedWritesSizeMax = 128 * limits::kMiB;  // to al
 inline constexpr int64_t kRecordingWorkMax = 4'000'000;                 // see Recording::add_work()
 inline constexpr size_t kRecordingSizeMax = 8 * limits::kMiB;
 
+// A batch lists only its last records. The picture has room for fewer.
+inline constexpr size_t kBatchRecordsMax = 20;
+
 // What happens to every record, such as a sync, gets an event only so often. More would hide the other events.
 inline constexpr size_t kRoutineEventsMax = 8;
 

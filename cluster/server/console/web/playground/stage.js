@@ -110,17 +110,17 @@ function producerBox(scene, name) {
 
   /** The cells of a batch touch each other. @param {string} title @param {boolean} areSent */
   const batches = (title, areSent) => {
-    const cells = entries(producer?.batches)
-      .filter(([, batch]) => (batch.state === "in flight") === areSent)
-      .flatMap(([, { records = [] }]) =>
-        records.map((/** @type {number} */ number, /** @type {number} */ index) => ({
-          number,
-          isJoined: index < records.length - 1,
-        })),
-      );
+    const chosen = entries(producer?.batches).filter(([, batch]) => (batch.state === "in flight") === areSent);
+    const count = chosen.reduce((sum, [, batch]) => sum + (batch.count ?? 0), 0);
+    const cells = chosen.flatMap(([, { records = [] }]) =>
+      records.map((/** @type {number} */ number, /** @type {number} */ index) => ({
+        number,
+        isJoined: index < records.length - 1,
+      })),
+    );
     const largest = Math.max(0, ...entries(ever.producers[name].batches).map(([, one]) => one.records?.length ?? 0));
     const draw = (/** @type {any} */ { number, isJoined }) => cell(scene, number, "hollow", isJoined && "joined");
-    return tray(title, cells.length, lastCells(cells, draw, room.producer, linesFor(largest, room.producer)));
+    return tray(title, count, lastCells(cells, draw, room.producer, linesFor(largest, room.producer)));
   };
   const results = (/** @type {string} */ title, /** @type {number[]} */ numbers, kind = "", most = 0) =>
     tray(
