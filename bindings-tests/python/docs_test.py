@@ -23,7 +23,7 @@ MAIN_METHODS = {
     ottla.Consumer: "subscribe assign poll seek commit",
     ottla.Consumption: "ack batches",
     ottla.Queue: "batches",
-    ottla.Simulation: "at cut writer reader worker history",
+    ottla.Simulation: "at cut producer consumer worker history",
     ottla.Topic: "send send_many read consume queue partitions",
     ottla.TransactionalProducer: "transaction",
 }

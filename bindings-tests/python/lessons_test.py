@@ -21,7 +21,7 @@ each_value = pytest.mark.parametrize(
 @each_value
 def test_a_value_has_its_outcome(lesson, value):
     for seed in range(1, suite.count(20, 200) + 1):
-        summary = lesson.run(value, seed=seed).summary()
+        summary = ottla.lesson(lesson.id, value, seed=seed).summary()
         assert lesson.outcome(value, summary) is not None, f"seed {seed}: {summary}"
 
 
@@ -29,7 +29,7 @@ def test_a_value_has_its_outcome(lesson, value):
 @each_value
 def test_the_playground_gets_the_same_figures_and_can_draw_the_run(lesson, value):
     recording = json.loads(simulate(lesson.script(value)))
-    assert recording["summary"] == lesson.run(value).summary()
+    assert recording["summary"] == ottla.lesson(lesson.id, value).summary()
     assert "cut" not in recording
     assert [step for step in recording["steps"] if "error" in step] == []
     first = recording["changes"][0][1]

@@ -68,7 +68,8 @@ def test_the_package_has_the_licences_of_its_libraries():
 
 def test_the_package_has_no_superfluous_files():
     names = {file.name for file in PACKAGE.rglob("*") if file.is_file() and "__pycache__" not in file.parts}
-    sources = {file.name for file in (ROOT / "python" / "ottla").rglob("*") if file.is_file()}
+    folders = ROOT / "python/ottla", ROOT / "cluster/server/console/web"
+    sources = {file.name for folder in folders for file in folder.rglob("*") if file.is_file()}
     library = "libottla.0.dylib" if sys.platform == "darwin" else "libottla.so.0"
     headers = {"ottla.h", "ottla.hpp", "error_codes.h"}
     assert names - sources == {"ottla", next(PACKAGE.glob("_native*.so")).name, library, *headers}

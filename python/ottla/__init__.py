@@ -31,7 +31,7 @@ from ottla._cluster.copies import Archive, Copier, Mirror
 from ottla._common.c_library import get_include, get_library
 from ottla._common.error_codes import ErrorCode
 from ottla._display.table import Table
-from ottla._lessons import Lesson, lesson, lessons
+from ottla._lessons import Lesson, lessons
 from ottla._native import version as _version
 from ottla._serialization.pydantic_values import Json
 from ottla._serialization.schema import Avro, Schema, SchemaReference
@@ -57,7 +57,7 @@ from ottla.faults._base import Fault, UnmatchedFaultWarning
 from ottla.faults._chaos import Chaos
 from ottla.faults._disks import LostRecords
 from ottla.faults._requests import LoggedRequest, RequestLog
-from ottla.simulation import Simulation
+from ottla.simulation import Simulation, lesson
 
 __version__ = _version()
 """The version of the package and its library."""

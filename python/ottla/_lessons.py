@@ -9,7 +9,6 @@ from collections.abc import Mapping
 from typing import Any
 
 from ottla._common.web import read_web_file
-from ottla.simulation import Simulation
 
 
 class Lesson:
@@ -23,6 +22,10 @@ class Lesson:
     values         the values of the knob
     figures        the figures of `Simulation.summary()` that matter here
     takeaway       what to remember
+
+    >>> acks = ottla.lesson("acks").lesson
+    >>> acks.question, acks.knob, acks.values
+    ('When is a record safe?', 'acks', ('1', '0', 'all'))
     """
 
     def __init__(self, fields: Mapping[str, Any]) -> None:
@@ -37,7 +40,8 @@ class Lesson:
         self.figures: tuple[str, ...] = tuple(fields["figures"])
         self.takeaway: str = fields["takeaway"]
 
-    def _choice(self, value: str | int | None) -> dict[str, Any]:
+    def value(self, value: str | int | None = None) -> str:
+        """Returns the one of `values` that this number, truth value or text stands for. None stands for the first."""
         if value is None:
             value = self.values[0]
         text = str(value).lower() if isinstance(value, bool) else str(value)
@@ -45,30 +49,16 @@ class Lesson:
             raise ValueError(
                 f"lesson {self.id}: {self.knob} is one of {', '.join(map(repr, self.values))}, not {value!r}"
             )
-        return self._choices[text]
+        return text
 
     def script(self, value: str | int | None = None) -> dict[str, Any]:
         """Returns the experiment for a value of the knob: nodes, settings, steps and end."""
-        choice = self._choice(value)
+        choice = self._choices[self.value(value)]
         script: dict[str, Any] = {"settings": {}} | self._script | choice.get("script", {})
         return script | {
             "settings": {name: text.replace("{value}", choice["value"]) for name, text in script["settings"].items()},
             "steps": [step.replace("{value}", choice["value"]) for step in script["steps"]],
         }
-
-    def run(self, value: str | int | None = None, *, seed: int = 1) -> Simulation:
-        """Returns a simulation that has run the experiment to its end."""
-        script = self.script(value)
-        sim = Simulation(seed=seed, nodes=script["nodes"], settings=script["settings"])
-        for step in script["steps"]:
-            ms, has_time, line = step.rpartition("@")
-            if has_time:
-                sim.run(ms=float(ms) - sim.ms)
-            sim.step(line)
-        sim.run(ms=script["end"] - sim.ms)
-        sim.lesson = self
-        sim.knob = self._choice(value)["value"]
-        return sim
 
     def outcome(self, value: str | int | None, summary: Mapping[str, float]) -> str | None:
         """Returns what has happened with this value of the knob, or None if the figures of the run do not show it.
@@ -77,7 +67,7 @@ class Lesson:
         >>> print(sim.lesson.outcome(1, sim.summary()))
         The leader acknowledged three records that only it had. ...
         """
-        choice = self._choice(value)
+        choice = self._choices[self.value(value)]
         for figure, expected in choice["conditions"].items():
             lowest, highest = expected if isinstance(expected, list) else (expected, expected)
             if not lowest <= summary[figure] <= highest:
@@ -102,15 +92,10 @@ def lessons() -> list[Lesson]:
     return list(_by_id().values())
 
 
-def lesson(id: str, value: str | int | None = None, *, seed: int = 1) -> Simulation:
-    """Runs a lesson with a value of its knob, by default the first. Returns the simulation, which you can continue.
-
-    >>> [len(ottla.lesson("acks", acks).lost()) for acks in (0, 1, "all")]
-    [3, 3, 0]
-    """
+def find_lesson(id: str) -> Lesson:
     known = _by_id()
     if id not in known:
         nearest = difflib.get_close_matches(id, known, n=1)
         hint = f"did you mean {nearest[0]!r}?" if nearest else f"the lessons are {', '.join(known)}"
         raise ValueError(f"there is no lesson {id!r}; {hint}")
-    return known[id].run(value, seed=seed)
+    return known[id]

@@ -4,15 +4,14 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Literal, NoReturn
+from typing import Any, Literal, NoReturn
 
 from ottla import _native
 from ottla._client.settings import SettingValue, pairs_of
 from ottla._cluster.console import Console
 from ottla._display.table import Table
-
-if TYPE_CHECKING:
-    from ottla._lessons import Lesson
+from ottla._lessons import Lesson, find_lesson
+from ottla._scripts import simulate
 
 __all__ = [
     "SimulatedConsumer",
@@ -696,18 +695,20 @@ class Simulation:
         raise TypeError("a simulation cannot be pickled; create another one with the same seed and steps")
 
 
-def simulate(script: Mapping[str, Any] | str) -> str:
-    """Runs a script, which may be JSON text, and returns its recording as JSON text.
+def lesson(id: str, value: str | int | None = None, *, seed: int = 1) -> Simulation:
+    """Runs a lesson with a value of its knob, by default the first. Returns the simulation, which you can continue.
 
-    The script may come from anybody: a run that is too large is cut, and its recording says so.
-    docs/internals/playground.md specifies both formats.
-
-    >>> import json
-    >>> script = {"steps": ["topic orders", "producer orders count=2"], "end": 100}
-    >>> json.loads(ottla.simulation.simulate(script))["summary"]["acknowledged"]
-    2
+    >>> [len(ottla.lesson("acks", acks).lost()) for acks in (0, 1, "all")]
+    [3, 3, 0]
     """
-    text = script if isinstance(script, str) else json.dumps(dict(script))
-    if not text.strip() or "\0" in text:
-        raise ValueError("a script must be a JSON object")
-    return _native.Simulation([], 1, 1).call(f"simulate {text}")
+    found = find_lesson(id)
+    script = found.script(value)
+    sim = Simulation(seed=seed, nodes=script["nodes"], settings=script["settings"])
+    for step in script["steps"]:
+        ms, has_time, line = step.rpartition("@")
+        if has_time:
+            sim.run(ms=float(ms) - sim.ms)
+        sim.step(line)
+    sim.run(ms=script["end"] - sim.ms)
+    sim.lesson, sim.knob = found, found.value(value)
+    return sim

@@ -8,13 +8,12 @@ import io
 import itertools
 import textwrap
 import urllib.parse
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ottla._display.plots import DARK_GREY, matplotlib
 from ottla._display.table import Table
 
-if TYPE_CHECKING:
-    from ottla.simulation import Simulation
+type Simulation = Any  # `ottla.simulation` imports this module, so this one cannot name its class.
 
 _PARTITIONS_MAX = 4  # as in the playground
 _LINE_SIZE, _LINE_INCHES = 115, 0.2

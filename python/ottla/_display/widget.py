@@ -13,8 +13,8 @@ import traitlets
 
 from ottla._common.web import read_web_file
 from ottla._native import version
+from ottla._scripts import simulate
 from ottla.errors import Error
-from ottla.simulation import simulate
 
 _IMPORT = re.compile(r' from "(\.[^"]+)"(?=;$)', re.MULTILINE)
 
