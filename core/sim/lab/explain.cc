@@ -91,7 +91,7 @@ std::string explain_quorum(LabWorld& world) {
 
 struct PartitionReport {
   std::string state;
-  std::string trouble;  // empty if nothing keeps records from being written or committed
+  std::string problem;  // empty if nothing keeps records from being written or committed
 };
 
 // Null unless the node runs, and serves the partition as its leader.
@@ -180,7 +180,7 @@ PartitionReport report_leader(LabWorld& world, const PartitionImage& image, cons
     if ((known.in_sync || known.in_pending_isr) && end <= watermark) awaited.push_back(id);
   }
   const std::string name = leader.partition().text();
-  PartitionReport report{.state = "The high watermark is at " + offset_text(watermark), .trouble = {}};
+  PartitionReport report{.state = "The high watermark is at " + offset_text(watermark), .problem = {}};
   if (leader.log_start() == leader.log_end()) {
     report.state = "The log of " + name + " is empty.";
   } else if (watermark == leader.log_end()) {
@@ -191,18 +191,18 @@ PartitionReport report_leader(LabWorld& world, const PartitionImage& image, cons
   } else {
     report.state += ": the leader is waiting for " + nodes_text(awaited) +
                     (is_persisted ? " to confirm a sync of the next record." : " to confirm the next record.");
-    report.trouble = explain_delay(world, node, awaited);
+    report.problem = explain_delay(world, node, awaited);
   }
   if (!leader.has_min_isr() && !in_sync.empty() && image.isr().size() > in_sync.size()) {
-    report.trouble = "The leader has yet to learn that the ISR has grown, so it still refuses writes with acks=all.";
+    report.problem = "The leader has yet to learn that the ISR has grown, so it still refuses writes with acks=all.";
   } else if (!leader.has_min_isr() && !in_sync.empty()) {
-    report.trouble = "Only " + nodes_are(in_sync) +
+    report.problem = "Only " + nodes_are(in_sync) +
                      " in sync, which is below min.insync.replicas, so the leader refuses writes with acks=all.";
   }
   if (!BrokerView(world.machine(node).broker()).full_disk_of(leader).empty()) {
     const bool is_its_own = leader.disk_state() != DiskState::usable;
-    report.trouble =
-        paragraph({report.trouble, is_its_own ? "The leader has found its disk full, and refuses writes."
+    report.problem =
+        paragraph({report.problem, is_its_own ? "The leader has found its disk full, and refuses writes."
                                               : "A follower has reported a full disk, so the leader refuses writes."});
   }
   return report;
@@ -212,8 +212,8 @@ PartitionReport report_partition(LabWorld& world, const TopicPartition& partitio
   const Replica* leader = leading_replica(world, image.leader, partition);
   if (leader != nullptr) return report_leader(world, image, *leader);
   if (!leads_on_demand(world, image.leader, partition))
-    return {.state = {}, .trouble = explain_unserved(world, partition.text(), image)};
-  return {.state = capitalized(nodes_text({image.leader})) + " leads " + partition.text() + ".", .trouble = {}};
+    return {.state = {}, .problem = explain_unserved(world, partition.text(), image)};
+  return {.state = capitalized(nodes_text({image.leader})) + " leads " + partition.text() + ".", .problem = {}};
 }
 
 // A lab cannot delete a topic.
@@ -252,12 +252,12 @@ std::string explain_batch(LabWorld& world, const LabProducer& producer, const Pr
     const std::string text = batch.retry_count == 0
                                  ? " has " + record + " in its buffer"
                                  : " has to send " + record + " again" + retry_cause(batch.last_error);
-    return paragraph({producer.name() + text + ".", report_partition(world, batch.partition, image).trouble});
+    return paragraph({producer.name() + text + ".", report_partition(world, batch.partition, image).problem});
   }
   const std::string text = producer.name() + " has sent " + record + " to " + nodes_text({batch.node}) +
                            ", and is waiting for the response.";
   if (image.leader == batch.node || image.leader == kNoBroker)
-    return paragraph({text, report_partition(world, batch.partition, image).trouble});
+    return paragraph({text, report_partition(world, batch.partition, image).problem});
   return paragraph({text, explain_outage(world, batch.node), "The leader is " + nodes_text({image.leader}) + " now."});
 }
 
@@ -324,10 +324,10 @@ std::string explain_position(LabWorld& world, const LabMember& member, const Gro
   const std::string name = progress.partition.text();
   const PartitionImage& image = image_of(world, progress.partition);
   const Replica* leader = leading_replica(world, image.leader, progress.partition);
-  const std::string trouble = leader == nullptr ? report_partition(world, progress.partition, image).trouble : "";
-  if (!progress.position) return paragraph({member.name() + " is looking up where to start in " + name + ".", trouble});
+  const std::string problem = leader == nullptr ? report_partition(world, progress.partition, image).problem : "";
+  if (!progress.position) return paragraph({member.name() + " is looking up where to start in " + name + ".", problem});
   const std::string text = member.name() + " is at offset " + offset_text(*progress.position) + " of " + name;
-  if (leader == nullptr) return paragraph({text + ".", trouble});
+  if (leader == nullptr) return paragraph({text + ".", problem});
   if (*progress.position == leader->high_watermark()) return {};
   if (member.membership().consumer.fetcher.read_committed && *progress.position == leader->last_stable_offset())
     return text + ", where an unfinished transaction begins, and read_committed stops there.";
@@ -338,7 +338,7 @@ std::string explain_position(LabWorld& world, const LabMember& member, const Gro
 
 std::string explain_partition(LabWorld& world, const TopicPartition& partition, const PartitionImage& image) {
   const PartitionReport report = report_partition(world, partition, image);
-  std::string text = paragraph({report.state, report.trouble});
+  std::string text = paragraph({report.state, report.problem});
   for (const BrokerId node : image.replicas()) {
     if (node != image.leader && leading_replica(world, node, partition) != nullptr)
       text += " " + capitalized(nodes_text({node})) + " still believes that it is the leader.";

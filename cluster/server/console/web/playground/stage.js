@@ -243,7 +243,7 @@ function nodeBox(scene, id) {
   const node = state.nodes?.[id] ?? {};
   const [name, isAway, cuts] = [`node ${id}`, isDown(node), cutFrom(state, id)];
   const isIsolated = cuts.length > 0 && cuts.length === entries(state.nodes).length - 1;
-  const trouble = (isIsolated && "cut off") || (node.disk_full && "disk full") || (node.slow && "slow");
+  const fault = (isIsolated && "cut off") || (node.disk_full && "disk full") || (node.slow && "slow");
   const showsRacks = entries(ever.groups).some(([, group]) => entries(group.members).some(([, one]) => one.rack));
   const [text, verb] = isAway ? ["Restart", "restart"] : ["Kill", "kill"];
   return h(
@@ -255,7 +255,7 @@ function nodeBox(scene, id) {
       h("b", `Node ${id}`),
       node.state !== "running"
         ? badge(isAway ? "bad" : "warn", node.state)
-        : trouble && badge("warn", node.slow && trouble === "slow" ? `${span(node.slow)} slow` : trouble),
+        : fault && badge("warn", node.slow && fault === "slow" ? `${span(node.slow)} slow` : fault),
       (layers.includes("quorum") || showsRacks) &&
         h(
           "span.facts",
