@@ -1,6 +1,7 @@
 """A fake node that serves canned responses, so that every state of a cluster can be shown."""
 
 import contextlib
+import functools
 import json
 import socket
 import struct
@@ -30,7 +31,12 @@ def encode(api, version, correlation, body):
     """The frame of a response. The body is JSON, or the bytes of a flexible version."""
     if isinstance(body, bytes):
         return struct.pack(">iib", len(body) + 5, correlation, 0) + body
-    frame = json.dumps({"header": {"correlationId": correlation}, "body": body})
+    frame = encode_json(api, version, json.dumps({"header": {"correlationId": 0}, "body": body}))
+    return frame[:4] + struct.pack(">i", correlation) + frame[8:]
+
+
+@functools.cache  # a process for each of a hundred equal responses would exceed a command's timeout
+def encode_json(api, version, frame):
     command = [OTTLA, "wire", "encode", "--response", "--header", "--api", api, "--version", str(version), frame]
     return bytes.fromhex(subprocess.run(command, capture_output=True, text=True, check=True, timeout=20).stdout)
 
@@ -106,6 +112,10 @@ class FakeNode:
             threading.Thread(target=self.serve, args=(connection,), daemon=True).start()
 
     def serve(self, connection):
+        with connection, contextlib.suppress(ConnectionError):  # a command may end before its last response
+            self.respond(connection)
+
+    def respond(self, connection):
         stream = connection.makefile("rb")
         while len(prefix := stream.read(4)) == 4:
             frame = stream.read(struct.unpack(">i", prefix)[0])
@@ -122,11 +132,12 @@ class FakeNode:
                 self.requests.append(api)
             self.frames[api] = frame
             if api in self.responses:
-                with contextlib.suppress(ConnectionError):  # a command may end before its last response
-                    connection.sendall(encode(api, version, correlation, self.body_of(api)))
+                connection.sendall(encode(api, version, correlation, self.body_of(api, is_refresh)))
 
-    def body_of(self, api):
+    def body_of(self, api, is_refresh):
         body = self.responses[api]
+        if is_refresh and isinstance(body, bytes):  # a million partitions would delay the responses behind them
+            return {}
         if api != "DescribeCluster" or "brokers" not in body:
             return body
         own = {"port": int(self.address.rpartition(":")[2])}
