@@ -25,6 +25,8 @@ READER_HAS_ENDED = 128 + signal.SIGPIPE  # as after `| head -1`
 ADDRESSES = {"alpha": "192.0.2.1", "beta": "192.0.2.2", "gamma": "192.0.2.3"}  # RFC 5737 keeps these for documentation
 NODE = re.compile(r"(\w+=\S+\s+)*ottla node\b(?!.*(--help|&$))", re.S)
 JOB_REPORT = re.compile(r"^\S+: line \d+: +\d+ (Killed|Terminated).*\n", re.M)
+# A command prints these lines only if it takes seconds, so they depend on the machine.
+PROGRESS = re.compile(r"^(ottla: reading \S+ in |ottla: waiting for (source|sink) |Waiting(:|, because) ).*\n", re.M)
 
 # Kafka's scripts are not published with its jars. Each of them only starts one of these classes.
 TOOLS = "org.apache.kafka.tools"
@@ -183,7 +185,7 @@ class Machine:
         """The exit code and the output of a command."""
         path, out = self.new_file(command)
         code = self.shell.request(f"source {path} > {out} 2>&1 < /dev/null; echo $?")
-        return code, JOB_REPORT.sub("", out.read_text(errors="replace"))
+        return code, PROGRESS.sub("", JOB_REPORT.sub("", out.read_text(errors="replace")))
 
     def must_run(self, command):
         code, printed = self.run(command)
