@@ -2,9 +2,8 @@
 
 import random
 
-import ottla
 import pytest
-from harness.waiting import eventually
+from harness.waiting import eventually, times_out_with
 
 NOTE_DELETES = """
 CREATE TABLE deleted (id int);
@@ -73,11 +72,8 @@ def test_a_row_waits_in_the_target_for_a_change_that_comes_in_a_later_step(kafka
     seats.move({1: 1, 2: 2, 3: 3, 4: 4})
     seats.assert_equal()
     seats.move({1: 2, 3: 1, 5: 4, 7: 7})
-    while not seats.sink.status().tables:
-        with pytest.raises(ottla.TimedOutError):
-            seats.sink.wait(0.3)
-    with pytest.raises(ottla.TimedOutError, match=r'last change of 3 rows.*key \([24]\) has its value of "t_n_key"'):
-        seats.sink.wait(0.3)
+    times_out_with(r'last change of 3 rows.*key \([24]\) has its value of "t_n_key"', seats.sink.wait)
+    assert seats.sink.status().tables
     assert db("SELECT id, n FROM t ORDER BY id") == [(1, 1), (2, 2), (3, 3), (4, 4), (7, 7)], "no row may be lost"
     seats.sink.drop()
     seats.sink = other.sink("t", db.url, commit="1h")

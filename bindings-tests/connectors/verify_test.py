@@ -287,8 +287,12 @@ def test_a_sink_that_does_not_catch_up_decides_nothing(kafka, db, copied):
         blocker.execute("LOCK copy IN EXCLUSIVE MODE")
         db("UPDATE orders SET n = 0")
         copied[0].wait()
-        table = kafka.verify(db.url, db.url, timeout=1)["orders"]
-    assert (table.verdict, table.different) == ("undecided", 0) and "sink orders_postgresql" in table.notes[0]
+        for seconds in (1, 3, 10, 30):  # on a busy machine, the time may be over before the source has responded
+            table = kafka.verify(db.url, db.url, timeout=seconds)["orders"]
+            assert (table.verdict, table.different) == ("undecided", 0)
+            if not table.notes[0].startswith("source "):
+                break
+    assert "sink orders_postgresql" in table.notes[0]
 
 
 def test_it_follows_the_column_options_and_says_what_it_has_not_compared(kafka, db, tmp_path):

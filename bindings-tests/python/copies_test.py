@@ -19,6 +19,7 @@ import http_proxy
 import ottla
 import pytest
 from harness.raw_client import crc32c
+from harness.waiting import times_out_with
 from helpers import eventually
 from ottla._commands.program import PATH
 
@@ -120,8 +121,8 @@ def test_the_documented_acls_suffice_and_an_append_needs_cluster_action_and_writ
             mirror = ottla.Mirror(reader, writer)
             for acl in of_append:
                 target.admin.create_acl("copier", *acl)
-                with mirror.start(), pytest.raises(ottla.TimedOutError, match="cannot append to the target"):
-                    mirror.promote(timeout=0.3)
+                with mirror.start():
+                    times_out_with("cannot append to the target", lambda seconds: mirror.promote(timeout=seconds))
                 assert len(target.topic("paid").read()) == 0
                 target.admin.delete_acl("copier", *acl)
             for acl in of_append:
@@ -146,8 +147,7 @@ def test_a_failover_needs_no_source_and_aborts_what_is_open(source, target):
     with source.transactional("open") as till, mirror.start(), till.transaction() as transaction:
         transaction.send("paid", b"open").result()
         eventually(lambda: any(each["partitionsWithOpenTransactions"] for each in mirror.status()))
-        with pytest.raises(ottla.TimedOutError, match="paid-0 has an open transaction"):
-            mirror.promote(timeout=1)
+        times_out_with("paid-0 has an open transaction", lambda seconds: mirror.promote(timeout=seconds))
         assert ottla.Mirror("127.0.0.1:1", target).failover()["abortedTransactions"] == {"paid": 1}
     target.topic("paid").send(b"new").result()
     assert [each.value for each in target.topic("paid").read()] == [b"committed", b"new"]

@@ -8,7 +8,7 @@ import threading
 
 import ottla
 import pytest
-from harness.waiting import eventually
+from harness.waiting import eventually, times_out_with
 from ottla.connectors import sink as sink_module
 from ottla.connectors.connections import Connections
 from ottla.connectors.run import Run
@@ -163,8 +163,7 @@ def test_a_failing_target_recovers_alone_and_gets_each_row_once(kafka, moment):
     if moment == "before":
         eventually(lambda: states(sink) == {"shop_a": "recovering"})
         send(kafka, shop_a=[3], shop_b=[4])
-        with pytest.raises(ottla.TimedOutError, match="table shop_a is recovering.*the line is down"):
-            sink.wait(0.5)
+        times_out_with("table shop_a is recovering.*the line is down", sink.wait)
         eventually(lambda: target.rows["shop_b"] == [2, 4])
     else:
         eventually(lambda: target.rows.get("shop_a"))
