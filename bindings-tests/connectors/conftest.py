@@ -9,7 +9,8 @@ import pytest
 from harness import s3
 from harness.postgres import PASSWORD, Postgres
 
-collect_ignore_glob = ["*"] * (importlib.util.find_spec("psycopg") is None)  # they run in build/connectors-env
+# These tests run in build/connectors-env, which has the drivers.
+collect_ignore_glob = [] if importlib.util.find_spec("psycopg") else ["*"]
 os.environ["PGPASSWORD"] = PASSWORD
 _numbers = itertools.count()
 

@@ -182,7 +182,7 @@ def test_a_new_sink_refuses_a_folder_with_files(url):
 @each(*LAKES)
 def test_a_zombie_cannot_commit(url, key, steps, moment, monkeypatch):
     def select(id):
-        return f"SELECT {id} AS id" + ", false AS _deleted" * bool(key)
+        return f"SELECT {id} AS id" + (", false AS _deleted" if key else "")
 
     def overtake():
         successor = Task(url, key=key, number=steps)
@@ -314,7 +314,7 @@ def test_a_merge_finds_each_key(url, first, second, obstacle, monkeypatch):
 @pytest.mark.parametrize("key", [(), ("id",)])
 @each("parquet", *LAKES)
 def test_columns_are_added_and_widened(url, key):
-    rest = ", false AS _deleted" * bool(key)
+    rest = ", false AS _deleted" if key else ""
     first = "SELECT 1 AS id, 1.5::DECIMAL(3,1) AS d, 0.5::FLOAT AS f, [{a: 1}] AS s, 'x' AS old"
     Task(url, first, key=key).write(first + rest)
     second = "SELECT 2 AS id, 1.5::DECIMAL(3,1) AS d, 0.5::FLOAT AS f, [{b: 'b', a: 2}] AS s, DATE '2020-01-01' AS t"
@@ -367,8 +367,8 @@ ALL_TYPES = """SELECT * EXCLUDE ("union", geometry, hugeint, uhugeint, medium_en
 @on_disk("parquet", *LAKES)
 def test_every_type_arrives_exactly(url, key):
     task = Task(url, ALL_TYPES, key=key)
-    for _ in range(1 + (url.startswith("delta") and bool(key))):  # a merge reads and writes the values again
-        task.write(f"SELECT *{', false AS _deleted' * bool(key)} FROM ({ALL_TYPES})")
+    for _ in range(2 if url.startswith("delta") and key else 1):  # a merge reads and writes the values again
+        task.write(f"SELECT *{', false AS _deleted' if key else ''} FROM ({ALL_TYPES})")
     rows = task.rows(ALL_TYPES)
     quoted = [f'"{name}"' for name in rows.columns]
     back = {"empty_struct": "VARCHAR", "tuple": "STRUCT(element1 INTEGER, element2 VARCHAR)"}

@@ -75,7 +75,7 @@ class Pipeline:
         (folder / "connections.toml").write_text(
             "".join(
                 f'[{name}]\nurl = "{url}"\ndirection = "{direction}"\ntopics = ["*"]\n'
-                + 'tables = ["*"]\n' * (url == db.url)
+                + ('tables = ["*"]\n' if url == db.url else "")
                 for name, (url, direction) in sections.items()
             )
         )
@@ -194,7 +194,9 @@ class Pipeline:
             assert len(wanted) > 20
             assert self.rows(f"SELECT * FROM copies.{table} ORDER BY 1") == wanted
             urls = [f"{kind}+{self.folder}/{kind}/{table}" for kind in LAKES]
-            for url in urls + [f"jsonl+{self.folder}/function"] * (table == "joined"):
+            if table == "joined":
+                urls.append(f"jsonl+{self.folder}/function")
+            for url in urls:
                 assert readers.read_table(url, [key]) == wanted, url
                 if not url.startswith("delta"):  # these have each change once, and none is missing
                     changes = [tuple(row.values()) for row in readers.read(url, f"{key}, _offset")]

@@ -135,7 +135,7 @@ def test_an_existing_table_keeps_its_wider_and_its_own_columns(kafka, db):
 def test_rows_that_postgres_refuses_become_dead_letters(kafka, db):
     db("CREATE TABLE orders (id bigint CHECK (id % 40 <> 7), item text)")
     kafka.sql("CREATE STREAM orders (id BIGINT, item VARCHAR)")
-    kafka.topic("orders", value="json").send_many({"id": n, "item": "\0" * (n == 50)} for n in range(100))
+    kafka.topic("orders", value="json").send_many({"id": n, "item": "\0" if n == 50 else ""} for n in range(100))
     with pytest.warns(RuntimeWarning, match="4 bad records"):
         kafka.sink("orders", db.url, name="s").wait()
     assert db("SELECT id FROM orders") == [(n,) for n in range(100) if n not in (7, 47, 50, 87)]

@@ -68,7 +68,9 @@ def json_lines(folder):
 
 def _jsonl(db, place, local):
     folder = local(place)
-    return [f"FROM read_json('{folder}/*.jsonl', union_by_name = true, sample_size = -1)"] * bool(json_lines(folder))
+    if not json_lines(folder):
+        return []
+    return [f"FROM read_json('{folder}/*.jsonl', union_by_name = true, sample_size = -1)"]
 
 
 def delta_actions(folder):

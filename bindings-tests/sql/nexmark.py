@@ -81,8 +81,8 @@ class Query:
 
     def statement(self, name):
         """No partition counts as idle, so no record is late, however slowly it is sent."""
-        options = "idle = 'never'" + ", retention = '7d'" * self.retention
-        return f"CREATE {self.kind} {name} WITH ({options}) AS {self.select}{' EMIT FINAL' * self.final}"
+        options = "idle = 'never', retention = '7d'" if self.retention else "idle = 'never'"
+        return f"CREATE {self.kind} {name} WITH ({options}) AS {self.select}{' EMIT FINAL' if self.final else ''}"
 
 
 DAY = "CAST(ts AS DATE) AS day"

@@ -124,7 +124,8 @@ def good_records(run, logs, history, source):
                     continue
                 is_behind = source.timeline.is_watched and record.timestamp * 1000 < mark
                 assert kind != "late" or is_behind, "a record is late only if it is below the query's watermark"
-                good += [record] * (kind != "late")
+                if kind != "late":
+                    good.append(record)
             mark, start = step.watermark, step.ends[name, partition]
     return good
 

@@ -86,9 +86,9 @@ def test_a_random_chain_over_ordered_records_equals_its_batch_answer(kafka, seed
     select = chains.closed(2) if chains.is_final else chains._pick(lambda: chains._windows(2), lambda: chains.stream(1))
     derived = {name: dataclasses.replace(engine.RELATIONS["a"], name=name) for name in chains.selects}
     plan = engine.plan(select, final=chains.is_final, relations={**engine.RELATIONS, **derived})
-    last = f"CREATE OR REPLACE {plan.kind} result {{}} AS {select} {'EMIT FINAL' * chains.is_final}"
+    last = f"CREATE OR REPLACE {plan.kind} result {{}} AS {select} {'EMIT FINAL' if chains.is_final else ''}"
     # Where output waits for the watermark, partitions may be only the grace of five seconds apart.
-    pace = rng.choice(["backlog", "sources", *["partitions"] * (not plan.delays)])
+    pace = rng.choice(["backlog", "sources"] if plan.delays else ["backlog", "sources", "partitions"])
     print(pace, *chains.statements, last, sep=";\n")
     kafka.sql(";".join(DECLARATIONS))
     records = {name: make_records(rng, name) for name in engine.RELATIONS}

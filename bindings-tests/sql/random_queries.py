@@ -97,7 +97,7 @@ class Queries:
             lambda: f"SELECT x.id, d.k, x.v, x.ts FROM ({inner()}) x {self._pick('', 'LEFT')} JOIN dim d ON d.id = x.k",
             lambda: f"FROM ({inner()}) x WHERE {self._pick('', 'NOT')} EXISTS (FROM dim WHERE dim.k = x.k AND v > 2)",
         ]
-        return self._pick(*choices, *[lambda: self.closed(depth)] * (4 * self.is_final))
+        return self._pick(*choices, *[lambda: self.closed(depth)] * (4 if self.is_final else 0))
 
     def closed(self, depth):
         """A stream of windows that are given once."""

@@ -326,7 +326,8 @@ def test_a_replay_finds_the_same_records_late(kafka, monkeypatch):
     start = int(time.time() - 60) * 1000
     with pytest.warns(RuntimeWarning, match="1 late record"):
         for n, second in ((1, 10), (2, 20), (4, 15), (8, 20), (16, 20)):
-            faults.armed.update([("total", "_commit")] * (n == 8))
+            if n == 8:
+                faults.armed.add(("total", "_commit"))
             source.send({"n": n}, timestamp=start + 1000 * second)
             query.wait()
     assert table(kafka, "total") == [{"total": 27}], "the replay counts a late record"

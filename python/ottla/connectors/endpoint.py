@@ -69,7 +69,8 @@ class Endpoint:
         if kind == "sink" and (callable(given) or hasattr(given, "commit")):
             return Endpoint(_FUNCTION, function=given)
         if not isinstance(given, str):
-            raise TypeError(f"expects a URL{' or a function' * (kind == 'sink')}, not {type(given).__name__}")
+            expected = "a URL or a function" if kind == "sink" else "a URL"
+            raise TypeError(f"expects {expected}, not {type(given).__name__}")
         system, plus, url = given.partition("+")
         if re.match("postgres(ql)?://", given):
             system, url = "postgresql", f"postgresql://{given.partition('://')[2]}"
@@ -118,7 +119,7 @@ class Endpoint:
         if self.system != "postgresql":
             return f"{self.system}+{place}"
         named = [part for part in query.split("&") if re.match("(host|hostaddr|port|dbname|service)=", part)]
-        return place + "?" * bool(named) + "&".join(named)
+        return f"{place}?{'&'.join(named)}" if named else place
 
     def driver(self, kind: str) -> Any:
         """Imports its module. The ImportError for a missing library names the extra."""

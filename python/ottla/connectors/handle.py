@@ -88,7 +88,7 @@ def status_of(context: Context, connector: catalog.Connector) -> Status:
     """Returns the status as of the last time that the catalog was read."""
     found = context.status(connector)
     holds_wal = found.wal_size is not None and found.state in ("paused", "stopped", "recovering")
-    warnings = [_SLOT_WARNING * holds_wal, dead_letters_text(connector, 0, found.bad), found.warning]
+    warnings = [_SLOT_WARNING if holds_wal else None, dead_letters_text(connector, 0, found.bad), found.warning]
     known = {**vars(found), "warning": "; ".join(filter(None, warnings)) or None}
     known["tables"] = tuple(TableStatus(*table) for table in found.tables)
     return Status(**{field.name: known[field.name] for field in dataclasses.fields(Status)})
@@ -100,7 +100,7 @@ def show(context: Context) -> Rows:
         status = status_of(context, connector)
         values = {**vars(status), "tables": _tables_summary(status)}
         rows.append((connector.name, statements.describe(connector), *values.values()))
-    fields = [field.name + " BIGINT" * str(field.type).startswith("int") for field in dataclasses.fields(Status)]
+    fields = [f"{it.name} BIGINT" if str(it.type).startswith("int") else it.name for it in dataclasses.fields(Status)]
     return context.store.report(f"Connectors: {len(rows)}", ", ".join(["name", "definition", *fields]), rows)
 
 

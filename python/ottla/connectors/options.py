@@ -222,7 +222,7 @@ def _default_name(topic: str, kind: str, endpoint: Endpoint) -> str:
         database = re.search(r"(?:://[^/?]*/|[?&]dbname=)([^?&]+)", endpoint.location)
         name = urllib.parse.unquote(database[1]) if database else os.environ.get("PGDATABASE", "postgres")
     else:
-        name = f"{topic}_{endpoint.system}" + "_source" * (kind == "source")
+        name = f"{topic}_{endpoint.system}" + ("_source" if kind == "source" else "")
     return re.sub(r"[^A-Za-z0-9_]", "_", name)
 
 

@@ -309,8 +309,7 @@ class Session:
             raise SqlError(
                 f"{old.name} cannot continue from its current position, because {reason}. To delete its rows and "
                 f"recompute them, first run {_drop_statements([old])} DELETE TOPIC"
-                + f". The oldest records of {lost} are gone"
-                * bool(lost)
+                + (f". The oldest records of {lost} are gone" if lost else "")
             )
         return dataclasses.replace(new, revision=old.revision + 1)
 
@@ -502,7 +501,7 @@ class Session:
             raise SqlError(f"a connector is named {new.name}; choose another name for the query")
         if new.options.tasks > TASKS_MAX:
             raise SqlError(f"a query can have at most {TASKS_MAX} tasks, not {new.options.tasks}")
-        for used in (*new.sources, *[new.relation] * new.is_insert):
+        for used in _used_relations(new):
             found = self.catalog.get(used.name)
             if found is not None and found.relation != used and found != old:
                 raise SqlError(f"another statement changed {used.name} concurrently")
@@ -525,10 +524,10 @@ class Session:
         return [
             definition
             for definition in self.catalog.definitions()
-            for used in [[*definition.sources, *[definition.relation] * definition.is_insert]]
             if definition.name.lower() != relation.name.lower()
             and any(
-                it.name.lower() == relation.name.lower() or (of_topic and it.topic == relation.topic) for it in used
+                it.name.lower() == relation.name.lower() or (of_topic and it.topic == relation.topic)
+                for it in _used_relations(definition)
             )
         ]
 
@@ -653,7 +652,8 @@ class Session:
         self._remove(name, old, decide)
         if statement.delete_topic:
             self.link.delete_topic(relation.topic, missing_ok=True)
-        return Message(f"Dropped {statement.kind} {name}" + statement.delete_topic * f" and topic {relation.topic}")
+            return Message(f"Dropped {statement.kind} {name} and topic {relation.topic}")
+        return Message(f"Dropped {statement.kind} {name}")
 
     def _remove(self, name: str, old: Definition | None, decide: Callable[[], Definition | None]) -> None:
         """Leaves a declaration or nothing in its place. A query stops first, or it would recreate its topics."""
@@ -918,6 +918,11 @@ def _with_key_format_of(old: Definition, new: Definition, statement: parser.Crea
     return dataclasses.replace(new, relation=dataclasses.replace(new.relation, key_format=old.relation.key_format))
 
 
+def _used_relations(query: Definition) -> tuple[Relation, ...]:
+    """Returns the streams and tables that a query reads or inserts into."""
+    return (*query.sources, query.relation) if query.is_insert else query.sources
+
+
 def _is_same_kind(first: str, second: str) -> bool:
     return widening.follows(first, second) or widening.follows(second, first)
 
@@ -934,7 +939,7 @@ def _words(text: str) -> list[str]:
 
 
 def _one_line(sql: str) -> str:
-    return "".join(" " * bool(token.gap) + token.text for token in tokens.scan(sql)).strip()
+    return "".join(f" {token.text}" if token.gap else token.text for token in tokens.scan(sql)).strip()
 
 
 def _version(definition: Definition | None) -> tuple[str, str, int] | None:

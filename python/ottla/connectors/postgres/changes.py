@@ -139,7 +139,7 @@ class Changes:
         if has_news or reached != self._stored:
             self._writer.commit(self._batches)
             self._stream.confirm(reached[0], self._writer.position.kept)
-            self._stepped = monotonic() - _STEP_SECONDS * (not self._row_count)
+            self._stepped = monotonic() - (0 if self._row_count else _STEP_SECONDS)
         for batch in self._batches:
             batch.rows.clear()
         self._batches.clear()

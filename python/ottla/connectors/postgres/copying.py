@@ -63,7 +63,7 @@ class Snapshot:
             self._limit = min(self._limit, writer.rows_max)
             for lines, is_last in self._steps(self._select(topic, copy)):
                 writer.commit([self._advance(topic, copy, lines, is_last)])
-                of = f" of about {now.estimate:,}" * (now.estimate > copy.count and copy.parts[:1] == [WHOLE])
+                of = f" of about {now.estimate:,}" if now.estimate > copy.count and copy.parts[:1] == [WHOLE] else ""
                 report(f"copying {table.name}: {copy.count:,}{of} rows")
                 if monotonic() > self._deadline or topic.is_paused:
                     return False

@@ -68,7 +68,8 @@ def is_transient(error: Exception) -> bool:
 
 def _refuse(problems: Sequence[str]) -> None:
     if problems:
-        raise Paused("\n  ".join(["the database is not ready:"] * (len(problems) > 1) + [*dict.fromkeys(problems)]))
+        heading = "the database is not ready:\n  " if len(problems) > 1 else ""
+        raise Paused(heading + "\n  ".join(dict.fromkeys(problems)))
 
 
 class _Source:

@@ -139,7 +139,8 @@ class Table:
     @property
     def only(self) -> str:
         """Its name for a FROM or a publication. Tables that inherit from it are not a part of it."""
-        return f"{'ONLY ' * (self.kind != 'p')}{quote(self.given.schema)}.{quote(self.given.name)}"
+        name = f"{quote(self.given.schema)}.{quote(self.given.name)}"
+        return name if self.kind == "p" else f"ONLY {name}"
 
     @property
     def leaves(self) -> list[dict[str, Any]]:

@@ -160,17 +160,15 @@ class _Translation:
         condition = self._all([self._binder.parse("$1 = $2", *sides), *bounds])
         is_key = bool(key) and signature(sides[0]) in map(signature, key[0])
         columns = [side for side in sides if side["class"] == "COLUMN_REF"]
+        window_key = [] if window is None else key[1:]
         if first.kind == "table" and not is_key:  # a foreign key
             self._key = key
         elif join["join_type"] in ("FULL", "OUTER") or not (columns or is_key):
             name = next(it for it in _numbered("ROWKEY") if not any(self._own(alias, it) for alias in self._sources))
             self._made[name] = self.expressions.make("try(coalesce($1, $2))", *sides)
-            self._key = [[self._made[name]], *key[1:] * (window is not None)]
+            self._key = [[self._made[name]], *window_key]
         else:
-            self._key = [
-                [sides[join["join_type"] == "RIGHT"], *columns, *(key[0] if is_key else ())],
-                *key[1:] * (window is not None),
-            ]
+            self._key = [[sides[join["join_type"] == "RIGHT"], *columns, *(key[0] if is_key else ())], *window_key]
         return {**join, "left": left, "right": right, "condition": condition}
 
     # --- The select list
@@ -264,7 +262,7 @@ class _Translation:
             if is_table or node["group_expressions"]:
                 raise binder.refuse("a table's key comes from its GROUP BY or its source; PARTITION BY is for streams")
             keys = [self._value(binder.parse(text)) for text in select.partition_by if text != "NULL"]
-            self._key = [[key] for key in keys] + self._key[-2:] * (self._window is not None)
+            self._key = [[key] for key in keys] + self._window_key()
         if node["group_expressions"]:
             self._group(node)
         items = self._items(node["select_list"], bool(select.partition_by))
@@ -275,9 +273,13 @@ class _Translation:
             has_star = any(item["class"] == "STAR" for item in node["select_list"])
             items = self._with_key(items, has_star and bool(select.partition_by))
         node["select_list"] = [{**value, "alias": name} for name, value in items]
-        key = tuple(quote(item.name) for item in items[: len(self._key) * is_persistent])
+        key = tuple(quote(item.name) for item in items[: len(self._key)]) if is_persistent else ()
         sql = syntax.render(binder.db, node)
         return dataclasses.replace(select, sql=sql, origins=(0,), partition_by=key, rewritten=True, window=self._window)
+
+    def _window_key(self) -> list[list[Node]]:
+        """Returns the parts of the key that are the bounds of a window. A key without a window has none."""
+        return [] if self._window is None else self._key[-2:]
 
     def _group(self, node: Node) -> None:
         """A row whose key has a NULL is left out, and so is a window that begins before 1970."""
@@ -292,12 +294,12 @@ class _Translation:
         conditions = [expressions.make("$1 NOTNULL", group) for group in groups]
         conditions += [expressions.make("$1 >= 0", self._made["WINDOWSTART"])] if bounds else []
         node["where_clause"] = self._all([*conditions, *syntax.conjuncts(node["where_clause"])])
-        kept = [[self._made[name]] for name in WINDOW_BOUNDS] if bounds else self._key[-2:] * (self._window is not None)
+        kept = [[self._made[name]] for name in WINDOW_BOUNDS] if bounds else self._window_key()
         node["group_expressions"] = groups + (bounds or [names[0] for names in kept])
         node["group_sets"] = [list(range(len(node["group_expressions"])))]
         self._key = [[group] for group in groups] + kept
 
 
 def _numbered(stem: str) -> Iterator[str]:
-    numbers = itertools.count(stem != "KSQL_COL")
-    return itertools.chain([stem] * (stem != "KSQL_COL"), (f"{stem}_{int(number)}" for number in numbers))
+    yield f"{stem}_0" if stem == "KSQL_COL" else stem
+    yield from (f"{stem}_{number}" for number in itertools.count(1))

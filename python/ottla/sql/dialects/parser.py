@@ -100,7 +100,8 @@ class Create(Statement):
             relation = dataclasses.replace(found, columns=self._completed(found), key=self.key or found.key)
         relation = dataclasses.replace(relation, name=self.name, kind=self.kind, topic=self.topic, **self.given)
         if relation.dialect == "ksqldb":
-            relation = dataclasses.replace(relation, inferred=("key",) * self.infers_key + ("value",) * self.discovers)
+            parts = {"key": self.infers_key, "value": self.discovers}
+            relation = dataclasses.replace(relation, inferred=tuple(part for part in parts if parts[part]))
         if self.query is None and relation.window is not None:
             columns = (*relation.columns, *(Column(name, "BIGINT") for name in WINDOW_BOUNDS))
             relation = dataclasses.replace(relation, columns=columns, key=(*relation.key, *WINDOW_BOUNDS))
@@ -380,7 +381,8 @@ def _connector_options(reader: Reader) -> dict[str, str]:
 def _create(reader: Reader, dialect: Dialect) -> Create | CreateConnector:
     replace = reader.take("OR REPLACE")
     source = not reader.sees("SOURCE CONNECTOR") and reader.take("SOURCE")
-    what = reader.expect(*_KINDS, *["SOURCE CONNECTOR", "SINK CONNECTOR"] * (not source)).lower()
+    kinds = _KINDS if source else (*_KINDS, "SOURCE CONNECTOR", "SINK CONNECTOR")
+    what = reader.expect(*kinds).lower()
     if replace and reader.sees("IF NOT EXISTS"):
         raise reader.error("OR REPLACE and IF NOT EXISTS contradict each other; remove one")
     if_not_exists, name = reader.take("IF NOT EXISTS"), reader.name()

@@ -45,7 +45,9 @@ def script(connection: Connection, definition: Definition, *, topic: str | None 
     settings = {key: f"<{key}>" if _is_secret(key) else value for key, value in _settings(connection).items()}
     topic = topic or _topic(definition)
     notes, statements = translate(definition, settings, topic)
-    notes.insert(0, f"Create the topic {topic} first{', with cleanup.policy=compact' * _is_table(definition)}.")
+    notes.insert(
+        0, f"Create the topic {topic} first{', with cleanup.policy=compact' if _is_table(definition) else ''}."
+    )
     return "".join(f"-- {note}\n" for note in notes) + "\n".join(f"{statement};" for statement in statements)
 
 
@@ -257,7 +259,7 @@ def _table(relation: Relation, columns: list[str], options: Mapping[str, str]) -
         head |= {"key.format": "raw", "value.fields-include": "EXCEPT_KEY"} | (
             {} if is_table else {"key.fields": "_key"}
         )
-    lines = ",\n  ".join(columns + ["PRIMARY KEY (`_key`) NOT ENFORCED"] * is_table)
+    lines = ",\n  ".join([*columns, "PRIMARY KEY (`_key`) NOT ENFORCED"] if is_table else columns)
     pairs = ",\n  ".join(f"{literal(key)} = {literal(value)}" for key, value in {**head, **options}.items())
     return f"CREATE TEMPORARY TABLE {name(relation.name)} (\n  {lines}\n) WITH (\n  {pairs}\n)"
 
@@ -369,12 +371,15 @@ class _Source:
         relation, event_time, is_raw = self._relation, "`_timestamp`", declared != self._relation
         columns = [f"`_key` {flink_type(self._key)}", "`_timestamp` TIMESTAMP(3) METADATA FROM 'timestamp' VIRTUAL"]
         for metadata, type in (("partition", "INT"), ("offset", "BIGINT")):
-            columns += [f"`_{metadata}` {type} METADATA FROM '{metadata}' VIRTUAL"] * (f"`_{metadata}`" in select)
+            if f"`_{metadata}`" in select:
+                columns.append(f"`_{metadata}` {type} METADATA FROM '{metadata}' VIRTUAL")
         for column, type in relation.columns:
             own = name(self._own(column, type))
             if f".{own}" in select or column == relation.timestamp:
                 stored, value = self._value(column, type, is_raw)
-                columns += stored + [f"{own} AS {value}"] * (value != own)
+                columns += stored
+                if value != own:
+                    columns.append(f"{own} AS {value}")
                 if column == relation.timestamp:
                     event_time = value if kind(type) == "time" else _parsed(shown(Term(value, type)), "TIMESTAMP")
                     event_time = f"COALESCE({event_time}, `_timestamp`)" if relation.kind == "table" else event_time
@@ -416,7 +421,8 @@ def _json(term: Term) -> str:
 def _text(term: Term) -> str:
     if kind(term.type) != "time":
         return shown(term)
-    return f"REPLACE({shown(term._replace(type='TIMESTAMP'))}, ' ', 'T')" + " || 'Z'" * (term.type != "TIMESTAMP")
+    iso = f"REPLACE({shown(term._replace(type='TIMESTAMP'))}, ' ', 'T')"
+    return iso if term.type == "TIMESTAMP" else f"{iso} || 'Z'"
 
 
 def _key(relation: Relation, parts: Sequence[Term]) -> tuple[str, str]:

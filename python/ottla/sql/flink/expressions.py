@@ -159,7 +159,7 @@ def flink_type(type: str, *, nested: bool = False) -> str:
         return f"ARRAY<{flink_type(type[:-2], nested=True)}>"
     if fields := _fields(type):
         return f"ROW<{', '.join(f'{name(field)} {flink_type(of, nested=True)}' for field, of in fields)}>"
-    raise Refusal(f"the type {type}" + " in a list or a struct" * nested)
+    raise Refusal(f"the type {type} in a list or a struct" if nested else f"the type {type}")
 
 
 def _fields(type: str) -> list[tuple[str, str]]:
@@ -179,7 +179,7 @@ def interval(microseconds: int) -> str:
     if rest % 1000 or seconds >= 1000 * 86400:
         raise Refusal("an interval of 1,000 days or more, or with a fraction of a millisecond,")
     text = f"{seconds // 86400} {seconds // 3600 % 24:02}:{seconds // 60 % 60:02}:{seconds % 60:02}.{rest // 1000:03}"
-    return f"INTERVAL '{'-' * (microseconds < 0)}{text}' DAY(3) TO SECOND"
+    return f"INTERVAL '{'-' if microseconds < 0 else ''}{text}' DAY(3) TO SECOND"
 
 
 def shown(term: Term) -> str:
@@ -340,9 +340,8 @@ class Expressions:
     def _function(self, node: Node) -> Term:
         function = _SYNONYMS.get(node["function_name"].lower(), node["function_name"].lower())
         is_aggregate = any(signature.startswith(function + "(") for signature in AGGREGATES)
-        only(
-            {**node, "order_bys": node["order_bys"]["orders"]}, function, *_CALL, *["distinct", "filter"] * is_aggregate
-        )
+        allowed = (*_CALL, "distinct", "filter") if is_aggregate else _CALL
+        only({**node, "order_bys": node["order_bys"]["orders"]}, function, *allowed)
         for argument in node["arguments"]:
             only(argument, f"an argument of {function}", "expression")
         was_in_aggregate, self.is_in_aggregate = self.is_in_aggregate, self.is_in_aggregate or is_aggregate

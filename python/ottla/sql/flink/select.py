@@ -185,7 +185,7 @@ class _Block:
         left, side, form, using = self._from(node["left"]), node["join_type"], node["ref_type"], node["using_columns"]
         sides = {"REGULAR": "INNER LEFT RIGHT FULL OUTER ANTI", "CROSS": "INNER", "ASOF": "INNER LEFT"}.get(form, "")
         if side not in sides.split() or (using and form == "ASOF"):
-            raise Refusal(f"{form} {side} JOIN{' USING' * bool(using)}".replace("REGULAR ", ""), node)
+            raise Refusal(f"{form} {side} JOIN{' USING' if using else ''}".replace("REGULAR ", ""), node)
         if side not in ("INNER", "LEFT", "ANTI") and (using or self._filters):
             raise Refusal("a right or full join with USING, or after an anti join,", node)
         lefts, count = [self._column([column]) for column in using], len(self._fields)
@@ -258,7 +258,8 @@ class _Block:
         times = [self._passed[column].sql for column in ("_time", "_event") if column in self._passed]
         is_newest_first = any(term.sql in times and how["type"] == "DESCENDING" for term, how in orders[-1:])
         ties = [self._passed[column].sql for column in ("_time", "_partition", "_offset") if column in self._passed]
-        keys += [tie + " DESC" * is_newest_first for tie in ties if all(tie != term.sql for term, _ in orders)]
+        direction = " DESC" if is_newest_first else ""
+        keys += [tie + direction for tie in ties if all(tie != term.sql for term, _ in orders)]
         self._partitions, by = partitions, ", ".join(_grouped(partitions))
         sql = f"{_RANK} ({by and f'PARTITION BY {by} '}ORDER BY {', '.join(keys)})"
         self._ranks.add(sql)
@@ -387,7 +388,9 @@ class _Block:
             terms = self._expressions.common([within(cell.term, "`_`") for cell in column])
             has_time = all(term.time for term in terms)
             for select, term in zip(selects, terms):
-                select += [f"{term.sql} AS `_{at}`", *[f"{term.time} AS `_{at}_time`"] * has_time]
+                select.append(f"{term.sql} AS `_{at}`")
+                if has_time:
+                    select.append(f"{term.time} AS `_{at}_time`")
             time = f"{{t}}.`_{at}_time`" if has_time else None
             fields.append(column[0]._replace(term=Term(f"{{t}}.`_{at}`", terms[0].type, time=time)))
         texts = (f"SELECT {', '.join(select)} FROM {part.sql} AS `_`" for select, part in zip(selects, parts))

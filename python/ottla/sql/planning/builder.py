@@ -163,7 +163,7 @@ class Builder:
         columns = binder.describe(f"SELECT _item.* FROM {binder.nulls(uses)}, {item}")
         names = [(name, binder.new_id(name, type, label=name)) for name, type in columns]
         ids = [id for _, id in names]
-        rest = f"{'LEFT' * is_outer} JOIN (FROM {item}) AS _item({listed(ids)}) ON true"
+        rest = f"{'LEFT' if is_outer else ''} JOIN (FROM {item}) AS _item({listed(ids)}) ON true"
         what = f"joins each row with {binder.text(table['function'])}"
         return Map(stage, what, rest=Expression(rest, uses), added=ids).multiplies(), names
 
@@ -316,7 +316,8 @@ class Builder:
             key = [*key, window.column]
         is_final = self.is_final and window is not None and not source.is_table
         what = f"computes {', '.join(labels)}" if labels else "finds distinct rows"
-        what += f" by {self._labels(named)}" * bool(named)
+        if named:
+            what += f" by {self._labels(named)}"
         folds = {id: self._foldable(call, binder.types[id]) for id, call in zip(outputs, ordered)}
         block, retention = Block(key, outputs, True), self.options.retention
         if not source.is_table and all(folds.values()):
@@ -356,7 +357,8 @@ class Builder:
         except duckdb.BinderException, duckdb.NotImplementedException, duckdb.InvalidInputException:
             return None
         filter = binder.expression(call["filter"]).sql if call["filter"] else "true"
-        return Aggregate(bare._replace(uses=binder.ids_in(call)), filter, tuple(sorted(bare.uses)) * call["distinct"])
+        distinct = tuple(sorted(bare.uses)) if call["distinct"] else ()
+        return Aggregate(bare._replace(uses=binder.ids_in(call)), filter, distinct)
 
     def over(self, stage: Stage, calls: Sequence[Node], visible: Sequence[str]) -> tuple[Stage, list[str]]:
         """Window functions. Their key is what all of them have in PARTITION BY."""
@@ -383,14 +385,15 @@ class Builder:
             outputs[binder.new_id(label, binder.type_of(expression))] = expression
 
         block, window = Block(key, outputs, False), source.closing(key)
-        what = f"computes {', '.join(labels)}" + f" by {self._labels(key)}" * bool(key)
+        what = f"computes {', '.join(labels)}" + (f" by {self._labels(key)}" if key else "")
         if source.is_table:
             stage = RecomputeBlock(source, what, block)
         elif self.is_final and window:
             stage = Close(source, what, block, window)
         else:
             stage = Accumulate(source, what, block, self.options.retention)
-            self.unkeyed += [(stage, calls[0])] * (not key)
+            if not key:
+                self.unkeyed.append((stage, calls[0]))
         stage.columns |= set(outputs)
         stage.times = {}
         if window:

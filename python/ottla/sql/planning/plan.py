@@ -119,7 +119,9 @@ class Plan:
         self.keeps_partitions = self._is_by_record and not self.keyed
         stage.needed |= {*self.ids, *(self.key_ids or ())}
         if not stage.is_table:
-            parts = ["time", *["key"] * (not self.keyed), *["partition", "offset"] * self._is_by_record]
+            parts = ["time"] if self.keyed else ["time", "key"]
+            if self._is_by_record:
+                parts += ["partition", "offset"]
             stage.needed |= {stage.record[part] for part in parts if part in stage.record}
             stage.needed |= {self._time} if self._time and not self.keeps_partitions else set()
         # ksqlDB passes a record without a value on, if nothing but the select list stands in its way.
@@ -205,10 +207,8 @@ class Plan:
                 return stage, parts + missing
         if named := [binder.labels[id] for _, missing in choices[:1] for id in missing if id in binder.labels]:
             raise binder.refuse(f"a table needs its key: also select {' and '.join(named)}")
-        raise binder.refuse(
-            "a table needs a key, and these rows have none; add GROUP BY"
-            + ", or write CREATE STREAM" * (not stage.is_table)
-        )
+        advice = "add GROUP BY" if stage.is_table else "add GROUP BY, or write CREATE STREAM"
+        raise binder.refuse(f"a table needs a key, and these rows have none; {advice}")
 
     @staticmethod
     def _main_path(stage: Stage) -> list[Stage]:

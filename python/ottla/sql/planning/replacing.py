@@ -157,7 +157,7 @@ def _type_obstacles(old: Plan, new: Plan, stages: list[Stage], key_format: Forma
     yield from (change(id) for id in sorted(meanings.keys() & old.types) if not follows(old.types[id], new.types[id]))
     expressions += [it for id in sorted(meanings) for it in meanings[id]]
     sorts_again = all(stage.inputs[0].is_table for stage in stages if stage.inputs)  # so no sort key is kept
-    for text in _type_dependent(old, new, expressions, ignored=("create_sort_key",) * sorts_again):
+    for text in _type_dependent(old, new, expressions, ignored=("create_sort_key",) if sorts_again else ()):
         yield f"its keys or its state depend on {text}, which would change for the same value"
 
 
@@ -242,7 +242,7 @@ def unreadable(
             has_schema_id = what == "key" and formats.is_typed(new, what)
             is_kept = _keeps_bytes(had, type, is_binary=is_binary) and not has_schema_id
             if had != type and (what == "key" or is_binary) and not is_kept:
-                advice = "; key_format = 'json' allows that" * (what == "key" and keeps_text(had, type))
+                advice = "; key_format = 'json' allows that" if what == "key" and keeps_text(had, type) else ""
                 return (
                     f"its {what} {name} would change from {had} to {type}, so the same {what} would get different "
                     f"bytes in the format {format}{advice}"

@@ -74,7 +74,8 @@ class Fold(Stage):
 
     def bound(self) -> str:
         rows = "a row for each key" if self.key else "one row"
-        rows += " and distinct value" * any(aggregate.distinct for aggregate in self.aggregates.values())
+        if self._distinct():
+            rows += " and distinct value"
         return rows + (" of an open window" if self.horizon else f", with {self.retention}" if self.retention else "")
 
     def delays(self) -> bool:
@@ -104,7 +105,8 @@ class Fold(Stage):
             if aggregate.distinct:
                 source += f" UNION ALL BY NAME SELECT *, '{id}' AS _for FROM {self.name}_fresh_{id}"
                 condition = f"_for = '{id}'"
-            items.append(f"{aggregate.call.sql} {f'FILTER ({condition})' * (condition != 'true')} EXPORT_STATE AS {id}")
+            filter = "" if condition == "true" else f"FILTER ({condition})"
+            items.append(f"{aggregate.call.sql} {filter} EXPORT_STATE AS {id}")
         if self.retention:
             items.append(f"max({self.retention.column}::TIMESTAMP) AS _last")
         groups = f"GROUP BY {listed(self.key)}" if self.key else ""

@@ -271,7 +271,10 @@ class TableJoin(Recompute):
         join.describe(self)
         self.columns |= set(merged)
         self.is_merged_key = bool(merged) and not marker
-        self.keys = [[*key, marker] for key in self.keys] if marker else [merged] * self.is_merged_key + self.keys
+        if marker:
+            self.keys = [[*key, marker] for key in self.keys]
+        elif self.is_merged_key:
+            self.keys = [merged, *self.keys]
         self.times = {}
         for (a, b), lag in self.windows[:1]:
             self.window = Horizon(key[join.pairs.index((a, b))], lag)

@@ -47,7 +47,9 @@ class Map(Stage):
         """What it computes of each row, if that is one value."""
         condition = self.rest._replace(sql=self.rest.sql.removeprefix("WHERE "))
         used = [self.computed[id] for id in sorted(self.needed) if id in self.computed]
-        return [it for it in [condition] * (condition != self.rest) + used if "unnest(" not in it.sql]
+        if condition != self.rest:
+            used.insert(0, condition)
+        return [it for it in used if "unnest(" not in it.sql]
 
     def _select(self, source: str, *more: str) -> str:
         items = [f"{self.computed[id].sql} AS {id}" if id in self.computed else id for id in sorted(self.needed)]

@@ -88,7 +88,7 @@ class Recompute(Stage):
         self.needed.update(self.key, self.horizon[:1] if self.horizon else ())
 
     def bound(self) -> str:
-        return "its result" + " for open windows" * bool(self.horizon)
+        return "its result for open windows" if self.horizon else "its result"
 
     def split_by(self) -> Collection[str]:
         return self.key
@@ -187,7 +187,7 @@ class Accumulate(Recompute):
         return self._compute(f"(SELECT {columns} FROM {old} UNION ALL SELECT {columns} FROM {self.inputs[0].delta()})")
 
     def touched(self) -> str:
-        return super().touched() + f" UNION ALL FROM {self.name}_dropped" * bool(self.retention)
+        return super().touched() + (f" UNION ALL FROM {self.name}_dropped" if self.retention else "")
 
     def create(self, store: Store) -> None:
         store.create(f"{self.name}_dropped", super().touched())

@@ -181,7 +181,9 @@ def is_restated(own: Definition, other: Definition) -> bool:
     """
     if (own.id, own.text, len(own.sources)) != (other.id, other.text, len(other.sources)):
         return False
-    pairs = [*zip(own.sources, other.sources), *[(own.relation, other.relation)] * own.is_insert]
+    pairs = list(zip(own.sources, other.sources))
+    if own.is_insert:
+        pairs.append((own.relation, other.relation))
     has_restarted = other.restarts > own.restarts and not own.is_insert
     for mine, theirs in pairs:
         key = theirs.key if has_restarted else mine.key

@@ -425,7 +425,7 @@ class Feed:
             name = source.relation.name
             read = {at: offset for (own, at), offset in self.offsets.items() if own == name}
             if (mark := self._catalog.watermark(source.relation, read)) is not None:
-                promised[name] = max(NEVER, mark - source.grace * source.has_grace)
+                promised[name] = max(NEVER, mark - source.grace if source.has_grace else mark)
         watermarks.promised = promised
 
     def _lift(self, moved: Offsets) -> int:

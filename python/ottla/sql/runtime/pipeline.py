@@ -167,7 +167,8 @@ class Pipeline:
         problem, time = "_problem", "NULL::BIGINT"
         if source.timeline.counts:
             event = relation.event_time
-            names += [event] * (event not in names)
+            if event not in names:
+                names.append(event)
             # A tombstone has no value.
             value = f"coalesce({quote(event)}, if(_deleted, _timestamp, NULL)::{source.types[event]})"
             items = [
@@ -185,7 +186,8 @@ class Pipeline:
             else:
                 time = f"if({is_ahead}, NULL, {time})"
         if source.needs_keys:
-            names += [KEY_BYTES] * (KEY_BYTES not in names)
+            if KEY_BYTES not in names:
+                names.append(KEY_BYTES)
             problem = (
                 f"coalesce({problem}, if({KEY_BYTES} ISNULL, 'it has no key, by which tasks split the query', NULL))"
             )
@@ -209,7 +211,8 @@ class Pipeline:
         self._store.counts[source.records] = count
         if self._views.get(source.records) != condition:
             rows = f"SELECT *, rowid AS _n FROM {source.name}_batch WHERE _problem ISNULL AND {condition}"
-            rows += " AND NOT _deleted" * source.skips_empty
+            if source.skips_empty:
+                rows += " AND NOT _deleted"
             self._db.execute(f"CREATE OR REPLACE VIEW {source.records} AS {rows}")
             self._views[source.records] = condition
 
@@ -463,7 +466,8 @@ class Pipeline:
             sources, marks = self.watermarks.of_sources(), self.watermarks.marks
             name = min(sources, key=sources.__getitem__)
             source, is_followed = self._sources[name], name in self.watermarks.promised
-            time = time_text(-(-(needed + source.grace * (source.has_grace or not is_followed)) // 1000) * 1000)
+            grace = source.grace if source.has_grace or not is_followed else 0
+            time = time_text(-(-(needed + grace) // 1000) * 1000)
             if is_followed:
                 return f"{what} waits until the queries that write {name} reach the watermark {time}"
             _, number = min((key for key in marks if key[0] == name), key=marks.__getitem__)

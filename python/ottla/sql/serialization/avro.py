@@ -189,7 +189,7 @@ class _Merger:
             self._widened(branch, every if is_single else [it for it in every if _is_alike(it, branch)], declared)
             for branch in own
         ]
-        return ["null"] * (nullable or any(branch["type"] == "null" for branch in every)) + merged
+        return ["null", *merged] if nullable or any(branch["type"] == "null" for branch in every) else merged
 
     def _widened(self, newest: _Branch, others: list[_Branch], declared: str) -> Any:
         kind, same = newest["type"], [branch for branch in others if branch["type"] == newest["type"]]

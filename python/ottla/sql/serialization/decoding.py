@@ -125,8 +125,10 @@ class Decoder:
         self._payloads: list[Payload] = []
         self._printed: dict[str, str] = {}  # what the decoder gets in place of the key or the value, mostly JSON
         no_key = """if("key" IS NULL, coalesce(if(_is_from_connect, _reason, NULL), 'the record has no key'), NULL)"""
-        self._problems = [no_key] * (relation.kind == "table")  # Debezium's record of a TRUNCATE has none
-        self._problems += ["problem"] * (is_typed(relation, "key") or is_typed(relation, "value"))
+        # A table needs a key in each record. Debezium's record of a TRUNCATE has none.
+        self._problems = [no_key] if relation.kind == "table" else []
+        if is_typed(relation, "key") or is_typed(relation, "value"):
+            self._problems.append("problem")
         advice = f"if(contains(_reason, ': expects ') AND NOT contains(_reason, 'declare'), {literal(_INFERRED)}, '')"
         self._problems += [f"_reason || {advice}" if _is_sampled(relation, "value") else "_reason"]
         time = 'make_timestamp(nullif(epoch_us("timestamp"), -1000))'  # a record without a timestamp has -1 ms
@@ -159,7 +161,8 @@ class Decoder:
             self._printed[what] = f"CASE WHEN {quote(what)} IS NOT NULL THEN coalesce({text}, 'null') END"
         elif layout == "kafka" and columns and (size := NUMBER_SIZES.get(columns[0].type)):
             layout, hint = "kafka number", f" as {size} bytes, big-endian"
-            hint += " (key_format = 'json' reads digits)" * (what == "key")
+            if what == "key":
+                hint += " (key_format = 'json' reads digits)"
             if relation.is_legacy:
                 source = f"_{what}_json"
                 self._printed[what] = legacy.unescaped(quote(what), columns[0], is_key=what == "key")

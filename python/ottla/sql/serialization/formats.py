@@ -166,7 +166,7 @@ def _write_key(relation: Relation, unnamed: Column | None) -> str:
     if relation.dialect == "ksqldb" and len(parts) == 1:
         key = f"CASE WHEN struct_extract_at(_key, 1) NOTNULL THEN {key} END"
     if relation.window is not None:  # as Kafka Streams has it: the start, and before it the end of a session
-        bounds = [len(parts) + 2] * (not relation.window) + [len(parts) + 1]
+        bounds = [len(parts) + 1] if relation.window else [len(parts) + 2, len(parts) + 1]
         key += "".join(f" || struct_extract_at(_key, {at})::BIGINT::BIT::BLOB" for at in bounds)
     return key
 

@@ -152,7 +152,8 @@ def write(
     if kind.startswith("TIMESTAMP"):
         iso = f"replace({text}, ' ', 'T')"
         iso = f"replace({iso}, '+00', 'Z')" if has_zone(kind) else iso
-        iso += " || 'Z'" * (format in _STRICT and not has_zone(kind))
+        if format in _STRICT and not has_zone(kind):
+            iso += " || 'Z'"
         is_old = "false" if kind.endswith("_NS") else f"{value} < '0001-01-01'"
         return f"""CASE WHEN {is_old} THEN '"' || replace({iso}, 'T(BC)T', ' (BC) ') || '"'
             WHEN {value} NOTNULL THEN concat('"', {iso}, '"') END"""

@@ -71,7 +71,8 @@ def parsing(pattern: str, *, has_zone: bool = False, is_local: bool = False, may
             zones = f"{_REGION}|{_ABBREVIATION}" if may_raise else _ABBREVIATION
             text = rf"regexp_replace({text}, {_text(start + '(?:UTC|GMT)([-+])')}, '\1\2')"
             named = f"{text}, {_text(f'{start}({zones})')}"
-        zones += r"|[-+]\d\d(:?\d\d)?" * is_local
+        if is_local:
+            zones += r"|[-+]\d\d(:?\d\d)?"
         text = rf"regexp_replace({text}, {_text(f'{start}({zones})')}, '\1+00')"
     if not {"%Y", "%y"} & {*specifiers}:  # strptime would take 1900
         text, format = f"regexp_replace({text}, '^', '1970 ')", f"%Y {format}"
@@ -90,9 +91,11 @@ def printing(pattern: str, *, has_zone: bool = False) -> str:
     seconds, parts = f"(epoch_ms({local}) - epoch_ms({{0}})) // 1000", []
     for at, piece in enumerate(_pieces(pattern)):
         if at % 2 == 0:
-            parts += [f"strftime({local}, {_text(piece)})"] * bool(piece)
+            if piece:
+                parts.append(f"strftime({local}, {_text(piece)})")
         elif piece in _OFFSETS:
-            clock = f"strftime(make_timestamp(abs({seconds}) * 1000000), '%H{':' * (piece.upper() == 'XXX')}%M')"
+            layout = "%H:%M" if piece.upper() == "XXX" else "%H%M"
+            clock = f"strftime(make_timestamp(abs({seconds}) * 1000000), '{layout}')"
             clock = f"regexp_replace({clock}, '(..)00', '\\1')" if piece.upper() == "X" else clock
             offset = f"if({seconds} < 0, '-', '+') || {clock}"
             parts.append(f"if({seconds} = 0, 'Z', {offset})" if piece[0] == "X" else offset)

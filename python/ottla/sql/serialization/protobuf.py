@@ -51,7 +51,7 @@ def schema(name: str, columns: Sequence[Column], dialect: Dialect, latest: str |
     for message, fields in messages.items():
         declared = (f"  {type} {field} = {number};" for field, (type, number) in fields.items())
         lines += [f"message {message} {{", *declared, "}"]
-    imports = ['import "google/protobuf/timestamp.proto";'] * any(_TIMESTAMP in line for line in lines)
+    imports = ['import "google/protobuf/timestamp.proto";'] if any(_TIMESTAMP in line for line in lines) else []
     return "\n".join(['syntax = "proto3";', f"package {NAMESPACE};", *imports, *lines, ""])
 
 
