@@ -108,7 +108,7 @@ class Run:
             self.commit(step)
         return self.rows()
 
-    def lift(self, watermark=END_OF_TIME):
+    def advance_watermark(self, watermark=END_OF_TIME):
         for step in self.pipeline.run({}, watermark):
             self.commit(step)
         return self.rows()

@@ -1,7 +1,7 @@
 """A continuous query gives what DuckDB answers to the same SELECT over all records that were neither late nor bad.
 
-Each case has a random query, random records, batches, lifts, snapshots and crashes. --count says how many cases
-run, and --seed with which they begin.
+Each case has a random query, random records, batches, idle partitions, snapshots and crashes. --count says how many
+cases run, and --seed with which they begin.
 """
 
 import collections
@@ -89,7 +89,7 @@ def run_randomly(rng, run, logs):
     position = dict.fromkeys(logs, 0)
     snapshot, journal, history, crashes = (None, None, position), [], [], 0
     while not history or history[-1].watermark != engine.END_OF_TIME:
-        marks = run.pipeline.watermarks.marks
+        marks = run.pipeline.watermarks.by_partition
         ends = {
             key: len(log) if key[0] == "dim" else min(len(log), position[key] + rng.choice([0, 1, 4, 12, 25]))
             for key, log in logs.items()
@@ -122,7 +122,7 @@ def good_records(run, logs, history, source):
                 if record.value == "{" or kind == "bad":
                     assert kind == "bad" and (record.value == "{" or '"s": "x"' in record.value)
                     continue
-                is_behind = source.timeline.is_watched and record.timestamp * 1000 < mark
+                is_behind = source.watermark_spec.is_required and record.timestamp * 1000 < mark
                 assert kind != "late" or is_behind, "a record is late only if it is below the query's watermark"
                 if kind != "late":
                     good.append(record)

@@ -66,15 +66,15 @@ def test_a_record_is_late_for_a_session_only_if_that_was_given(start):
     assert run.send("a", {"k": 1, "ts": 6}, {"k": 9, "ts": 14}) == ["(1, 1, 6)"]
     run.send("a", {"k": 1, "ts": 8.999}, {"k": 1, "ts": 9}, {"k": 2, "ts": 7}, {"k": 2, "ts": 7.001})
     assert [offset for _, _, offset in run.dead] == [2, 4]
-    assert run.lift() == ["(1, 1, 6)", "(1, 1, 9)", "(2, 1, 7)", "(9, 1, 14)"]
+    assert run.advance_watermark() == ["(1, 1, 6)", "(1, 1, 9)", "(2, 1, 7)", "(9, 1, 14)"]
 
 
 def test_a_left_row_is_in_time_until_it_would_have_been_given(start):
     run = start(f"SELECT a.id, b.id AS other FROM a LEFT JOIN b ON {NEAR}")
     run.send("b", {"id": 1, "k": 1, "ts": 6})
-    run.lift((START + 10_000) * 1000)
+    run.advance_watermark((START + 10_000) * 1000)
     run.send("a", {"id": 1, "k": 1, "ts": 4.999}, {"id": 2, "k": 1, "ts": 5})
-    assert run.lift() == ["(2, 1)"] and list(run.dead) == [("a", 0, 0)]
+    assert run.advance_watermark() == ["(2, 1)"] and list(run.dead) == [("a", 0, 0)]
 
 
 @pytest.mark.parametrize(
@@ -190,7 +190,7 @@ def test_a_record_that_raises_is_a_dead_letter_when_it_comes(start, sql, how):
     run = start(sql, **how)
     run.send("a", {"s": "1"}, {"s": "one"}, {"s": "1"})
     assert list(run.dead) == [("a", 0, 1)] and "'one'" in run.dead["a", 0, 1][1]
-    assert run.lift()
+    assert run.advance_watermark()
 
 
 def test_many_records_that_raise_take_several_steps(start):
@@ -240,7 +240,7 @@ def test_a_full_join_does_not_lose_one_of_two_rows_with_a_null_key(start):
 def test_an_as_of_join_that_looks_back_keeps_the_versions_that_it_needs(start):
     run = start("SELECT b.v FROM a ASOF JOIN b ON a.ts - INTERVAL 10 SECOND >= b.ts")
     run.send("b", *({"v": at, "ts": at} for at in range(40)))
-    run.lift((START + 30_000) * 1000)
+    run.advance_watermark((START + 30_000) * 1000)
     assert run.send("a", {"ts": 30}, {"ts": 60}) == ["(20,)"]
 
 
@@ -278,7 +278,7 @@ def test_an_event_time_keeps_its_nanoseconds(start, monkeypatch, sql, how):
     run, time = start(sql, **how), "2023-11-14 22:14:00.123456789"
     (step,) = run.pipeline.run({"a": engine.Batch([engine.Record(0, 0, START, "", f'{{"ts": "{time}"}}')])})
     run.commit(step)
-    assert run.lift() == [f"(NULL, '{time}')"]
+    assert run.advance_watermark() == [f"(NULL, '{time}')"]
 
 
 def test_zero_is_one_key_whatever_its_sign(start):
@@ -308,7 +308,7 @@ def test_a_partner_that_raises_is_a_dead_letter_when_it_comes(start, join):
     run = start(f"SELECT b.s::INT FROM a {join}")
     run.send("a", {"k": 1})
     run.send("b", {"k": 1, "s": "1"}, {"k": 1, "s": "one"})
-    assert run.lift() == ["(1,)"]
+    assert run.advance_watermark() == ["(1,)"]
     assert list(run.dead) == [("b", 0, 1)]
 
 
@@ -366,23 +366,24 @@ def test_a_result_that_mixes_partitions_is_in_the_order_of_time_and_of_each_part
     assert run.appended == [f"({id},)" for id in (1, 2, 4, 5, 3, 6)]
 
 
-def test_a_silent_partition_is_lifted_to_where_the_foremost_was_a_while_ago():
-    busy, silent = ("a", 0), ("a", 1)
-    watermarks = Watermarks([busy, silent], SECOND)
+def test_an_idle_partition_advances_to_an_earlier_watermark_of_the_leading_one():
+    busy, idle = ("a", 0), ("a", 1)
+    watermarks = Watermarks([busy, idle], SECOND)
     for now, mark in ((0.0, 100), (0.5, 200), (0.9, 300)):
-        watermarks.marks[busy] = mark
-        assert watermarks.idle_lifts(now, {silent}) == {}
-    assert watermarks.idle_lifts(1.6, {silent}) == {silent: 200}, "a bulk load would make its own records late"
-    assert not watermarks.settled(1.6) and watermarks.ahead(set()) == {busy} and not watermarks.ahead({silent})
-    assert watermarks.idle_lifts(1.7, set()) == watermarks.idle_lifts(2.6, {silent}) == {}
+        watermarks.by_partition[busy] = mark
+        assert watermarks.idle_advances(now, {idle}) == {}
+    assert watermarks.idle_advances(1.6, {idle}) == {idle: 200}, "a bulk load would make its own records late"
+    assert not watermarks.settled(1.6)
+    assert watermarks.too_far_ahead(set()) == {busy} and not watermarks.too_far_ahead({idle})
+    assert watermarks.idle_advances(1.7, set()) == watermarks.idle_advances(2.6, {idle}) == {}
 
 
-def test_a_silent_source_is_not_lifted_by_another_and_a_table_follows_the_clock():
+def test_an_idle_source_does_not_advance_with_another_and_a_table_follows_the_clock():
     watermarks = Watermarks([("a", 0), ("b", 0)], SECOND)
-    watermarks.marks["a", 0] = 60 * SECOND
+    watermarks.by_partition["a", 0] = 60 * SECOND
     for now in (50, 52):
-        assert watermarks.idle_lifts(now, {("b", 0)}) == {}, "another source lifts it"
-    assert watermarks.idle_lifts(53, {("b", 0)}, {"b": 5 * SECOND}) == {("b", 0): 48 * SECOND}
+        assert watermarks.idle_advances(now, {("b", 0)}) == {}, "another source advances it"
+    assert watermarks.idle_advances(53, {("b", 0)}, {"b": 5 * SECOND}) == {("b", 0): 48 * SECOND}
 
 
 def test_a_history_of_watermarks_stays_short_and_covers_the_whole_topic():
@@ -397,7 +398,11 @@ def test_a_history_of_watermarks_stays_short_and_covers_the_whole_topic():
 def test_max_delay_follows_the_clock_only_when_that_closes_a_window(start):
     run = start(f"SELECT count(*) FROM {TEN} GROUP BY window_end", final=True, max_delay=30 * SECOND, idle=None)
     run.send("a", {"ts": 1})
-    run.lift((START + 1000) * 1000)
-    assert run.pipeline.by_clock(START / 1000 + 39) == NEVER
-    assert run.lift(run.pipeline.by_clock(START / 1000 + 40)) == ["(1,)"]
-    assert run.pipeline.by_clock(START / 1000 + 99) == NEVER < run.pipeline.by_clock(START / 1000 + 101)
+    run.advance_watermark((START + 1000) * 1000)
+    assert run.pipeline.wall_clock_watermark(START / 1000 + 39) == NEVER
+    assert run.advance_watermark(run.pipeline.wall_clock_watermark(START / 1000 + 40)) == ["(1,)"]
+    assert (
+        run.pipeline.wall_clock_watermark(START / 1000 + 99)
+        == NEVER
+        < run.pipeline.wall_clock_watermark(START / 1000 + 101)
+    )

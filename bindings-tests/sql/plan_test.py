@@ -35,8 +35,8 @@ NEAR = "b.ts BETWEEN a.ts AND a.ts + INTERVAL 1 HOUR"
         (f"SELECT window_end, mode(v) FROM {MINUTE} GROUP BY ALL", {"final": True}, ["close"], "stream", ()),
         (f"SELECT a.id FROM a JOIN b ON a.k = b.k AND {NEAR}", {}, ["delta"], "stream", ()),
         (f"SELECT a.id FROM a, b WHERE a.k = b.k AND {NEAR}", {}, ["delta"], "stream", ()),
-        (f"SELECT a.id FROM a WHERE NOT EXISTS (FROM b WHERE a.k = b.k AND {NEAR})", {}, ["hold"], "stream", ()),
-        ("SELECT a.id FROM a ASOF JOIN t ON a.k = t.id AND a.ts >= t.rowtime", {}, ["hold"], "stream", ()),
+        (f"SELECT a.id FROM a WHERE NOT EXISTS (FROM b WHERE a.k = b.k AND {NEAR})", {}, ["buffer"], "stream", ()),
+        ("SELECT a.id FROM a ASOF JOIN t ON a.k = t.id AND a.ts >= t.rowtime", {}, ["buffer"], "stream", ()),
         ("SELECT t.id, u.v FROM u JOIN t ON t.k = u.id", {}, ["recompute"], "table", ("id",)),
         ("SELECT coalesce(u.id, t.id) AS n, u.v FROM t FULL JOIN u ON t.id = u.id", {}, ["recompute"], "table", ("n",)),
         (

@@ -14,11 +14,30 @@ from ottla.sql.model import Options
 from ottla.sql.planning.binder import Binder
 from ottla.sql.rules.close import Block, Close, CloseSessions, Session
 from ottla.sql.rules.fold import Aggregate, Fold
-from ottla.sql.rules.join import AsOf, Delta, Hold, Join, Lookup, Span, StreamJoin, TableJoin, follow
+from ottla.sql.rules.join import (
+    AsOfJoin,
+    BufferedJoin,
+    InnerStreamJoin,
+    Join,
+    LookupJoin,
+    Span,
+    StreamJoin,
+    TableJoin,
+    propagate_time,
+)
 from ottla.sql.rules.map import Map, Union
 from ottla.sql.rules.recompute import Accumulate, Collect, RecomputeBlock
 from ottla.sql.rules.source import Scan, Source
-from ottla.sql.rules.stage import Expression, Guard, Retention, Stage, Time, duration_text, key_part, listed
+from ottla.sql.rules.stage import (
+    Expression,
+    LatenessRule,
+    Retention,
+    Stage,
+    TimeAttribute,
+    duration_text,
+    key_part,
+    listed,
+)
 from ottla.sql.syntax import Node
 
 HOPS_MAX = 1000  # windows that one record may fall into
@@ -102,13 +121,13 @@ class Builder:
                 stage.columns.add(id)
                 return True
         if isinstance(stage, StreamJoin) and expression.uses:
-            for side in range(2 if isinstance(stage, Delta) else 1):
+            for side in range(2 if isinstance(stage, InnerStreamJoin) else 1):
                 if expression.uses <= stage.inputs[side].columns:
                     stage.inputs[side] = Map(stage.inputs[side], computed={id: expression})
                     stage.columns.add(id)
                     return True
             if expression.uses <= stage.inputs[1].columns:  # it is only tried, since rows without a partner need it too
-                deleted = stage.deleted if isinstance(stage, AsOf) else None
+                deleted = stage.deleted if isinstance(stage, AsOfJoin) else None
                 sql = f"if({deleted or 'false'}, NULL, ({expression.sql}) ISNULL)"
                 tried = self.binder.new_id("tried", "BOOLEAN")
                 uses = expression.uses.union([deleted] if deleted else [])
@@ -214,22 +233,21 @@ class Builder:
             raise binder.refuse(f"the intervals of {kind} must be positive", arguments[-1])
         event = stage.times[ts]
         start, end = (binder.new_id(name, "TIMESTAMP", label=name) for name in ("window_start", "window_end"))
-        bound = Time(event.lag - 1, (), end, ts)  # a window ends after its records
+        bound = TimeAttribute(event.lag - 1, (), end, ts)  # a window ends after its records
         if kind == "session":
             parts = syntax.arguments_of(arguments[0]) if arguments[0].get("function_name") == "row" else arguments[:1]
             stage, key = self.compute(stage, parts)
             session, what = Session(ts, key, lengths[0], start, end), f"finds the sessions of {self._labels(key)}"
             stage = CloseSessions(stage, what, session) if self.is_final else Accumulate(stage, what, session, None)
-            event.watch(
-                Guard(event.lag + (session.gap - 1 if isinstance(stage, CloseSessions) and stage.remembers else 0))
-            )
+            keeps_closed = isinstance(stage, CloseSessions) and stage.keeps_closed
+            event.require_watermark(LatenessRule(event.lag + (session.gap - 1 if keeps_closed else 0)))
             stage.columns |= {start, end}
             stage.times = {end: bound}
             stage.implies += [(frozenset([*key, start]), end), (frozenset([*key, end]), start)]
             return stage, start, end
 
         slide, size = lengths[0], lengths[-1]
-        event.watch(Guard(event.lag, slide, size))
+        event.require_watermark(LatenessRule(event.lag, slide, size))
         hops = math.ceil(size / slide)
         if hops > HOPS_MAX:
             raise binder.refuse(f"a record would fall into {hops} windows; at most {HOPS_MAX} may overlap", call)
@@ -311,7 +329,7 @@ class Builder:
             outputs[binder.new_id(label, binder.type_of(expression), label=label)] = expression
 
         named = key = list(dict.fromkeys(ids[: len(groups)]))
-        window = source.closing(key) or source.closing(sorted(source.determined(key)))
+        window = source.window_timer(key) or source.window_timer(sorted(source.determined(key)))
         if window and window.column not in key:  # the end of a session, whose start is in the key
             key = [*key, window.column]
         is_final = self.is_final and window is not None and not source.is_table
@@ -384,7 +402,7 @@ class Builder:
             expression = binder.expression(self._without_ties(source, call, order))
             outputs[binder.new_id(label, binder.type_of(expression))] = expression
 
-        block, window = Block(key, outputs, False), source.closing(key)
+        block, window = Block(key, outputs, False), source.window_timer(key)
         what = f"computes {', '.join(labels)}" + (f" by {self._labels(key)}" if key else "")
         if source.is_table:
             stage = RecomputeBlock(source, what, block)
@@ -397,7 +415,7 @@ class Builder:
         stage.columns |= set(outputs)
         stage.times = {}
         if window:
-            follow(stage, source, window.column, window.lag)
+            propagate_time(stage, source, window.column, window.lag)
         for id, call, partition in zip(outputs, calls, partitions):
             if call["function_name"] == "row_number" and not call["arg_orders"]:  # else it counts within its frame
                 stage.keys = [[*partition, id], *stage.keys]
@@ -454,7 +472,7 @@ class Builder:
                 source.lookup = True
             note = backlog_note(_names(left), _names(right))
             self.notes.append(f"The result depends on timing: {note}.")
-            return Lookup(left, right, what, join), {}
+            return LookupJoin(left, right, what, join), {}
 
         left, right = (side if side.is_table else Collect(side, [], self.options.retention) for side in (left, right))
         if kind == "INNER" and join.matches_one(left) and not join.matches_one(right):
@@ -563,20 +581,20 @@ class Builder:
                     node.get("condition") or node,
                 )
             if kind == "INNER":
-                return Delta(left, right, what, join, kept)
+                return InnerStreamJoin(left, right, what, join, kept)
             (x, length), (y, _) = kept  # a row without a partner can only be given if there is a last possible one
             span, interval = Span(x, y, -length, length), f"to_microseconds({length})"
             sql = f"{join.condition.sql} AND {y} BETWEEN {x} - {interval} AND {x} + {interval}"
             join = join._replace(condition=Expression(sql, join.condition.uses | {x, y}))
             self.notes.append(f"Rows match only if their times are at most {duration_text(length)} apart.")
         if kind == "INNER":
-            return Delta(left, right, what, join, span)
+            return InnerStreamJoin(left, right, what, join, span)
         if kind != "FULL":
-            return Hold(left, right, what, join, span)
+            return BufferedJoin(left, right, what, join, span)
         mirrored = Join("ANTI", join.condition, [(b, a) for a, b in join.pairs])
         inputs: list[Stage] = [
-            Hold(left, right, what, join._replace(kind="LEFT"), span),
-            Hold(
+            BufferedJoin(left, right, what, join._replace(kind="LEFT"), span),
+            BufferedJoin(
                 right,
                 left,
                 "finds the right rows without a match",
@@ -623,4 +641,4 @@ class Builder:
                 f"ASOF JOIN with a table needs equalities on its key alone: {self._labels(table_key)}", place
             )
         what = f"{kind.lower()} joins {_names(left)} with the newest earlier row of {_names(right)}"
-        return AsOf(left, right, what, join, Span(*pair, 0, int(high)), order, deleted)
+        return AsOfJoin(left, right, what, join, Span(*pair, 0, int(high)), order, deleted)

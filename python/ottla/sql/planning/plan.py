@@ -15,8 +15,7 @@ from ottla.sql.planning.builder import sources_of
 from ottla.sql.planning.planner import TABLE_FUNCTIONS, Planner, Result
 from ottla.sql.rules.close import Close, CloseSessions
 from ottla.sql.rules.fold import Fold
-from ottla.sql.rules.join import Lookup as LookupJoin
-from ottla.sql.rules.join import StreamJoin
+from ottla.sql.rules.join import LookupJoin, StreamJoin
 from ottla.sql.rules.map import Map
 from ottla.sql.rules.recompute import Recompute
 from ottla.sql.rules.source import Constant, Scan, Source
@@ -133,20 +132,20 @@ class Plan:
             stage.needed.add(self._empty)
             self.sources[0].skips_empty = False
         for ancestor in reversed(self.stages):
-            ancestor.demand()
+            ancestor.push_down_projection()
         for number, ancestor in enumerate(sorted(self.stages, key=lambda it: not it.what), 1):  # as EXPLAIN lists them
             ancestor.number = number
         for number, ancestor in enumerate(
-            sorted(self.stages, key=lambda it: (not it.bound(), it not in self.sources)), 1
+            sorted(self.stages, key=lambda it: (not it.state_bound(), it not in self.sources)), 1
         ):
             ancestor.name = f"s{number}"  # a new filter does not rename the tables of the state
 
-        self.is_timed = any(source.timeline.is_watched for source in self.sources)
-        self.has_state = self.is_timed or any(ancestor.bound() for ancestor in self.stages)
+        self.is_timed = any(source.watermark_spec.is_required for source in self.sources)
+        self.has_state = self.is_timed or any(ancestor.state_bound() for ancestor in self.stages)
         self.delays = any(ancestor.delays() for ancestor in self.stages)
         self.lag = self._choose_watermarks(times[0][1] if times else stage.record.get("time", ""))
         self.can_merge = not any(getattr(ancestor, "retention", None) for ancestor in self.stages)
-        is_by_watermark = any(ancestor.rule in ("hold", "close", "fold") for ancestor in self.stages)
+        is_by_watermark = any(ancestor.rule in ("buffer", "close", "fold") for ancestor in self.stages)
         self.mixes_times = self.kind == "stream" and not self.keeps_partitions and not is_by_watermark
         self.can_split = self._can_split()
         self._check(planner)
@@ -155,9 +154,9 @@ class Plan:
     def _choose_watermarks(self, id: str) -> int | None:
         """A query that needs no watermark keeps one for its readers, if its result has the event time `id`."""
         time = self.result.times.get(id) if self.kind == "stream" else None
-        for line in (source.timeline for source in self.sources):
-            line.counts = line.is_watched or (not self.is_timed and time is not None and line in time.timelines)
-        return time.lag if time and all(line.counts for line in time.timelines) else None
+        for spec in (source.watermark_spec for source in self.sources):
+            spec.is_tracked = spec.is_required or (not self.is_timed and time is not None and spec in time.specs)
+        return time.lag if time and all(spec.is_tracked for spec in time.specs) else None
 
     def _checked_columns(self, binder: Binder, expected: list[Column], result: Result) -> tuple[Column, ...]:
         if [binder.types[id] for id in self.ids] != [type for _, type in expected]:
@@ -255,7 +254,7 @@ class Plan:
             name = f"{node['function_name']}()" if "function_name" in node else node["column_names"][0]
             advice = "use hash(rowpartition, rowoffset)" if "rand" in name or "uuid" in name else "use rowtime"
             raise binder.refuse(f"{name} would differ after a restart; {advice}", node)
-        for relation in (it.relation for it in self.sources if it.timeline.is_watched and it.relation.lost_time):
+        for relation in (it.relation for it in self.sources if it.watermark_spec.is_required and it.relation.lost_time):
             raise binder.refuse(
                 f"{relation.name} has no event time, because its query does not select {relation.lost_time}; select "
                 "it there, or add WITH (timestamp = 'rowtime') there to use the record timestamps"
@@ -284,7 +283,9 @@ class Plan:
     def explain(self) -> list[tuple[str, str, str, str]]:
         """For each stage: its number, its rule, what it does, and what bounds its state."""
         return [
-            (str(stage.number), stage.rule, stage.what, stage.bound() or "none") for stage in self.stages if stage.what
+            (str(stage.number), stage.rule, stage.what, stage.state_bound() or "none")
+            for stage in self.stages
+            if stage.what
         ]
 
     def output(self, *, every_row: bool = False) -> str:

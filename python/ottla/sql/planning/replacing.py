@@ -97,7 +97,7 @@ def _filters(plan: Plan) -> list[Map]:
 
 def _table_filters(plan: Plan) -> list[Any]:
     maps = _filters(plan)
-    filters = [(stage.rest, [it.name for it in stage.ancestors() if it.bound()]) for stage in maps]
+    filters = [(stage.rest, [it.name for it in stage.ancestors() if it.state_bound()]) for stage in maps]
     constants = [stage.rows() for stage in plan.stages if isinstance(stage, Constant)]
     meanings = _meanings(plan, (id for stage in maps for id in stage.rest.uses))
     return [filters, constants, meanings] if _computes_table(plan) else []
@@ -106,7 +106,7 @@ def _table_filters(plan: Plan) -> list[Any]:
 def obstacle(old: Plan, new: Plan, key_format: Format = "kafka") -> str | None:
     """Why the new plan cannot continue from the old one's offsets and state, or None."""
     sources = [{(it.relation.name, it.relation.topic, it.lookup) for it in plan.sources} for plan in (old, new)]
-    states = [[stage for stage in plan.stages if stage.bound()] for plan in (old, new)]
+    states = [[stage for stage in plan.stages if stage.state_bound()] for plan in (old, new)]
     if sources[0] != sources[1]:
         return "it reads different sources"
     if old.options.tasks != new.options.tasks:

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from ottla.sql.rules.map import Map
 from ottla.sql.rules.source import Scan
-from ottla.sql.rules.stage import Expression, Horizon, Stage, Step, listed, same_key, time_text
+from ottla.sql.rules.stage import Expression, Stage, Step, Timer, listed, same_key, time_text
 from ottla.sql.rules.store import Store
 
 
@@ -27,25 +27,25 @@ class Block(NamedTuple):
         return f"SELECT {listed(items)} FROM {source} {groups}"
 
 
-def first_to_close(store: Store, table: str, horizon: Horizon, end: str) -> tuple[int, str] | None:
-    ((time,),) = store.fetch(f"SELECT epoch_us(min({horizon.column})) FROM {table}")
+def first_to_close(store: Store, table: str, timer: Timer, end: str) -> tuple[int, str] | None:
+    ((time,),) = store.fetch(f"SELECT epoch_us(min({timer.column})) FROM {table}")
     if time is None:
         return None
-    return time + horizon.lag, f"the window that {'ends' if horizon.column == end else 'starts'} at {time_text(time)}"
+    return time + timer.lag, f"the window that {'ends' if timer.column == end else 'starts'} at {time_text(time)}"
 
 
 class Close(Stage):
     rule = "close"
 
-    def __init__(self, source: Stage, what: str, block: Block, window: Horizon) -> None:
+    def __init__(self, source: Stage, what: str, block: Block, window: Timer) -> None:
         super().__init__(source, what=what)
         self.block = block
         self.window = window
 
-    def demand(self) -> None:
+    def push_down_projection(self) -> None:
         self.inputs[0].needed |= self.block.uses(self.needed)
 
-    def bound(self) -> str:
+    def state_bound(self) -> str:
         return "the rows of open windows"
 
     def split_by(self) -> Collection[str]:
@@ -56,11 +56,11 @@ class Close(Stage):
         store.create(self.delta(), self.block.sql(self.needed, f"{self.name}_state"))
 
     def run(self, step: Step) -> None:
-        store, state, closed = step.store, f"{self.name}_state", self.window.passed(step.now)
+        store, state, closed = step.store, f"{self.name}_state", self.window.fired(step.watermark)
         has_rows = self.inputs[0].has_changed(store)
         if has_rows:
             store.insert(state, f"FROM {self.inputs[0].delta()}")
-        if not store.counts[state] or not (has_rows or step.now > step.was):
+        if not store.counts[state] or not (has_rows or step.advances_watermark):
             store.clear(self.delta())
         elif store.put(self.delta(), self.block.sql(self.needed, f"(FROM {state} WHERE {closed})")):
             store.delete(state, closed)
@@ -91,8 +91,9 @@ class Session(NamedTuple):
 class CloseSessions(Stage):
     """Emits the rows of a session with its bounds, once the watermark has reached its end.
 
-    remembers   each of its rows comes from one record. It then keeps the end of a session for one more gap, so that a
-                record behind the watermark is late only if it reaches into a session that was already emitted
+    keeps_closed   whether it keeps the end of each closed session for one more gap, in the table NAME_given. A record
+                   behind the watermark is then late only if it would extend a closed session. This requires that each
+                   input row comes from one record
     """
 
     rule = "close"
@@ -100,15 +101,16 @@ class CloseSessions(Stage):
     def __init__(self, source: Stage, what: str, session: Session) -> None:
         super().__init__(source, what=what)
         self.session = session
-        self.lag = source.times[session.time].lag - 1  # a record at the end of a session begins the next
+        # A record whose time is exactly the end of a session begins the next session.
+        self.lag = source.times[session.time].lag - 1
         first, *maps = source.ancestors()[1:]
-        self.remembers = isinstance(first, Scan) and all(type(stage) is Map for stage in maps)
+        self.keeps_closed = isinstance(first, Scan) and all(type(stage) is Map for stage in maps)
 
-    def demand(self) -> None:
+    def push_down_projection(self) -> None:
         self.inputs[0].needed |= self.needed & self.inputs[0].columns | {self.session.time, *self.session.key}
-        self.inputs[0].needed |= {self.record["partition"], self.record["offset"]} if self.remembers else set()
+        self.inputs[0].needed |= {self.record["partition"], self.record["offset"]} if self.keeps_closed else set()
 
-    def bound(self) -> str:
+    def state_bound(self) -> str:
         return "the rows of open sessions"
 
     def split_by(self) -> Collection[str]:
@@ -123,36 +125,35 @@ class CloseSessions(Stage):
         return f"SELECT DISTINCT {listed([*self.session.key, self.session.end])} FROM {self.delta()}"
 
     def late(self, store: Store) -> str | None:
-        if not self.remembers or not store.counts[f"{self.name}_given"]:
+        if not self.keeps_closed or not store.counts[f"{self.name}_given"]:
             return None
         on = f"{same_key(self.session.key, 'r', 'g')} AND r.{self.session.time} < g.{self.session.end}"
         position = f"{self.record['partition']} AS _partition, {self.record['offset']} AS _offset"
         return f"SELECT {position} FROM {self.inputs[0].delta()} AS r SEMI JOIN {self.name}_given AS g ON {on}"
 
     def expire(self, step: Step) -> None:
-        if self.remembers and self.has_changed(step.store):
+        if self.keeps_closed and self.has_changed(step.store):
             step.store.insert(f"{self.name}_given", self._ends())
-        if step.ticks():
-            step.store.delete(
-                f"{self.name}_given", Horizon(self.session.end, self.lag + self.session.gap).passed(step.now)
-            )
+        if step.is_cleanup_due:
+            cleanup_timer = Timer(self.session.end, self.lag + self.session.gap)
+            step.store.delete(f"{self.name}_given", cleanup_timer.fired(step.watermark))
 
     def run(self, step: Step) -> None:
         store, state, session = step.store, f"{self.name}_state", self.session
         if self.inputs[0].has_changed(store):
             store.insert(state, f"FROM {self.inputs[0].delta()}")
-        if not store.counts[state] or step.now == step.was:
+        if not store.counts[state] or not step.advances_watermark:
             return store.clear(self.delta())
         # A session can end only where a row has just become one gap old.
-        aged = Horizon(session.time, self.lag + session.gap)
-        keys = f"FROM {state} WHERE {aged.passed(step.now)} AND NOT {aged.passed(step.was)}"
+        aged = Timer(session.time, self.lag + session.gap)
+        keys = f"FROM {state} WHERE {aged.fired(step.watermark)} AND NOT {aged.fired(step.old_watermark)}"
         on = same_key(session.key, "s", "k")
         rows = sessions(f"(SELECT *, s.rowid AS _row FROM {state} AS s SEMI JOIN ({keys}) AS k ON {on})", *session)
-        if store.put(self.delta(), f"FROM ({rows}) WHERE {Horizon(session.end, self.lag).passed(step.now)}"):
+        if store.put(self.delta(), f"FROM ({rows}) WHERE {Timer(session.end, self.lag).fired(step.watermark)}"):
             store.delete(state, f"rowid IN (SELECT _row FROM {self.delta()})")
 
     def waits_for(self, store: Store) -> tuple[int, str] | None:
         rows = sessions(
             f"(SELECT {listed({self.session.time, *self.session.key})} FROM {self.name}_state)", *self.session
         )
-        return first_to_close(store, f"({rows})", Horizon(self.session.end, self.lag), self.session.end)
+        return first_to_close(store, f"({rows})", Timer(self.session.end, self.lag), self.session.end)

@@ -7,7 +7,7 @@ from collections.abc import Collection, Mapping
 from typing import NamedTuple
 
 from ottla.sql.rules.close import first_to_close
-from ottla.sql.rules.stage import Expression, Horizon, Retention, Stage, Step, listed, same_key
+from ottla.sql.rules.stage import Expression, Retention, Stage, Step, Timer, listed, same_key
 from ottla.sql.rules.store import Store
 from ottla.sql.widening import scale
 
@@ -19,9 +19,16 @@ _CASTABLE = re.compile(
 
 
 class Aggregate(NamedTuple):
-    call: Expression  # without FILTER and DISTINCT
-    filter: str = "true"  # an id
-    distinct: tuple[str, ...] = ()  # the ids of which it sees each combination once
+    """A call of an aggregate function.
+
+    call       the call without its FILTER and DISTINCT
+    filter     the id of the column with the condition of FILTER
+    distinct   with DISTINCT, the ids of its arguments
+    """
+
+    call: Expression
+    filter: str = "true"
+    distinct: tuple[str, ...] = ()
 
     def converted(self, state: str, old: Mapping[str, str], new: Mapping[str, str]) -> str | None:
         """SQL that converts a state to the new types of the ids, once it is assigned to its column. None if none does.
@@ -60,23 +67,25 @@ class Fold(Stage):
         super().__init__(source, what=what)
         self.key = key
         self.aggregates = aggregates
-        self.window = source.closing(key)
+        self.window = source.window_timer(key)
         self.is_final = is_final
         self.retention = None if self.window or not key else Retention.of(source, retention)
         self.is_table = not is_final
         self.only_upserts = not self.retention
 
-    def demand(self) -> None:
+    def push_down_projection(self) -> None:
         self.aggregates = {id: aggregate for id, aggregate in self.aggregates.items() if id in self.needed}
         uses = [aggregate.call.uses for aggregate in self.aggregates.values()]
         self.inputs[0].needed.update(self.key, *uses, self.retention[:1] if self.retention else ())
-        self.horizon: Horizon | None = self.window if self.is_final else self.expiry(self.window)
+        self.cleanup_timer: Timer | None = self.window if self.is_final else self.choose_cleanup_timer(self.window)
 
-    def bound(self) -> str:
+    def state_bound(self) -> str:
         rows = "a row for each key" if self.key else "one row"
         if self._distinct():
             rows += " and distinct value"
-        return rows + (" of an open window" if self.horizon else f", with {self.retention}" if self.retention else "")
+        if self.cleanup_timer:
+            return f"{rows} of an open window"
+        return f"{rows}, with {self.retention}" if self.retention else rows
 
     def delays(self) -> bool:
         return self.is_final or super().delays()
@@ -168,11 +177,10 @@ class Fold(Stage):
                 store.insert(state, f"SELECT {listed(columns)} FROM {merged}")
         else:
             store.clear(merged)
-        if self.is_final and self.horizon:
-            if store.counts[state] and (store.counts[merged] or step.now > step.was):
-                store.put(
-                    self.delta(), f"SELECT {self._finalized()} FROM {state} WHERE {self.horizon.passed(step.now)}"
-                )
+        if self.is_final and self.window:
+            if store.counts[state] and (store.counts[merged] or step.advances_watermark):
+                closed = self.window.fired(step.watermark)
+                store.put(self.delta(), f"SELECT {self._finalized()} FROM {state} WHERE {closed}")
             else:
                 store.clear(self.delta())
 
@@ -186,11 +194,11 @@ class Fold(Stage):
                 store.delete(table, f"EXISTS (FROM {dropped} AS d WHERE {same_key(self.key, 's', 'd')})")
 
     def expire(self, step: Step) -> None:
-        if self.horizon and (self.has_changed(step.store) if self.is_final else step.ticks()):
+        if self.cleanup_timer and (self.has_changed(step.store) if self.is_final else step.is_cleanup_due):
             for table in self._keyed_tables():
-                step.store.delete(table, self.horizon.passed(step.now))
+                step.store.delete(table, self.cleanup_timer.fired(step.watermark))
 
     def waits_for(self, store: Store) -> tuple[int, str] | None:
-        if not self.is_final or not self.horizon:
+        if not self.is_final or not self.window:
             return None
-        return first_to_close(store, f"{self.name}_state", self.horizon, self.times[self.horizon.column].window)
+        return first_to_close(store, f"{self.name}_state", self.window, self.times[self.window.column].window)

@@ -6,10 +6,21 @@ from collections.abc import Collection
 from typing import NamedTuple
 
 from ottla.sql.rules.recompute import Recompute
-from ottla.sql.rules.stage import Expression, Guard, Horizon, Retention, Stage, Step, duration_text, listed, time_text
+from ottla.sql.rules.stage import (
+    Expression,
+    LatenessRule,
+    Retention,
+    Stage,
+    Step,
+    Timer,
+    duration_text,
+    listed,
+    time_text,
+)
 from ottla.sql.rules.store import Store
 
-_PRUNE_MIN = 8  # an as-of join looks for superseded versions when it has twice as many as last time, and this many
+# An as-of join deletes superseded versions when their number has doubled since the last time, and is at least this.
+_PRUNE_MIN = 8
 
 
 class Join(NamedTuple):
@@ -22,7 +33,7 @@ class Join(NamedTuple):
     def sql(self, items: str, left: str, right: str) -> str:
         return f"SELECT {items} FROM {left} AS _left {self.kind} JOIN {right} AS _right ON {self.condition.sql}"
 
-    def demand(self, stage: Stage, *more: str) -> None:
+    def push_down_projection(self, stage: Stage, *more: str) -> None:
         for source in stage.inputs:
             source.needed |= {*stage.needed, *self.condition.uses, *more} & source.columns
 
@@ -55,7 +66,7 @@ class Join(NamedTuple):
 
 
 class Span(NamedTuple):
-    """The condition lets the right time be from `low` to `high` after the left one."""
+    """The bounds of an interval join: the time column `right` is from `low` to `high` microseconds after `left`."""
 
     left: str
     right: str
@@ -63,7 +74,7 @@ class Span(NamedTuple):
     high: int
 
 
-def follow(stage: Stage, source: Stage, column: str, lag: int) -> None:
+def propagate_time(stage: Stage, source: Stage, column: str, lag: int) -> None:
     """Records that a stage emits the rows of a source up to `lag` behind the watermark, by one of its time columns."""
     known = source.times[column]
     for id, time in source.times.items():
@@ -71,7 +82,7 @@ def follow(stage: Stage, source: Stage, column: str, lag: int) -> None:
             stage.times[id] = time._replace(lag=time.lag + lag - known.lag)
 
 
-class Lookup(Stage):
+class LookupJoin(Stage):
     """Joins the new rows of a stream with the present rows of a table."""
 
     def __init__(self, stream: Stage, table: Stage, what: str, join: Join) -> None:
@@ -79,8 +90,8 @@ class Lookup(Stage):
         self.join = join
         join.describe(self)
 
-    def demand(self) -> None:
-        self.join.demand(self)
+    def push_down_projection(self) -> None:
+        self.join.push_down_projection(self)
         self.inputs[1].reading = "all"
 
     def delta(self) -> str:
@@ -91,31 +102,31 @@ class Lookup(Stage):
 
 
 class StreamJoin(Stage):
-    """Keeps rows of both sides, each until its horizon has passed."""
+    """Keeps the rows of both streams until their cleanup timers fire."""
 
     def __init__(self, left: Stage, right: Stage, what: str, join: Join, span: Span | None) -> None:
         super().__init__(left, right, what=what)
         self.join = join
         self.span = span
-        self.horizons: list[Horizon | None] = [None, None]
+        self.cleanup_timers: list[Timer | None] = [None, None]
         join.describe(self)
         self.times = {}
         sides = 2 if join.kind == "INNER" else 1
         self.joined_on = [list(pair[:sides]) for pair in join.pairs if pair[0] not in left.times]
         if span:
-            # When this has passed a left row, all its partners have come.
-            self.ripe = Horizon(span.left, right.times[span.right].lag + span.high)
-            self.lag = max(left.times[span.left].lag, self.ripe.lag)
-            follow(self, left, span.left, self.lag)
-            # A row that is held has all its partners in the state until it is ripe.
+            # This timer fires for a left row when all right rows that can match it have arrived.
+            self.emit_timer = Timer(span.left, right.times[span.right].lag + span.high)
+            self.lag = max(left.times[span.left].lag, self.emit_timer.lag)
+            propagate_time(self, left, span.left, self.lag)
+            # A buffered join can accept a left row until its timer fires, because its matches are kept that long.
             first, second = left.times[span.left], right.times[span.right]
-            first.watch(Guard(self.lag if self.rule == "hold" else first.lag))
-            second.watch(Guard(second.lag))
+            first.require_watermark(LatenessRule(self.lag if self.rule == "buffer" else first.lag))
+            second.require_watermark(LatenessRule(second.lag))
 
-    def demand(self) -> None:
-        self.join.demand(self, *(horizon.column for horizon in self.horizons if horizon))
+    def push_down_projection(self) -> None:
+        self.join.push_down_projection(self, *(timer.column for timer in self.cleanup_timers if timer))
 
-    def bound(self) -> str:
+    def state_bound(self) -> str:
         span = self.span.high - self.span.low if self.span else 0
         return f"the rows of {duration_text(span)}" if span else "the rows of open windows"
 
@@ -138,12 +149,12 @@ class StreamJoin(Stage):
         return has_rows
 
     def expire(self, step: Step) -> None:
-        for table, horizon in zip(self.sides(), self.horizons):
-            if horizon and step.ticks():
-                step.store.delete(table, horizon.passed(step.now))
+        for table, timer in zip(self.sides(), self.cleanup_timers):
+            if timer and step.is_cleanup_due:
+                step.store.delete(table, timer.fired(step.watermark))
 
 
-class Delta(StreamJoin):
+class InnerStreamJoin(StreamJoin):
     """An inner join of streams: new left rows with the old right ones, and all left rows with the new right ones."""
 
     rule = "delta"
@@ -153,14 +164,14 @@ class Delta(StreamJoin):
         self.retention = None
         if isinstance(bound, Span):
             lag = left.times[bound.left].lag - bound.low
-            self.horizons = [self.ripe, Horizon(bound.right, lag)]
-            follow(self, right, bound.right, max(right.times[bound.right].lag, lag))
+            self.cleanup_timers = [self.emit_timer, Timer(bound.right, lag)]
+            propagate_time(self, right, bound.right, max(right.times[bound.right].lag, lag))
         else:
-            self.horizons = [Horizon(*retention) for retention in bound]
+            self.cleanup_timers = [Timer(*retention) for retention in bound]
             self.retention = bound[0]
 
-    def bound(self) -> str:
-        return str(self.retention or super().bound())
+    def state_bound(self) -> str:
+        return str(self.retention or super().state_bound())
 
     def run(self, step: Step) -> None:
         store, (left, right), items = step.store, self.sides(), listed(self.needed)
@@ -177,34 +188,34 @@ class Delta(StreamJoin):
         self.keep(1, store)
 
 
-class Hold(StreamJoin):
-    """A left row waits until the watermark is beyond its last possible match, and is then joined once."""
+class BufferedJoin(StreamJoin):
+    """Buffers each left row until the watermark has passed its last possible match, and then joins it once."""
 
-    rule = "hold"
+    rule = "buffer"
 
     def __init__(self, left: Stage, right: Stage, what: str, join: Join, span: Span) -> None:
         super().__init__(left, right, what, join, span)
-        self.horizons = [None, Horizon(span.right, self.lag - span.low)]
+        self.cleanup_timers = [None, Timer(span.right, self.lag - span.low)]
 
-    def joined(self, ripe: str) -> str:
-        return self.join.sql(listed(self.needed), ripe, self.sides()[1])
+    def joined(self, ready: str) -> str:
+        return self.join.sql(listed(self.needed), ready, self.sides()[1])
 
     def run(self, step: Step) -> None:
-        store, left, ripe = step.store, self.sides()[0], self.ripe.passed(step.now)
+        store, left, ready = step.store, self.sides()[0], self.emit_timer.fired(step.watermark)
         has_rows = self.keep(0, store)
         self.keep(1, store)
-        if store.counts[left] and (has_rows or step.now > step.was):
-            store.put(self.delta(), self.joined(f"(FROM {left} WHERE {ripe})"))
-            store.delete(left, ripe)
+        if store.counts[left] and (has_rows or step.advances_watermark):
+            store.put(self.delta(), self.joined(f"(FROM {left} WHERE {ready})"))
+            store.delete(left, ready)
         else:
             store.clear(self.delta())
 
     def waits_for(self, store: Store) -> tuple[int, str] | None:
-        ((time,),) = store.fetch(f"SELECT epoch_us(min({self.ripe.column})) FROM {self.sides()[0]}")
-        return None if time is None else (time + self.ripe.lag, f"the join of the row of {time_text(time)}")
+        ((time,),) = store.fetch(f"SELECT epoch_us(min({self.emit_timer.column})) FROM {self.sides()[0]}")
+        return None if time is None else (time + self.emit_timer.lag, f"the join of the row of {time_text(time)}")
 
 
-class AsOf(Hold):
+class AsOfJoin(BufferedJoin):
     """The right rows are versions. Of those with the same time, the last in `order` wins.
 
     deleted   the column that marks a table's tombstones. They are versions, too, which match nothing
@@ -214,15 +225,16 @@ class AsOf(Hold):
         self, left: Stage, right: Stage, what: str, join: Join, span: Span, order: list[str], deleted: str | None
     ) -> None:
         super().__init__(left, right, what, join, span)
-        self.horizons = [None, None]
+        self.cleanup_timers = [None, None]
         self.keys, self.joined_on = left.keys, left.joined_on
         self.time, self.order, self.deleted = span.right, order, deleted
-        self.superseding = Horizon(span.right, self.lag - span.high)  # no left row wants a version before these
+        # Among the versions of a key whose timers have fired, only the newest can still match a left row.
+        self.version_timer = Timer(span.right, self.lag - span.high)
 
-    def demand(self) -> None:
-        self.join.demand(self, *self.order, self.deleted or "")
+    def push_down_projection(self) -> None:
+        self.join.push_down_projection(self, *self.order, self.deleted or "")
 
-    def bound(self) -> str:
+    def state_bound(self) -> str:
         return "the waiting left rows, and the newest version of each key"
 
     def _rank(self, *also: str) -> str:
@@ -230,23 +242,23 @@ class AsOf(Hold):
         order = listed(f"{id} DESC" for id in (self.time, *self.order))
         return f"row_number() OVER ({f'PARTITION BY {listed(key)}' if key else ''} ORDER BY {order})"
 
-    def joined(self, ripe: str) -> str:
+    def joined(self, ready: str) -> str:
         wanted = " AND ".join(f"{left} IS NOT DISTINCT FROM {right}" for left, right in self.join.pairs)
-        versions = f"{self.sides()[1]} SEMI JOIN {ripe} ON {wanted}" if wanted else self.sides()[1]
+        versions = f"{self.sides()[1]} SEMI JOIN {ready} ON {wanted}" if wanted else self.sides()[1]
         items = [
             f"if({self.deleted}, NULL, {id}) AS {id}" if self.deleted and id in self.inputs[1].columns else id
             for id in sorted(self.needed)
         ]
         join = self.join._replace(kind=f"ASOF {self.join.kind}")
-        sql = join.sql(listed(items), ripe, f"(FROM {versions} QUALIFY {self._rank(self.time)} = 1)")
+        sql = join.sql(listed(items), ready, f"(FROM {versions} QUALIFY {self._rank(self.time)} = 1)")
         return sql + (f" WHERE NOT _right.{self.deleted}" if self.deleted and self.join.kind == "INNER" else "")
 
     def expire(self, step: Step) -> None:
         store, right = step.store, self.sides()[1]
-        if step.ticks() and store.counts[right] >= max(2 * store.marks.get(right, 0), _PRUNE_MIN):
-            old = f"SELECT rowid FROM {right} WHERE {self.superseding.passed(step.now)}"
+        if step.is_cleanup_due and store.counts[right] >= max(2 * store.scalars.get(right, 0), _PRUNE_MIN):
+            old = f"SELECT rowid FROM {right} WHERE {self.version_timer.fired(step.watermark)}"
             store.delete(right, f"rowid IN ({old} QUALIFY {self._rank()} > 1 OR {self.deleted or 'false'})")
-            store.marks[right] = store.counts[right]
+            store.scalars[right] = store.counts[right]
 
 
 class TableJoin(Recompute):
@@ -263,7 +275,7 @@ class TableJoin(Recompute):
         self.windows = [
             ((a, b), max(left.times[a].lag, right.times[b].lag))
             for a, b in join.pairs
-            if left.closing([a]) and right.closing([b])
+            if left.window_timer([a]) and right.window_timer([b])
         ]
         self.by_left_key = bool(left.keys) and join.kind != "FULL" and not self.windows
         key = left.keys[0] if self.by_left_key else merged or [a for a, _ in join.pairs]
@@ -277,17 +289,17 @@ class TableJoin(Recompute):
             self.keys = [merged, *self.keys]
         self.times = {}
         for (a, b), lag in self.windows[:1]:
-            self.window = Horizon(key[join.pairs.index((a, b))], lag)
+            self.window = Timer(key[join.pairs.index((a, b))], lag)
             if merged:
                 self.times = {self.window.column: left.times[a]._replace(lag=lag, window=self.window.column)}
             else:
-                follow(self, left, a, lag)
+                propagate_time(self, left, a, lag)
 
-    def demand(self) -> None:
-        super().demand()
-        self.join.demand(self)
+    def push_down_projection(self) -> None:
+        super().push_down_projection()
+        self.join.push_down_projection(self)
         for side, source in enumerate(self.inputs):
-            source.reading = Horizon(self.windows[0][0][side], self.windows[0][1]) if self.windows else "all"
+            source.reading = Timer(self.windows[0][0][side], self.windows[0][1]) if self.windows else "all"
 
     def split_by(self) -> Collection[str]:
         return self.join.columns()

@@ -38,8 +38,8 @@ class Map(Stage):
         self.needed |= set(self.computed)  # an unnest that nobody reads still makes rows
         return self
 
-    def demand(self) -> None:
-        super().demand()
+    def push_down_projection(self) -> None:
+        super().push_down_projection()
         for expression in (self.rest, *(self.computed[id] for id in self.needed if id in self.computed)):
             self.inputs[0].needed |= expression.uses & self.inputs[0].columns
 
@@ -79,12 +79,12 @@ class Union(Stage):
             if not self.is_table and len(times) == len(inputs):
                 self.times[id] = times[0]._replace(
                     lag=max(time.lag for time in times),
-                    timelines=tuple(timeline for time in times for timeline in time.timelines),
+                    specs=tuple(spec for time in times for spec in time.specs),
                     window=id if all(time.window for time in times) else "",
                     base="",
                 )
 
-    def demand(self) -> None:
+    def push_down_projection(self) -> None:
         for source, branch in zip(self.inputs, self.branches):
             source.needed.update(*(branch[id].uses for id in self.needed))
             source.reading = self.reading

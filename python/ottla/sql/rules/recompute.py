@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from ottla.sql.rules.close import Block, Session, sessions
-from ottla.sql.rules.stage import Horizon, Retention, Stage, Step, listed, same_key
+from ottla.sql.rules.stage import Retention, Stage, Step, Timer, listed, same_key
 from ottla.sql.rules.store import Store
 
 
@@ -26,15 +26,15 @@ class Collect(Stage):
         super().__init__(source, what="keeps the rows of a stream")
         self.is_table = True
         self.key = key
-        self.retention = None if source.closing(key) else Retention.of(source, retention)
+        self.retention = None if source.window_timer(key) else Retention.of(source, retention)
 
-    def demand(self) -> None:
-        self.horizon = self.expiry(None)
-        self.needed.update(self.key, *(expiry[:1] for expiry in (self.retention, self.horizon) if expiry))
+    def push_down_projection(self) -> None:
+        self.cleanup_timer = self.choose_cleanup_timer(None)
+        self.needed.update(self.key, *(it[:1] for it in (self.retention, self.cleanup_timer) if it))
         self.inputs[0].needed |= self.needed
 
-    def bound(self) -> str:
-        return "the rows of open windows" if self.horizon else str(self.retention or "nothing: it keeps all rows")
+    def state_bound(self) -> str:
+        return "the rows of open windows" if self.cleanup_timer else str(self.retention or "nothing: it keeps all rows")
 
     def create(self, store: Store) -> None:
         store.create(self.rows(), f"SELECT {listed(self.needed)} FROM {self.inputs[0].delta()}", is_state=True)
@@ -55,16 +55,16 @@ class Collect(Stage):
             store.insert(rows, f"SELECT {listed(self.needed)} FROM {self.delta()} WHERE _new")
 
     def expire(self, step: Step) -> None:
-        if self.horizon and step.ticks():
-            step.store.delete(self.rows(), self.horizon.passed(step.now))
+        if self.cleanup_timer and step.is_cleanup_due:
+            step.store.delete(self.rows(), self.cleanup_timer.fired(step.watermark))
 
 
 class Recompute(Stage):
-    """Keeps its result. `window` is the horizon behind which no row of the result changes."""
+    """Keeps its result as a table. A row of the result is final once the timer `window` has fired for it."""
 
     rule = "recompute"
 
-    def __init__(self, *inputs: Stage, what: str, key: list[str], window: Horizon | None) -> None:
+    def __init__(self, *inputs: Stage, what: str, key: list[str], window: Timer | None) -> None:
         super().__init__(*inputs, what=what)
         self.is_table = True
         self.key = key
@@ -83,12 +83,12 @@ class Recompute(Stage):
         on = " AND ".join(f"s.{id} IS NOT DISTINCT FROM t.{own}" for id, own in zip(key or self.key, self.key))
         return f"(FROM {rows} AS s SEMI JOIN {self.name}_touched AS t ON {on})" if self.key else rows
 
-    def demand(self) -> None:
-        self.horizon = self.expiry(self.window)
-        self.needed.update(self.key, self.horizon[:1] if self.horizon else ())
+    def push_down_projection(self) -> None:
+        self.cleanup_timer = self.choose_cleanup_timer(self.window)
+        self.needed.update(self.key, self.cleanup_timer[:1] if self.cleanup_timer else ())
 
-    def bound(self) -> str:
-        return "its result for open windows" if self.horizon else "its result"
+    def state_bound(self) -> str:
+        return "its result for open windows" if self.cleanup_timer else "its result"
 
     def split_by(self) -> Collection[str]:
         return self.key
@@ -116,20 +116,20 @@ class Recompute(Stage):
             store.insert(self.rows(), f"FROM {fresh}")
 
     def expire(self, step: Step) -> None:
-        if self.horizon and step.ticks():
-            step.store.delete(self.rows(), self.horizon.passed(step.now))
+        if self.cleanup_timer and step.is_cleanup_due:
+            step.store.delete(self.rows(), self.cleanup_timer.fired(step.watermark))
 
 
 class RecomputeBlock(Recompute):
     """Aggregates or window functions over a table. With `keeps_empty` a group outlasts its last row, as in ksqlDB."""
 
     def __init__(self, source: Stage, what: str, block: Block, *, keeps_empty: bool = False) -> None:
-        super().__init__(source, what=what, key=block.key, window=source.closing(block.key))
+        super().__init__(source, what=what, key=block.key, window=source.window_timer(block.key))
         self.block = block
         self.keeps_empty = keeps_empty
 
-    def demand(self) -> None:
-        super().demand()
+    def push_down_projection(self) -> None:
+        super().push_down_projection()
         self.inputs[0].needed |= self.block.uses(self.needed)
         self.inputs[0].reading = self.window or "all"
 
@@ -153,26 +153,26 @@ class Accumulate(Recompute):
     """
 
     def __init__(self, source: Stage, what: str, block: Block | Session, retention: int | None) -> None:
-        window = source.closing(block.key)
+        window = source.window_timer(block.key)
         if isinstance(block, Session):
-            window = Horizon(block.end, source.times[block.time].lag - 1)
+            window = Timer(block.end, source.times[block.time].lag - 1)
         super().__init__(source, what=what, key=block.key, window=window)
         self.block = block
         self.retention = None if window or not block.key else Retention.of(source, retention)
         self.limit: tuple[str, int] | None = None
 
-    def demand(self) -> None:
-        super().demand()
+    def push_down_projection(self) -> None:
+        super().push_down_projection()
         source, block = self.inputs[0], self.block
-        self.needed.update(*(expiry[:1] for expiry in (self.retention, self.limit) if expiry))
+        self.needed.update(*(it[:1] for it in (self.retention, self.limit) if it))
         self.needed |= block.uses(self.needed) if isinstance(block, Block) else {block.time}
         self._input = self.needed & source.columns
         source.needed |= self._input
 
-    def bound(self) -> str:
+    def state_bound(self) -> str:
         rows = f"{self.limit[1]} ranks of each key" if self.limit else "all rows"
-        if self.horizon or self.retention:
-            return rows + (" of an open window" if self.horizon else f", with {self.retention}")
+        if self.cleanup_timer or self.retention:
+            return rows + (" of an open window" if self.cleanup_timer else f", with {self.retention}")
         return rows if self.limit else "nothing: it keeps all rows"
 
     def _compute(self, source: str) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from ottla.sql.model import KEY_BYTES, Relation
-from ottla.sql.rules.stage import Stage, Step, Time, Timeline, listed, same_key
+from ottla.sql.rules.stage import Stage, Step, TimeAttribute, WatermarkSpec, listed, same_key
 from ottla.sql.rules.store import Store
 
 RECORD_COLUMNS = {"_partition": "INTEGER", "_offset": "BIGINT", "_timestamp": "TIMESTAMP", "_deleted": "BOOLEAN"}
@@ -21,12 +21,12 @@ class Source(Stage):
 
     The pipeline puts the good records of a step into the view `records`. A table keeps the last one of each key.
 
-    slots        the id of each column, by its name
-    timeline     its event time, and what later stages require of it
-    has_grace    the grace is not the default
-    skips_empty  its records without a value give no row
-    lookup       a lookup join reads it
-    needs_keys   tasks split its records by their keys, and those without one may be in any partition
+    slots           the id of each column, by its name
+    watermark_spec  what later stages require of its watermark
+    has_grace       the user has set its grace period
+    skips_empty     its records without a value give no row
+    lookup          a lookup join reads it
+    needs_keys      tasks split its records by their keys, and those without one may be in any partition
     """
 
     rule = "source"
@@ -39,7 +39,7 @@ class Source(Stage):
         self.types = {**dict((*relation.columns, *relation.pseudocolumns)), KEY_BYTES: "BLOB", **RECORD_COLUMNS}
         self.slots = {name: name if name in RECORD_COLUMNS else f"c{name.encode().hex()}" for name in self.types}
         self.key = [self.slots[name] for name in relation.key or [KEY_BYTES]]
-        self.timeline = Timeline()
+        self.watermark_spec = WatermarkSpec()
         self.lookup = self.needs_keys = False
         self.skips_empty = relation.kind == "stream" and relation.dialect == "ksqldb"
         self.keeps_rows = False
@@ -48,11 +48,11 @@ class Source(Stage):
     def records(self) -> str:
         return f"{self.name}_records"
 
-    def demand(self) -> None:
+    def push_down_projection(self) -> None:
         if self.keeps_rows:
             self.needed |= set(self.key)
 
-    def bound(self) -> str:
+    def state_bound(self) -> str:
         return "a row for each key" if self.keeps_rows else ""
 
     def has_changed(self, store: Store) -> bool:
@@ -114,9 +114,10 @@ class Scan(Stage):
         self.keys = [[self.record["partition"], self.record["offset"]]]
         time = self.source.relation.event_time
         if self.source.types.get(time, "").startswith("TIMESTAMP"):
-            self.times = {self.ids[time]: Time(1, (self.source.timeline,))}  # a record at the watermark is in time
+            # The lag is one microsecond, because a record exactly at the watermark is on time.
+            self.times = {self.ids[time]: TimeAttribute(1, (self.source.watermark_spec,))}
 
-    def demand(self) -> None:
+    def push_down_projection(self) -> None:
         self.source.needed |= {self.source.slots[name] for name, id in self.ids.items() if id in self.needed}
         self.source.keeps_rows |= self.is_table
 

@@ -16,85 +16,103 @@ from ottla.sql.rules.store import Store
 
 
 class Expression(NamedTuple):
+    """An SQL expression, and the ids of the columns that it uses."""
+
     sql: str
-    uses: frozenset[str] = frozenset()  # ids
+    uses: frozenset[str] = frozenset()
 
 
-class Timeline:
-    """The event time of one source, and what the plan's stages require of it.
+class WatermarkSpec:
+    """What a plan requires of the watermark of one source.
 
-    is_watched   some stage acts on the source's watermark, so each record needs an event time
-    counts       the source's partitions count for the watermark, if only for the queries that read the result
-    guards       the rules for which records are late
+    is_required      some stage acts on the source's watermark, so each record needs an event time
+    is_tracked       the query tracks the watermark of each partition, if only for the queries that read its result
+    lateness_rules   a record is late if one of these rules says so
     """
 
     def __init__(self) -> None:
-        self.is_watched = self.counts = False
-        self.guards: list[Guard] = []
+        self.is_required = self.is_tracked = False
+        self.lateness_rules: list[LatenessRule] = []
 
 
-class Time(NamedTuple):
-    """Describes a column that follows the watermark: in all future rows it is above `watermark - lag`."""
+class TimeAttribute(NamedTuple):
+    """Describes a column that follows the watermark: in all future rows it is above `watermark - lag`.
+
+    specs    the specs of the sources whose event time this column is
+    window   for a window bound, the id of the window's end
+    base     for a window bound, the id of the time column that the window was computed from
+    """
 
     lag: int
-    timelines: tuple[Timeline, ...]  # of the sources whose event time this column is
-    window: str = ""  # for a window bound, the id of the window's end
-    base: str = ""  # for a window bound, the id of the time column that the window was computed from
+    specs: tuple[WatermarkSpec, ...]
+    window: str = ""
+    base: str = ""
 
-    def watch(self, guard: Guard | None) -> None:
+    def require_watermark(self, lateness_rule: LatenessRule | None) -> None:
         """Records that a stage acts on the watermark, and which records arrive too late for that stage."""
-        for timeline in self.timelines:
-            timeline.is_watched = True
-            timeline.guards += [guard] if guard else []
+        for spec in self.specs:
+            spec.is_required = True
+            if lateness_rule:
+                spec.lateness_rules.append(lateness_rule)
 
 
-class Guard(NamedTuple):
+class LatenessRule(NamedTuple):
     """A record is late if its time is at or below `watermark - lag`. With windows, its whole first window must be."""
 
     lag: int
     slide: int = 1
     size: int = 1
 
-    def first_in_time(self, watermark: int) -> int:
+    def earliest_on_time(self, watermark: int) -> int:
         return (watermark - self.lag + 1 - self.size) // self.slide * self.slide + self.size
 
 
-class Horizon(NamedTuple):
-    """The rows whose column is at or below `watermark - lag`."""
+class Timer(NamedTuple):
+    """An event-time timer for each row of a table. It fires when the watermark reaches the row's `column + lag`."""
 
     column: str
     lag: int
 
-    def passed(self, watermark: int) -> str:
+    def fired(self, watermark: int) -> str:
+        """Returns the SQL condition for the rows whose timers have fired at this watermark."""
         # Without the cast, the limit would be cast to TIMESTAMP_NS, whose range is too small.
         return f"{self.column}::TIMESTAMP <= make_timestamp({watermark - self.lag})"
 
 
 class Step(NamedTuple):
     store: Store
-    was: int  # the watermark before the step
-    now: int  # and after it
+    old_watermark: int
+    watermark: int
     is_first: bool
 
-    def ticks(self) -> bool:
-        """Whether the watermark has reached another second. State expires only then."""
-        return self.now // SECOND != self.was // SECOND
+    @property
+    def advances_watermark(self) -> bool:
+        return self.watermark > self.old_watermark
+
+    @property
+    def is_cleanup_due(self) -> bool:
+        """Expired state is deleted only when the watermark reaches another second."""
+        return self.watermark // SECOND != self.old_watermark // SECOND
 
 
-Reading = Horizon | Literal["nothing", "all"]
-"""Which rows of a table the next stage reads besides the delta: none, all, or those that a horizon has not passed."""
+Reading = Timer | Literal["nothing", "all"]
+"""Which rows of a table the next stage reads besides the delta: none, all, or those whose timer has not fired."""
 
 
 class Stage:
-    """
+    """One operator of a plan.
+
+    name      the prefix of its tables in the store. The plan assigns it
+    number    the number by which EXPLAIN and error messages refer to it
     columns   the ids that it can produce
     keys      sets of columns, each of which identifies a row
     implies   pairs of columns and another column that they determine
-    times     the columns that follow the watermark
+    times     its time attributes, by their ids
     record    the ids of the "time", "partition", "offset" and "key" of the record that a row came from, of whether
               it was "empty", and of the time that puts it in "order"
     joined_on after a join of streams, for each equality of other columns than times, the SQL that may stand for it
     needed    the columns that later stages use
+    only_upserts   its result is a table from which no row is ever deleted
     """
 
     rule = "map"
@@ -104,23 +122,23 @@ class Stage:
         first = inputs[0] if inputs else None
         self.inputs = list(inputs)
         self.what = what
-        self.name = ""  # of its tables; the plan gives it
-        self.number = 0  # for people
+        self.name = ""
+        self.number = 0
         self.is_table: bool = first.is_table if first else False
         self.columns: set[str] = set(first.columns) if first else set()
         self.keys: list[list[str]] = list(first.keys) if first else []
         self.implies: list[tuple[frozenset[str], str]] = list(first.implies) if first else []
-        self.times: dict[str, Time] = dict(first.times) if first else {}
+        self.times: dict[str, TimeAttribute] = dict(first.times) if first else {}
         self.record: dict[str, str] = dict(first.record) if first else {}
         self.joined_on: list[list[str]] = first.joined_on if first else []
-        self.only_upserts = False  # a row of this table is never deleted
+        self.only_upserts = False
         self.needed: set[str] = set()
         self.reading: Reading = "nothing"
 
     # --- Planning
 
-    def demand(self) -> None:
-        """Tells the inputs which of their columns it uses. All later stages have already done so."""
+    def push_down_projection(self) -> None:
+        """Tells the inputs which columns and stored rows this stage reads. All later stages have already done so."""
         for source in self.inputs:
             source.needed |= self.needed & source.columns
             source.reading = self.reading
@@ -135,18 +153,18 @@ class Stage:
             known |= more
         return known
 
-    def closing(self, key: Iterable[str]) -> Horizon | None:
-        """The horizon of a window in the key. Rows that it has passed are complete."""
-        windows = [Horizon(id, self.times[id].lag) for id in key if id in self.times and self.times[id].window]
-        return min(windows, key=lambda horizon: horizon.lag, default=None)
+    def window_timer(self, key: Iterable[str]) -> Timer | None:
+        """Returns the timer that closes a row's window, or None if the key has no window bound."""
+        windows = [Timer(id, self.times[id].lag) for id in key if id in self.times and self.times[id].window]
+        return min(windows, key=lambda timer: timer.lag, default=None)
 
-    def bound(self) -> str:
+    def state_bound(self) -> str:
         """Describes what bounds its state, for display. Empty for a stateless stage."""
         return ""
 
     def delays(self) -> bool:
         """Whether some of its output waits for the watermark."""
-        return self.rule in ("hold", "close") or bool(getattr(self, "retention", None))
+        return self.rule in ("buffer", "close") or bool(getattr(self, "retention", None))
 
     def split_by(self) -> Collection[str] | None:
         """Rows that differ in one of these columns never affect each other. None means that no rows do."""
@@ -159,7 +177,7 @@ class Stage:
         return f"{self.name}_delta"
 
     def rows(self) -> str:
-        """The same for the present rows of a table."""
+        """A table or a subquery with the needed columns of all present rows, if the result is a table."""
         return f"{self.name}_rows"
 
     def has_changed(self, store: Store) -> bool:
@@ -186,8 +204,11 @@ class Stage:
         """The lowest watermark at which it would emit more rows, and a description of those rows."""
         return None
 
-    def expiry(self, own: Horizon | None) -> Horizon | None:
-        """Which rows of a table may be dropped, if the stage itself needs none that `own` has passed."""
+    def choose_cleanup_timer(self, own: Timer | None) -> Timer | None:
+        """Returns the timer that deletes rows from the stage's result table, or None if all rows must be kept.
+
+        `own` fires when the stage itself no longer needs a row. It applies only if the next stage reads no stored rows.
+        """
         return own if self.reading == "nothing" else None if self.reading == "all" else self.reading
 
 
@@ -202,13 +223,13 @@ class Retention(NamedTuple):
         if duration is None or stream.is_table or not stream.times:
             return None
         column = min(stream.times, key=lambda id: bool(stream.times[id].window))
-        stream.times[column].watch(None)
+        stream.times[column].require_watermark(None)
         return Retention(column, duration)
 
     def due(self, stage: Stage, step: Step) -> str | None:
         """The time up to which rows are dropped at the start of this step, if that has moved."""
-        limit = (step.was - self.duration) // SECOND * SECOND
-        return f"make_timestamp({limit})" if step.store.moves(f"{stage.name}_retention", limit) else None
+        limit = (step.old_watermark - self.duration) // SECOND * SECOND
+        return f"make_timestamp({limit})" if step.store.update_scalar(f"{stage.name}_retention", limit) else None
 
     def __str__(self) -> str:
         return f"a retention of {duration_text(self.duration)}"

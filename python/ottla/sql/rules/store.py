@@ -10,26 +10,30 @@ from typing import Any
 
 from ottla.sql.database import Connection, literal
 
-_GARBAGE_MIN = 50_000  # a table with fewer deleted rows is not rewritten
-_SMALL_ROWS_MAX = 20_000  # a snapshot with more rows gets DuckDB's default blocks
-_SMALL_SIZE_MAX = 1 << 20  # and so does one whose predecessor was larger, because a row may hold long lists
-_PARSED_MAX = 256  # statements that are kept parsed; most of those of a step are the same each time
+# A table with fewer deleted rows than this is not rewritten.
+_GARBAGE_MIN = 50_000
+# A snapshot uses small blocks only within both limits. The size is that of the previous snapshot. It matters because a
+# few rows may hold long lists.
+_SMALL_ROWS_MAX = 20_000
+_SMALL_SIZE_MAX = 1 << 20
+# Parsed statements are cached, because most statements are the same in every step.
+_PARSED_MAX = 256
 
 
 class Store:
     """Knows how many rows each table has, so that stages can skip the statements that would do nothing.
 
-    state   the tables that a snapshot holds; all others only carry rows within a step
-    marks   numbers that stages keep between steps
+    state     the tables that a snapshot holds; all others only carry rows within a step
+    scalars   numbers that stages keep between steps, by name
     """
 
     def __init__(self, db: Connection) -> None:
         self.db = db
         self.counts: dict[str, int] = {}
         self.state: list[str] = []
-        self.marks: dict[str, int] = {}
+        self.scalars: dict[str, int] = {}
         self._garbage: dict[str, int] = {}
-        self._snapshot_size = 0  # of the last file
+        self._last_snapshot_size = 0
         self._parse = functools.lru_cache(_PARSED_MAX)(db.extract_statements)
 
     def fetch(self, sql: str) -> list[Any]:
@@ -68,15 +72,15 @@ class Store:
         live = sum(self.counts[table] for table in self.state)
         return live / max(1, live + sum(self._garbage[table] for table in self.state))
 
-    def moves(self, mark: str, value: int) -> bool:
-        """Sets a mark, and returns whether that has changed it."""
-        before, self.marks[mark] = self.marks.get(mark), value
+    def update_scalar(self, name: str, value: int) -> bool:
+        """Sets a scalar, and returns whether its value has changed."""
+        before, self.scalars[name] = self.scalars.get(name), value
         return before != value
 
     @contextlib.contextmanager
     def transaction(self, *, keep: bool = True) -> Iterator[None]:
         """Undoes all changes after an exception, or always if `keep` is not set."""
-        before = dict(self.counts), dict(self.marks), dict(self._garbage)
+        before = dict(self.counts), dict(self.scalars), dict(self._garbage)
         self.fetch("BEGIN")
         is_kept = False
         try:
@@ -85,14 +89,14 @@ class Store:
         finally:
             self.fetch("COMMIT" if is_kept else "ROLLBACK")
             if not is_kept:
-                self.counts, self.marks, self._garbage = before
+                self.counts, self.scalars, self._garbage = before
 
     # A snapshot is a file of DuckDB. Parquet would round HUGEINT, which is the type of sums, and intervals.
 
     def save(self, path: str) -> None:
-        """Small blocks make the least file 44 KB instead of 524 KB. But compressing texts into them is slow."""
+        """Writes a snapshot. Small blocks cut the minimum file size from 524 KB to 44 KB, but compress text slowly."""
         rows = sum(self.counts[table] for table in self.state)
-        is_small = rows <= _SMALL_ROWS_MAX and self._snapshot_size <= _SMALL_SIZE_MAX
+        is_small = rows <= _SMALL_ROWS_MAX and self._last_snapshot_size <= _SMALL_SIZE_MAX
         with self._attached(path, f"BLOCK_SIZE {16 << 10 if is_small else 256 << 10}"):
             for table in self.state:
                 self.db.execute(f"CREATE TABLE snapshot.{table} AS FROM {table}")
@@ -111,4 +115,4 @@ class Store:
             yield
         finally:
             self.db.execute("DETACH snapshot")
-        self._snapshot_size = os.path.getsize(path)
+        self._last_snapshot_size = os.path.getsize(path)

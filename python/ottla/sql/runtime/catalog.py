@@ -327,16 +327,17 @@ class Catalog:
 
     def watermark(self, source: Relation, read: Mapping[int, int]) -> int | None:
         """Returns the watermark of the queries that write a stream, for a reader at these offsets, or None."""
-        writers, marks = self.writers(source), []
+        writers, watermarks = self.writers(source), []
         if source.kind == "table" or not all(
             writer.has_watermark and writer.relation.timestamp == source.timestamp for writer in writers
         ):
             return None
         for writer in writers:
             statuses, idle = self.statuses(writer), writer.options.idle
-            found = [_promise(statuses.get(index, {}), read, idle) for index in range(writer.options.tasks)]
-            marks += [max(found)[0] if is_idle else mark for mark, is_idle in found]  # as for a silent partition
-        return min(marks, default=None)
+            found = [_published_watermark(statuses.get(index, {}), read, idle) for index in range(writer.options.tasks)]
+            # An idle task gets the watermark of the leading task, just like an idle partition.
+            watermarks += [max(found)[0] if is_idle else watermark for watermark, is_idle in found]
+        return min(watermarks, default=None)
 
     def refresh(self, *, age_max: float = 0) -> None:
         """Reads new records, unless the copy is recent enough. It neither creates the topic nor flushes."""
@@ -464,16 +465,16 @@ class Catalog:
         self._topic.send(value, key=_status_key(definition, index), partition=0).result()
 
 
-def _promise(status: Any, read: Mapping[int, int], idle: int | None) -> tuple[int, bool]:
-    """A task's watermark for a reader at these offsets, and whether the task is silent and the reader has caught up."""
-    mark, is_read = NEVER, True
-    with contextlib.suppress(*MALFORMED):  # a task without a status promises nothing
-        for promised, *ends in status["written"]:
+def _published_watermark(status: Any, read: Mapping[int, int], idle: int | None) -> tuple[int, bool]:
+    """A task's watermark for a reader at these offsets, and whether the task is idle and the reader has caught up."""
+    watermark, is_read = NEVER, True
+    with contextlib.suppress(*MALFORMED):  # A task without a status has published no watermark.
+        for published, *ends in status["written"]:
             if is_read := all(read.get(at, end) >= end for at, end in enumerate(ends)):
-                mark = typed(int, promised)
-        is_silent = idle is not None and status["updated"] - status["reported"] >= idle / SECOND
-        return mark, is_read and is_silent and status["settled"] and status["state"] == "running"
-    return mark, False
+                watermark = typed(int, published)
+        is_idle = idle is not None and status["updated"] - status["reported"] >= idle / SECOND
+        return watermark, is_read and is_idle and status["settled"] and status["state"] == "running"
+    return watermark, False
 
 
 def _key(kind: type[_Stored], name: str) -> str:

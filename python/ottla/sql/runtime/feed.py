@@ -318,7 +318,7 @@ class Feed:
         is_read = not self.is_new and len(self.at_end) == len(self.offsets)
         return (
             is_read
-            and watermarks.settled(time.time(), pipeline.clocks)
+            and watermarks.settled(time.time(), pipeline.wall_clock_sources)
             and pipeline.next_watermark() == watermarks.current
         )
 
@@ -334,11 +334,11 @@ class Feed:
             self.seek(self.offsets)
             plan = self.pipeline.plan
             count_max = min(plan.options.batch_max, _STEP_RECORDS_MAX) if plan.result.is_table else _STEP_RECORDS_MAX
-            self.batches, moved = self.poll(timeout, dict.fromkeys(self._held_back(), 0), count_max)
+            self.batches, moved = self.poll(timeout, dict.fromkeys(self._paused_partitions(), 0), count_max)
             if self.batches and not self._is_current():
                 return
-            self._follow_writers(has_records=bool(moved))
-            watermark = self._lift(moved)
+            self._read_upstream_watermarks(has_records=bool(moved))
+            watermark = self._advance_idle_partitions(moved)
             if not moved and max(watermark, self.pipeline.next_watermark()) <= self.pipeline.watermarks.current:
                 return
         for step in self.pipeline.run(self.batches, watermark):
@@ -387,7 +387,7 @@ class Feed:
         self.pipeline.add_partition(source, partition)
         self.offsets[source, partition] = 0
 
-    def _held_back(self) -> set[tuple[str, int]]:
+    def _paused_partitions(self) -> set[tuple[str, int]]:
         if self._lookup_ends is None:
             self._fetch_ends()
             self._lookup_ends = {}
@@ -400,7 +400,7 @@ class Feed:
         if any(self.offsets[key] < end for key, end in self._lookup_ends.items()):
             return {key for key in self.offsets if key[0] not in self._lookups}
         self._lookup_ends = {}  # the streams get a step, however busy the table is
-        return self.pipeline.watermarks.ahead(self.at_end) if self.pipeline.plan.is_timed else set()
+        return self.pipeline.watermarks.too_far_ahead(self.at_end) if self.pipeline.plan.is_timed else set()
 
     def _prefetch(self) -> None:
         """Waits until each partition with records has answered, so that the first step merges them by time."""
@@ -411,40 +411,41 @@ class Feed:
             while missing and monotonic() < deadline:
                 missing -= consumer.poll_arrow(0.005, ends=dict.fromkeys(own, 0)).end_offsets.keys()
 
-    def _follow_writers(self, *, has_records: bool) -> None:
+    def _read_upstream_watermarks(self, *, has_records: bool) -> None:
         """Takes the watermarks of the queries that write its sources, as far as their records were in earlier steps.
 
         A new writer takes longer to start than the catalog can be stale, so its records do not move a watermark.
         """
         watermarks = self.pipeline.watermarks
-        sources = [it for it in self.pipeline.plan.sources if it.timeline.counts]
-        if sources and (has_records or watermarks.promised):
+        sources = [it for it in self.pipeline.plan.sources if it.watermark_spec.is_tracked]
+        if sources and (has_records or watermarks.upstream):
             self._catalog.refresh(age_max=_CATALOG_SECONDS[not has_records])
-        promised = {}
+        upstream = {}
         for source in sources:
             name = source.relation.name
             read = {at: offset for (own, at), offset in self.offsets.items() if own == name}
-            if (mark := self._catalog.watermark(source.relation, read)) is not None:
-                promised[name] = max(NEVER, mark - source.grace if source.has_grace else mark)
-        watermarks.promised = promised
+            if (watermark := self._catalog.watermark(source.relation, read)) is not None:
+                upstream[name] = max(NEVER, watermark - source.grace if source.has_grace else watermark)
+        watermarks.upstream = upstream
 
-    def _lift(self, moved: Offsets) -> int:
-        """Lifts the silent partitions, and returns the watermark by `max_delay`.
+    def _advance_idle_partitions(self, moved: Offsets) -> int:
+        """Advances the watermarks of idle partitions. Returns the query watermark that `max_delay` requires.
 
-        A lift makes records late, so a partition that only seems silent because its fetches fail must not be lifted.
+        Advancing a watermark can make records late. So the end offsets are fetched first, to tell an idle partition
+        from one whose fetches fail.
         """
         pipeline = self.pipeline
 
-        def lifts() -> tuple[Offsets, int]:
+        def advances() -> tuple[Offsets, int]:
             now, is_read = time.time(), all(self.positions[key] >= end for key, end in self._ends.items())
-            silent = pipeline.watermarks.idle_lifts(now, self.at_end - moved.keys(), pipeline.clocks)
-            return silent, pipeline.by_clock(now) if is_read else NEVER
+            idle = pipeline.watermarks.idle_advances(now, self.at_end - moved.keys(), pipeline.wall_clock_sources)
+            return idle, pipeline.wall_clock_watermark(now) if is_read else NEVER
 
-        marks, watermark = lifts()
-        if (marks or watermark > NEVER) and monotonic() - self._ends_checked > _ENDS_SECONDS:
+        advanced, watermark = advances()
+        if (advanced or watermark > NEVER) and monotonic() - self._ends_checked > _ENDS_SECONDS:
             self._fetch_ends()
-            marks, watermark = lifts()
-        pipeline.watermarks.marks.update(marks)
+            advanced, watermark = advances()
+        pipeline.watermarks.by_partition.update(advanced)
         return watermark
 
     def _fetch_ends(self) -> None:

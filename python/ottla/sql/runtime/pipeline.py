@@ -26,13 +26,19 @@ from ottla.sql.runtime.watermarks import NEVER, Partition, Watermarks
 from ottla.sql.serialization.decoding import Decoder, misfits
 from ottla.sql.syntax import reason_of
 
-Skipped = Sequence[tuple[str, int, int]]  # source, partition and offset
+Skipped = Sequence[tuple[str, int, int]]
+"""The source, the partition and the offset of each record that a step has left out."""
 
-_CULPRITS_MAX = 100  # a step ends after this many records that raise, since finding each takes several tries
-_MEASURE_EVERY = 1000  # records after which the size of the state is measured again
-_LONG_GRACE_SHARE = 16  # a long grace shrinks while the state is larger than state_max divided by this
-_IDLE_STEP = 60 * SECOND  # max_delay runs a step that only drops state when the watermark is so far behind
-_REASON_SIZE_MAX = 1000  # characters in a dead letter's header
+# A step ends after this many records that raise, because finding each of them takes several tries.
+_FAILING_RECORDS_MAX = 100
+# The size of the state is measured again after this many records.
+_MEASURE_EVERY = 1000
+# The long default grace period shrinks while the state is larger than state_max divided by this.
+_LONG_GRACE_SHARE = 16
+# With max_delay, an idle query runs a step just to delete expired state when its watermark is this far behind.
+_IDLE_STEP = 60 * SECOND
+# The reason in a dead letter's header is cut after this many characters.
+_REASON_SIZE_MAX = 1000
 _SNAPSHOT_FILE = "state.duckdb"
 _MACHINE_ERRORS = (duckdb.OutOfMemoryException, duckdb.IOException, duckdb.InternalException, duckdb.FatalException)
 
@@ -102,15 +108,20 @@ class Pipeline:
         self._sources = {
             source.relation.name: source for source in sorted(plan.sources, key=lambda source: not source.lookup)
         }
-        counted = [(name, at) for name, it in self._sources.items() if it.timeline.counts for at in partitions[name]]
+        counted = [
+            (name, at) for name, it in self._sources.items() if it.watermark_spec.is_tracked for at in partitions[name]
+        ]
         self.watermarks = Watermarks(counted, plan.options.idle)
-        # A table may be silent for ever. Its versions have the times of their records, unless it names a column.
-        self.clocks = {
+        # A table may be idle forever, so its watermark follows the clock, unless a column holds its event time.
+        self.wall_clock_sources = {
             name: source.grace
             for name, source in self._sources.items()
-            if source.timeline.is_watched and source.relation.kind == "table" and source.relation.timestamp is None
+            if source.watermark_spec.is_required
+            and source.relation.kind == "table"
+            and source.relation.timestamp is None
         }
-        self._slack = {  # how much longer than its grace the state of a source is kept
+        # If no output waits for the watermark, a source without an explicit grace period gets the long default.
+        self._extra_grace = {
             name: 0 if source.has_grace or plan.delays else LONG_GRACE - source.grace
             for name, source in self._sources.items()
         }
@@ -120,15 +131,18 @@ class Pipeline:
         self._store = store = Store(self._db)
         self._encode = encode or "FROM {}".format
         self._output = self._encode(plan.output())
-        self.rewrites = False  # the next step has no records, and writes all rows of a table whose columns are new
-        self.warnings: list[str] = []  # for the status; they are saved with the state
-        # It sees a source's values that do not fit their columns before they become dead letters, and may raise.
+        # If this is set, the next step has no records, and writes all rows of a table whose columns have changed.
+        self.rewrites = False
+        # The status shows these warnings. They are saved with the state.
+        self.warnings: list[str] = []
+        # This callback gets the values that do not fit their columns before they become dead letters. It may raise.
         self.on_misfits: Callable[[Relation, Iterable[bytes]], None] = lambda relation, values: None
         self._decodes = {name: self._decoding(source) for name, source in self._sources.items()}
         self._views: dict[str, str] = {}
         self._is_first = True
-        self._unmeasured = 0  # records
-        self._waiting: list[tuple[int, str]] | None = None  # until the next step
+        self._unmeasured_count = 0
+        # This caches the result of `_waits` until the next step.
+        self._waiting: list[tuple[int, str]] | None = None
         for source in plan.sources:
             types = {
                 source.slots[name]: type for name, type in source.types.items() if source.slots[name] in source.needed
@@ -165,7 +179,7 @@ class Pipeline:
             *(f"{quote(name)} AS {source.slots[name]}" for name in names),
         ]
         problem, time = "_problem", "NULL::BIGINT"
-        if source.timeline.counts:
+        if source.watermark_spec.is_tracked:
             event = relation.event_time
             if event not in names:
                 names.append(event)
@@ -179,7 +193,7 @@ class Pipeline:
             # One record from the future would make all later ones late.
             is_ahead = f"{time} > epoch_us(_timestamp) + {relation.ahead_max}"
             ahead = f"its event time is more than {duration_text(relation.ahead_max)} after its timestamp (ahead_max)"
-            if source.timeline.is_watched:
+            if source.watermark_spec.is_required:
                 problem = f"""CASE WHEN _problem NOTNULL THEN _problem
                     WHEN {time} ISNULL THEN {literal(f"it has no event time in {relation.timestamp or event}")}
                     WHEN {is_ahead} THEN {literal(ahead)} END"""
@@ -231,7 +245,7 @@ class Pipeline:
         try:
             is_large = self._check_size() > self.plan.options.state_max // _LONG_GRACE_SHARE
             if is_large and self.plan.is_timed and replay is None:
-                watermark = max(watermark, (self.next_watermark() + self.reached()) // 2)
+                watermark = max(watermark, (self.next_watermark() + self.input_watermark()) // 2)
             parts = []
             for name, source in self._sources.items():
                 if name in batches:
@@ -242,7 +256,7 @@ class Pipeline:
                     f"({number}, {offset})" for source_name, number, offset in replay or () if source_name == name
                 ]:
                     self._reject(source, f"(_partition, _offset) IN ({listed(positions)})", "it raised")
-            self._unmeasured += sum(part.end for part in parts)
+            self._unmeasured_count += sum(part.end for part in parts)
             is_last = False
             while not is_last:
                 step, parts = self._next_step(parts, watermark, replay is not None)
@@ -277,7 +291,7 @@ class Pipeline:
                         part, [earlier for earlier in parts[:at] if earlier.source.lookup]
                     ):
                         found += self._reject(part.source, f"rowid = {row}", reason)
-                        if len(found) == _CULPRITS_MAX or self.plan.options.on_error == "stop":
+                        if len(found) == _FAILING_RECORDS_MAX or self.plan.options.on_error == "stop":
                             rest = [part._replace(start=row + 1), *parts[at + 1 :], *rest]
                             parts = [*parts[:at], part._replace(end=row + 1)]
                             break
@@ -353,35 +367,39 @@ class Pipeline:
 
     def _step(self, parts: list[_Part], watermark: int, is_muted: bool) -> Step:
         step, store = Step(), self._store
-        marks = self._admit_all(parts, step, is_muted)
-        was = self.watermarks.current
-        step.watermark = watermark if is_muted else max(watermark, self.next_watermark(marks))
+        pending = self._admit_all(parts, step, is_muted)
+        old_watermark = self.watermarks.current
+        step.watermark = watermark if is_muted else max(watermark, self.next_watermark(pending))
         with store.transaction():
-            step.output_count = self._run_stages(rules.Step(store, was, step.watermark, self._is_first), is_muted)
+            step.output_count = self._run_stages(
+                rules.Step(store, old_watermark, step.watermark, self._is_first), is_muted
+            )
         step.output = self._db.table("_output") if step.output_count else None
-        self.watermarks.marks.update(marks)
+        self.watermarks.by_partition.update(pending)
         self.watermarks.current, self._waiting = step.watermark, None
         self._is_first = self.rewrites = False
         return step
 
     def _admit_all(self, parts: list[_Part], step: Step, is_muted: bool) -> dict[Partition, int]:
-        """Returns the marks of their partitions after them."""
-        marks: dict[Partition, int] = {}
+        """Admits the records of all parts. Returns the new watermarks of their partitions."""
+        pending: dict[Partition, int] = {}
         for source in self.plan.sources:
             if not any(part.source is source for part in parts):
                 self._show(source, "false" if self._store.counts[f"{source.name}_batch"] else "true", 0)
         for part in parts:
-            self._admit(part, step, marks, is_muted)
-        return marks
+            self._admit(part, step, pending, is_muted)
+        return pending
 
-    def _admit(self, part: _Part, step: Step, marks: dict[Partition, int], is_muted: bool) -> None:
-        """Sets the bad and the late records of a part aside, and notes how far its partitions get."""
+    def _admit(self, part: _Part, step: Step, pending: dict[Partition, int], is_muted: bool) -> None:
+        """Sets the bad and the late records of a part aside, and puts its partitions' new watermarks into `pending`."""
         store, source, rows = self._store, part.source, self._range(part)
-        name, batch, was = source.relation.name, f"{source.name}_batch", self.watermarks.current
-        first = max((guard.first_in_time(was) for guard in source.timeline.guards), default=None)
+        name, batch, old_watermark = source.relation.name, f"{source.name}_batch", self.watermarks.current
+        first = max(
+            (rule.earliest_on_time(old_watermark) for rule in source.watermark_spec.lateness_rules), default=None
+        )
         is_late, time = "false" if first is None else f"_time < {first}", "CASE WHEN _problem ISNULL THEN _time END"
         if queries := [sql for it in self.plan.stages if (sql := it.late(store)) and source in it.ancestors()]:
-            self._show(source, f"{rows} AND _time < {was}", 1)
+            self._show(source, f"{rows} AND _time < {old_watermark}", 1)
             if store.put(f"{source.name}_late", " UNION ALL ".join(queries)):
                 is_late = (
                     f"({is_late} OR (_partition, _offset) IN (SELECT (_partition, _offset) FROM {source.name}_late))"
@@ -394,7 +412,7 @@ class Pipeline:
             step.offsets[name, number] = last + 1
             bad, count = bad + problems, count + late
             if greatest is not None:
-                marks[name, number] = max(greatest - source.grace, self.watermarks.marks[name, number])
+                pending[name, number] = max(greatest - source.grace, self.watermarks.by_partition[name, number])
         self._show(source, f"{rows} AND NOT {is_late}" if count else rows, part.end - part.start - bad - count)
         step.bad += bad
         step.late += count
@@ -408,11 +426,11 @@ class Pipeline:
             step.dead_letters[name] = self._dead_letters(source, f"{rows} AND (_problem NOTNULL OR {is_late})")
 
     def _dead_letters(self, source: Source, rows: str) -> Any:
-        mark = literal(
+        advice = literal(
             f", and the watermark was {time_text(self.watermarks.current)}; a longer grace period would have accepted "
             "it"
         )
-        late = f"'it is late: its event time is ' || make_timestamp(_time) || {mark}"
+        late = f"'it is late: its event time is ' || make_timestamp(_time) || {advice}"
         items = dead_letter_headers(
             source.relation.topic, "if(_problem ISNULL, 'late', 'bad')", f"coalesce(_problem, {late})"
         )
@@ -428,32 +446,36 @@ class Pipeline:
     # --- Time
 
     def add_partition(self, source: str, partition: int) -> None:
-        if self._sources[source].timeline.counts:
-            self.watermarks.marks.setdefault((source, partition), self.watermarks.of_sources().get(source, NEVER))
+        if self._sources[source].watermark_spec.is_tracked:
+            self.watermarks.by_partition.setdefault(
+                (source, partition), self.watermarks.of_sources().get(source, NEVER)
+            )
 
-    def reached(self) -> int:
+    def input_watermark(self) -> int:
         """The least watermark of the sources."""
         return min(self.watermarks.of_sources().values(), default=NEVER)
 
-    def next_watermark(self, marks: Mapping[Partition, int] | None = None) -> int:
-        """Returns the query's watermark after a step that raises these marks."""
-        sources = self.watermarks.of_sources(marks) if self.plan.is_timed else {}
-        least = min((mark - self._slack[name] for name, mark in sources.items()), default=NEVER)
+    def next_watermark(self, pending: Mapping[Partition, int] | None = None) -> int:
+        """Returns the query's watermark after a step that applies the `pending` partition watermarks."""
+        sources = self.watermarks.of_sources(pending) if self.plan.is_timed else {}
+        least = min((watermark - self._extra_grace[name] for name, watermark in sources.items()), default=NEVER)
         return max(least, self.watermarks.current)
 
-    def by_clock(self, now: float) -> int:
+    def wall_clock_watermark(self, now: float) -> int:
         """The watermark that `max_delay` gives a query that has caught up. An idle query runs hardly any step."""
         delay = self.plan.options.max_delay
         if delay is None or not self.plan.is_timed:
             return NEVER
-        mark = round(now * SECOND) - delay
-        is_useful = any(needed <= mark for needed, _ in self._waits()) or mark - self.watermarks.current > _IDLE_STEP
-        return mark if is_useful else NEVER
+        watermark = round(now * SECOND) - delay
+        is_useful = (
+            any(needed <= watermark for needed, _ in self._waits()) or watermark - self.watermarks.current > _IDLE_STEP
+        )
+        return watermark if is_useful else NEVER
 
-    def promise(self) -> int:
+    def output_watermark(self) -> int:
         """Returns a lower bound on the event time of future output records, except those from out-of-order input."""
-        mark = self.watermarks.current if self.plan.delays else self.reached()
-        return NEVER if self.plan.lag is None or mark == NEVER else (mark - self.plan.lag + 1) // 1000 * 1000
+        watermark = self.watermarks.current if self.plan.delays else self.input_watermark()
+        return NEVER if self.plan.lag is None or watermark == NEVER else (watermark - self.plan.lag + 1) // 1000 * 1000
 
     def _waits(self) -> list[tuple[int, str]]:
         if self._waiting is None:
@@ -461,16 +483,16 @@ class Pipeline:
         return self._waiting
 
     def waits_for(self) -> str | None:
-        """Which rows are held back, and which record would release them."""
+        """Describes the first output that waits for the watermark, and the record that would release it."""
         for needed, what in self._waits()[:1]:
-            sources, marks = self.watermarks.of_sources(), self.watermarks.marks
+            sources, by_partition = self.watermarks.of_sources(), self.watermarks.by_partition
             name = min(sources, key=sources.__getitem__)
-            source, is_followed = self._sources[name], name in self.watermarks.promised
+            source, is_followed = self._sources[name], name in self.watermarks.upstream
             grace = source.grace if source.has_grace or not is_followed else 0
             time = time_text(-(-(needed + grace) // 1000) * 1000)
             if is_followed:
                 return f"{what} waits until the queries that write {name} reach the watermark {time}"
-            _, number = min((key for key in marks if key[0] == name), key=marks.__getitem__)
+            _, number = min((key for key in by_partition if key[0] == name), key=by_partition.__getitem__)
             return f"{what} waits for a record at or after {time} in {source.relation.topic}-{number}"
         return None
 
@@ -484,7 +506,7 @@ class Pipeline:
                 store.counts[table] for table in store.state if table.startswith(f"{stage.name}_")
             )
             for stage in self.plan.stages
-            if stage.bound()
+            if stage.state_bound()
         }
 
     def size_bytes(self) -> int:
@@ -501,9 +523,9 @@ class Pipeline:
     def _check_size(self) -> int:
         """Returns the size of the rows that are not deleted, or 0 if it is not time to measure."""
         store, limit = self._store, self.plan.options.state_max
-        if self._unmeasured < _MEASURE_EVERY:
+        if self._unmeasured_count < _MEASURE_EVERY:
             return 0
-        self._unmeasured = 0
+        self._unmeasured_count = 0
         if (size := self.size_bytes()) > limit:
             for table in set(store.counts) - {*store.state, *self._views}:
                 store.clear(table)
@@ -532,9 +554,9 @@ class Pipeline:
             "is_first": self._is_first,
             "rewrites": self.rewrites,
             "warnings": list(self.warnings),
-            "marks": dict(self._store.marks),
+            "marks": dict(self._store.scalars),
             "watermark": self.watermarks.current,
-            "watermarks": [[*key, mark] for key, mark in self.watermarks.marks.items()],
+            "watermarks": [[*key, watermark] for key, watermark in self.watermarks.by_partition.items()],
         }
 
     def load(self, directory: str, saved: Mapping[str, Any], former: Plan | None = None) -> None:
@@ -551,10 +573,11 @@ class Pipeline:
                 self._store.load(os.path.join(directory, _SNAPSHOT_FILE), conversions)
         except duckdb.Error as error:
             raise Paused(f"the state cannot be loaded: {reason_of(error)}; {advice}") from error
-        self._is_first, self.rewrites, self._store.marks = saved["is_first"], saved["rewrites"], dict(saved["marks"])
+        self._is_first, self.rewrites = saved["is_first"], saved["rewrites"]
+        self._store.scalars = dict(saved["marks"])
         self.warnings = [str(text) for text in saved.get("warnings", ())]
-        marks = {(name, number): mark for name, number, mark in saved["watermarks"]}
-        self.watermarks.marks = {key: marks.get(key, NEVER) for key in self.watermarks.marks}
+        loaded = {(name, number): watermark for name, number, watermark in saved["watermarks"]}
+        self.watermarks.by_partition = {key: loaded.get(key, NEVER) for key in self.watermarks.by_partition}
         self.watermarks.current = saved["watermark"]
 
     def fill(self, source: Source, former: Source, columns: Collection[str], batches: Iterable[Any]) -> int:

@@ -552,10 +552,9 @@ class _Attempt:
                     )
             bad = group[-1].entry.totals.get("bad", 0)
             feed.offsets.update(ends)
-            marks = {(name, at): mark for entry, _ in group for name, at, mark in entry.marks}
-            feed.pipeline.watermarks.marks.update(
-                {key: marks[key] for key in marks.keys() & feed.pipeline.watermarks.marks}
-            )
+            stored = {(name, at): watermark for entry, _ in group for name, at, watermark in entry.marks}
+            tracked = feed.pipeline.watermarks.by_partition
+            tracked.update({key: stored[key] for key in stored.keys() & tracked})
         self._spool.clear()
 
     def _merged(self, steps: list[Stored]) -> Iterator[list[Stored]]:
@@ -642,7 +641,8 @@ class _Attempt:
         entry = Entry(
             self.number + 1, moved, watermark=step.watermark, has_late=step.late > 0, skipped=list(step.skipped)
         )
-        entry.marks = [[*key, mark] for key, mark in self.feed.pipeline.watermarks.marks.items() if key in moved]
+        watermarks = self.feed.pipeline.watermarks.by_partition
+        entry.marks = [[*key, watermark] for key, watermark in watermarks.items() if key in moved]
         copies = self._files / "copies"
         for at, (name, records) in enumerate(self.feed.batches.items()):
             select = "FROM _records" if is_whole else f"FROM _records WHERE {self._is_in_step(name, moved)}"
@@ -700,23 +700,23 @@ class _Attempt:
         self._snapshot_cost, self._replay_cost, self._changed_at = time.thread_time() - started, 0, None
 
     def differs_from(self, status: Status) -> bool:
-        now = self.number, self.feed.is_settled, self.feed.pipeline.watermarks.promised
-        return now != (status.steps, status.settled, status.followed) or self._has_newer_promise(status)
+        now = self.number, self.feed.is_settled, self.feed.pipeline.watermarks.upstream
+        return now != (status.steps, status.settled, status.followed) or self._has_newer_output_watermark(status)
 
-    def _has_newer_promise(self, status: Status) -> bool:
+    def _has_newer_output_watermark(self, status: Status) -> bool:
         last = status.written[-1][0] if status.written else NEVER
-        return self._definition.has_watermark and self.feed.pipeline.promise() > last
+        return self._definition.has_watermark and self.feed.pipeline.output_watermark() > last
 
     def _written(self, status: Status) -> list[list[int]]:
         """The ends are read after the steps were committed, so they are beyond all records of these steps."""
-        if not self._has_newer_promise(status):
+        if not self._has_newer_output_watermark(status):
             return status.written
         topic = self._definition.relation.topic
         found = run_blocking(self._link._list_offsets(topic, "earliest", "latest", readCommitted=False))["partitions"]
         starts, ends = zip(*(partition["offsets"] for partition in found))
         kept = [entry for entry in status.written if any(end > start for start, end in zip(starts, entry[1:]))]
         size_max = min(_WRITTEN_MAX, _WRITTEN_OFFSETS_MAX // len(ends))
-        return thinned([*kept, [self.feed.pipeline.promise(), *ends]], size_max)
+        return thinned([*kept, [self.feed.pipeline.output_watermark(), *ends]], size_max)
 
     def report(self, last: Status) -> dict[str, Any]:
         """Fields of the next status."""
@@ -729,7 +729,7 @@ class _Attempt:
             "lag": self.feed.lag,
             "watermark": None if pipeline.watermarks.current == NEVER else pipeline.watermarks.current,
             "written": self._written(last),
-            "followed": pipeline.watermarks.promised,
+            "followed": pipeline.watermarks.upstream,
             "state_size": pipeline.size_bytes(),
             "waits_for": None if self.feed.lag else pipeline.waits_for(),  # it is costly, and the record may be there
             "steps": self.number,

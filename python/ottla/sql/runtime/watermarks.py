@@ -1,4 +1,4 @@
-"""Tracks the event-time progress of a query's input, and when silent partitions are lifted. The time is passed in."""
+"""Tracks the watermarks of a query's input, and advances those of idle partitions. The wall-clock time is passed in."""
 
 from __future__ import annotations
 
@@ -7,83 +7,92 @@ from collections.abc import Collection, Mapping
 
 from ottla.sql.model import SECOND
 
-Partition = tuple[str, int]  # the name of a source, and the number
+Partition = tuple[str, int]
+"""The name of a source, and the number of one of its partitions."""
 
-NEVER = -(2**62)  # the watermark of a partition without records
-_LEAD_MAX = 10 * SECOND  # how far a partition may get ahead of one that has records to read
+# This is the watermark of a partition that has had no record.
+NEVER = -(2**62)
+# Watermark alignment pauses a partition that is further than this ahead of a partition with unread records.
+_DRIFT_MAX = 10 * SECOND
 
 
 class Watermarks:
     """Only `current` has an effect on results, so a replay need not repeat the others.
 
-    marks      for each partition that counts for the watermark, its greatest event time minus the grace
-    promised   for each source that queries write, their watermark. It replaces the marks of that source
-    current    the watermark of the query, after its last step
+    by_partition   the watermark of each tracked partition: its greatest event time minus the grace period
+    upstream       for each source that other queries write, their output watermark. It overrides `by_partition`
+    current        the watermark of the query, after its last step
     """
 
     def __init__(self, partitions: Collection[Partition], idle: int | None) -> None:
-        self.marks = dict.fromkeys(partitions, NEVER)
-        self.promised: dict[str, int] = {}
+        self.by_partition = dict.fromkeys(partitions, NEVER)
+        self.upstream: dict[str, int] = {}
         self.current = NEVER
         self._idle = idle
-        self._silent_since: dict[Partition, float] = {}
-        self._foremost: dict[str, collections.deque[tuple[float, int]]] = {}  # by source: since when it was what
+        self._idle_since: dict[Partition, float] = {}
+        # For each source, this has the recent watermarks of its leading partition, and when each was first seen.
+        self._leading: dict[str, collections.deque[tuple[float, int]]] = {}
 
-    def of_sources(self, marks: Mapping[Partition, int] | None = None) -> dict[str, int]:
-        """The watermark of each source, if these partitions had these marks."""
+    def of_sources(self, pending: Mapping[Partition, int] | None = None) -> dict[str, int]:
+        """Returns the watermark of each source, as if the `pending` partition watermarks were already applied."""
         least: dict[str, int] = {}
-        for (name, _), mark in {**self.marks, **(marks or {})}.items():
-            least[name] = min(mark, least.get(name, mark))
-        return {**least, **self.promised}
+        for (name, _), watermark in {**self.by_partition, **(pending or {})}.items():
+            least[name] = min(watermark, least.get(name, watermark))
+        return {**least, **self.upstream}
 
     def _greatest(self) -> dict[str, int]:
-        return {name: mark for (name, _), mark in sorted(self.marks.items(), key=lambda item: item[1])}
+        return {name: watermark for (name, _), watermark in sorted(self.by_partition.items(), key=lambda item: item[1])}
 
-    def idle_lifts(
-        self, now: float, at_end: Collection[Partition], clocks: Mapping[str, int] | None = None
+    def idle_advances(
+        self, now: float, at_end: Collection[Partition], wall_clock_sources: Mapping[str, int] | None = None
     ) -> dict[Partition, int]:
-        """Lifts each partition that has been silent for `idle` to the mark that its source's leading partition had
-        `idle` ago.
+        """Returns new watermarks for the partitions that have had no record for the idle timeout.
 
-        Using the current mark would make records late that a bulk load is still sending to another partition.
+        Each gets the watermark that its source's leading partition had one timeout ago. The leader's current watermark
+        would make records late that a bulk load is still sending to another partition.
 
-        clocks   the sources whose times are those of the clock, with their grace. They follow the clock while silent
+        wall_clock_sources   the grace period of each source whose event times are wall-clock times. While such a source
+                             is idle, its watermark follows the clock
         """
         if self._idle is None:
             return {}
         then, targets = now - self._idle / SECOND, {}
-        self._silent_since = {key: self._silent_since.get(key, now) for key in at_end if key in self.marks}
+        self._idle_since = {key: self._idle_since.get(key, now) for key in at_end if key in self.by_partition}
         greatest = self._greatest()
-        for name in greatest.keys() - self.promised.keys():
-            history = self._foremost.setdefault(name, collections.deque())
+        for name in greatest.keys() - self.upstream.keys():
+            history = self._leading.setdefault(name, collections.deque())
             if not history or history[-1][1] != greatest[name]:
                 history.append((now, greatest[name]))
             while len(history) > 1 and history[1][0] <= then:
                 history.popleft()
             targets[name] = history[0][1] if history[0][0] <= then else NEVER
-        needed = max([NEVER, *greatest.values(), *self.promised.values()])
-        for name, grace in (clocks or {}).items():
+        needed = max([NEVER, *greatest.values(), *self.upstream.values()])
+        for name, grace in (wall_clock_sources or {}).items():
             targets[name] = max(targets[name], min(needed, round(now * SECOND) - grace))
         return {
             key: targets[key[0]]
-            for key, since in self._silent_since.items()
-            if since <= then and self.marks[key] < targets.get(key[0], NEVER)
+            for key, since in self._idle_since.items()
+            if since <= then and self.by_partition[key] < targets.get(key[0], NEVER)
         }
 
-    def settled(self, now: float, clocks: Mapping[str, int] | None = None) -> bool:
-        """Whether idleness will lift no partition, unless more records come."""
+    def settled(self, now: float, wall_clock_sources: Mapping[str, int] | None = None) -> bool:
+        """Whether the idle timeout will advance no partition's watermark, unless more records arrive."""
         greatest = self._greatest()
-        needed = max([NEVER, *greatest.values(), *self.promised.values()])
-        for name, grace in (clocks or {}).items():
+        needed = max([NEVER, *greatest.values(), *self.upstream.values()])
+        for name, grace in (wall_clock_sources or {}).items():
             if needed <= round(now * SECOND) - grace:
                 greatest[name] = needed
-        own = {key: mark for key, mark in self.marks.items() if key[0] not in self.promised}
-        return self._idle is None or all(mark == greatest[name] for (name, _), mark in own.items())
+        own = {key: watermark for key, watermark in self.by_partition.items() if key[0] not in self.upstream}
+        return self._idle is None or all(watermark == greatest[name] for (name, _), watermark in own.items())
 
-    def ahead(self, at_end: Collection[Partition]) -> set[Partition]:
-        """The partitions whose records would only wait in the state until the others have caught up."""
-        behind = [mark for key, mark in self.marks.items() if key not in at_end]
-        return {key for key, mark in self.marks.items() if mark > min(behind) + _LEAD_MAX} if behind else set()
+    def too_far_ahead(self, at_end: Collection[Partition]) -> set[Partition]:
+        """Returns the partitions to pause for watermark alignment. Their records would only wait in the state."""
+        behind = [watermark for key, watermark in self.by_partition.items() if key not in at_end]
+        return (
+            {key for key, watermark in self.by_partition.items() if watermark > min(behind) + _DRIFT_MAX}
+            if behind
+            else set()
+        )
 
 
 def thinned(history: list[list[int]], size_max: int) -> list[list[int]]:

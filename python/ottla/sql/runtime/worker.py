@@ -594,15 +594,17 @@ def _wait_for_lookups(link: Link, catalog: Catalog, definition: Definition, on_w
         done.add(writer.id)
 
 
-def _promised(catalog: Catalog, source: Relation, reader: Definition, local: LocalWorker | None) -> int:
+def _upstream_watermark(catalog: Catalog, source: Relation, reader: Definition, local: LocalWorker | None) -> int:
     """The watermark that a reader will have for a source when it has read all that its writers have reported."""
-    marks = []
+    watermarks = []
     for writer in catalog.writers(source):
         tasks = task_statuses(catalog, writer, local)
         own = [task.written[-1][0] if task.written else NEVER for task in tasks]
-        marks += [max(own) if task.settled and writer.options.idle is not None else it for task, it in zip(tasks, own)]
+        watermarks += [
+            max(own) if task.settled and writer.options.idle is not None else it for task, it in zip(tasks, own)
+        ]
     grace = source.grace if reader.options.grace is None else reader.options.grace
-    return min(marks, default=NEVER) - (grace or 0)
+    return min(watermarks, default=NEVER) - (grace or 0)
 
 
 def _wait_for(
@@ -629,9 +631,9 @@ def _wait_for(
             goal.update({(source.name, at): end for at, end in ends.items()})
         except UnknownTopicError:
             ids[source.topic] = set()  # the query will pause, and say so
-    promised = {source.name: _promised(catalog, source, query, local) for source in query.sources}
+    upstream = {source.name: _upstream_watermark(catalog, source, query, local) for source in query.sources}
     reached: list[Status] | None = None
-    # While records keep coming a task may never settle. But the lifts for earlier records come within this time.
+    # A task may never settle while records keep arriving. But its idle partitions advance within this time.
     patience = (query.options.idle or 0) / SECOND + 1
     refreshed = monotonic()
     for _ in attempts(deadline, on_wait):
@@ -656,7 +658,7 @@ def _wait_for(
                 break
             if all(
                 (task.settled or task.reported > then.reported + patience)
-                and all(mark >= promised[name] for name, mark in task.followed.items())
+                and all(watermark >= upstream[name] for name, watermark in task.followed.items())
                 for task, then in zip(tasks, reached)
             ):
                 break
