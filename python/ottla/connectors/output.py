@@ -15,14 +15,14 @@ from ottla._common.error_codes import ErrorCode
 from ottla._common.sync import run_blocking
 from ottla.connectors.run import Run
 from ottla.errors import Error, SqlError
-from ottla.sql import database, widening
+from ottla.sql import database
 from ottla.sql.database import quote_if_needed
 from ottla.sql.model import Column, Kind, Relation
 from ottla.sql.runtime import evolution
 from ottla.sql.runtime.catalog import Catalog, Connector, Definition
 from ottla.sql.runtime.feed import ANY_TIMESTAMP, RECORD_SIZE_MAX, Link, TopicInfo, identity_of, topic_settings
 from ottla.sql.runtime.pipeline import Paused
-from ottla.sql.serialization import formats
+from ottla.sql.serialization import formats, widening
 
 ValueFormat = Literal["avro", "json"]
 

@@ -13,7 +13,7 @@ import zlib
 from collections.abc import Callable, Mapping
 
 from ottla.connectors.output import reading
-from ottla.connectors.postgres.partitions import key_hash
+from ottla.connectors.partitions import key_hash
 from ottla.sql import database
 from ottla.sql.database import literal
 from ottla.sql.runtime.feed import Link

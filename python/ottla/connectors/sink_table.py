@@ -26,7 +26,7 @@ from ottla.sql.runtime.catalog import Connector
 from ottla.sql.runtime.feed import Bounds, Link, identity_of, topic_settings
 from ottla.sql.runtime.pipeline import Paused
 from ottla.sql.serialization.discovery import discover, latest_schema
-from ottla.sql.widening import follows_exactly
+from ottla.sql.serialization.widening import follows_exactly
 
 _ALL_REFUSED_MIN = 10  # if a target refuses a whole step of this many rows, the target is at fault
 _LEFT_OUT_MAX = 20  # fields that a warning names

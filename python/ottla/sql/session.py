@@ -17,7 +17,7 @@ from ottla._client.base_connection import BaseConnection
 from ottla._common.sync import run_blocking
 from ottla._sql import Parameters
 from ottla.errors import SqlError
-from ottla.sql import database, insert, read_only, syntax, widening
+from ottla.sql import database, insert, read_only, syntax
 from ottla.sql.context import Context
 from ottla.sql.database import quote_if_needed
 from ottla.sql.dialects import options, parser, tokens
@@ -44,7 +44,7 @@ from ottla.sql.runtime import evolution, worker
 from ottla.sql.runtime.catalog import TASKS_MAX, TOPIC, Connector, Definition
 from ottla.sql.runtime.feed import ANY_TIMESTAMP, first_offsets, start_offsets, topic_settings
 from ottla.sql.runtime.task import dead_letter_topic
-from ottla.sql.serialization import formats, json_values
+from ottla.sql.serialization import formats, json_values, widening
 from ottla.sql.serialization.discovery import discover, ksqldb_key, latest_schema, widened
 
 Result = Rows | Query | Changes | Message

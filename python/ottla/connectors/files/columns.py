@@ -19,7 +19,7 @@ from ottla.sql.model import Column
 from ottla.sql.rows import Rows
 from ottla.sql.runtime.pipeline import Paused
 from ottla.sql.serialization.json_values import shape
-from ottla.sql.widening import common, follows_exactly, widens
+from ottla.sql.serialization.widening import common, follows_exactly, widens
 
 _REFUSED_MAX = 1000  # in one attempt. The sink then tries again without them
 _BAD_VALUE = (duckdb.ConversionException, duckdb.InvalidInputException, duckdb.OutOfRangeException)

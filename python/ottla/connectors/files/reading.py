@@ -26,7 +26,7 @@ from ottla.sql.model import Column, Relation
 from ottla.sql.runtime.pipeline import Paused
 from ottla.sql.serialization import discovery, json_values
 from ottla.sql.serialization.decoding import Decoder
-from ottla.sql.widening import scale, widens
+from ottla.sql.serialization.widening import scale, widens
 
 ROWS_MAX, SIZE_MAX = 20_000, 8 << 20  # of a batch. No line can be larger
 _PIECE_ROWS_MAX, _BUFFER_SIZE = 500, 64 << 10  # for Parquet. Each column has a buffer

@@ -11,7 +11,7 @@ from ottla.connectors.postgres.target_types import duckdb_type, holds, postgres_
 from ottla.sql.database import literal, quote
 from ottla.sql.model import Column
 from ottla.sql.runtime.pipeline import Paused
-from ottla.sql.widening import follows_exactly
+from ottla.sql.serialization.widening import follows_exactly
 
 OFFSETS, WAITING = "_ottla_offsets", "_ottla_waiting"  # tables in the schema of each target
 OWN = "Written by an Ottla sink."  # the comment of a table that we have created, and so may alter and empty

@@ -9,7 +9,7 @@ import re
 
 from ottla.sql.database import quote
 from ottla.sql.serialization import json_values
-from ottla.sql.widening import widens
+from ottla.sql.serialization.widening import widens
 
 _TYPES = {  # the names are those of format_type(). Of several DuckDB types, the widest comes last
     **dict.fromkeys(("TINYINT", "UTINYINT", "SMALLINT"), "smallint"),

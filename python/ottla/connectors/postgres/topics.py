@@ -12,8 +12,8 @@ import psycopg
 from ottla._client.transactions import RawRecord
 from ottla._common.clock import monotonic
 from ottla._common.error_codes import ErrorCode
-from ottla.connectors import output
-from ottla.connectors.postgres import connection, keyless, partitions, tables, types
+from ottla.connectors import output, partitions
+from ottla.connectors.postgres import connection, keyless, tables, types
 from ottla.connectors.postgres.position import Position, Serializer, TableState
 from ottla.connectors.postgres.records import Encoder, Field
 from ottla.connectors.postgres.session import lsn_text

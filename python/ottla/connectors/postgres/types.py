@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from ottla.sql.widening import scale, widens
+from ottla.sql.serialization.widening import scale, widens
 
 _NUMERIC_PLACES = 18  # beside them, a DECIMAL has room for every bigint
 _TYPES = {

@@ -17,7 +17,7 @@ from json.encoder import encode_basestring
 
 from ottla.sql import database
 from ottla.sql.serialization.json_values import Form, digits, has_zone
-from ottla.sql.widening import RANGES, scale, widens
+from ottla.sql.serialization.widening import RANGES, scale, widens
 
 Write = Callable[[str], str | None]
 """It returns None if the type cannot hold the value, and never raises."""

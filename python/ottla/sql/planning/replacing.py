@@ -21,7 +21,7 @@ from ottla.sql.rules.map import Map, Union
 from ottla.sql.rules.source import Constant, Scan, Source
 from ottla.sql.rules.stage import Expression, Stage
 from ottla.sql.serialization import formats
-from ottla.sql.widening import differences, follows, keeps_text, widens
+from ottla.sql.serialization.widening import differences, follows, keeps_text, widens
 
 __all__ = ["changes_rows", "gained", "obstacle", "unfit_for_readers", "unreadable", "widens"]
 

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from ottla.sql.rules.close import first_to_close
 from ottla.sql.rules.stage import Expression, Retention, Stage, Step, Timer, listed, same_key
 from ottla.sql.rules.store import Store
-from ottla.sql.widening import scale
+from ottla.sql.serialization.widening import scale
 
 _CASTABLE = re.compile(
     r"(count|min|max|(arg_?(min|max)|(min|max)_by)\w*|list|array_agg|median|quantile\w*|bit_(and|or|xor)"

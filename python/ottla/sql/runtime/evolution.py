@@ -13,14 +13,14 @@ from collections.abc import Sequence
 import duckdb
 
 from ottla.errors import SqlError
-from ottla.sql import database, insert, widening
+from ottla.sql import database, insert
 from ottla.sql.dialects import parser
 from ottla.sql.model import Column, Relation, Select
 from ottla.sql.planning import replacing
 from ottla.sql.planning.plan import plan_query
 from ottla.sql.runtime.catalog import Catalog, Definition
 from ottla.sql.runtime.feed import Link
-from ottla.sql.serialization import formats
+from ottla.sql.serialization import formats, widening
 
 
 def declare(link: Link, catalog: Catalog, relation: Relation) -> None:

@@ -21,7 +21,7 @@ from ottla.sql.database import concrete, quote
 from ottla.sql.model import INTERNAL_COLUMNS, Column, Format, Kind, Relation
 from ottla.sql.serialization import connect
 from ottla.sql.serialization.json_values import shape
-from ottla.sql.widening import follows, widens
+from ottla.sql.serialization.widening import follows, widens
 
 _SAMPLE_MAX = 500  # records from the beginning, and as many from the end
 _SAMPLE_SIZE_MAX = 4 << 20  # bytes, likewise
