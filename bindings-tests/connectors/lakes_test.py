@@ -15,7 +15,7 @@ from ottla.connectors.endpoint import Endpoint, Unavailable
 from ottla.connectors.target import Destination, Refused, Step
 from ottla.connectors.task import explained
 from ottla.sql.model import Column, ConnectorOptions
-from ottla.sql.rows import Store
+from ottla.sql.rows import Rows, Store
 from ottla.sql.runtime.catalog import Connector
 from ottla.sql.runtime.pipeline import Paused
 
@@ -376,7 +376,7 @@ def test_every_type_arrives_exactly(url, key):
         f"{it}::{back.get(name, type)}::VARCHAR AS {it}" for it, name, type in zip(quoted, rows.columns, rows.types)
     )
     expected = task.rows(f"SELECT {items} FROM ({ALL_TYPES}) ORDER BY id")
-    assert readers.read(url, items, "ORDER BY id") == list(map(dict, expected))
+    assert readers.read(url, items, "ORDER BY id") == list(map(dict, Rows(expected)))
 
 
 @on_disk("jsonl")

@@ -110,7 +110,7 @@ def test_everything_else_is_refused(kafka, reader, tmp_path):
         return {name: len(kafka.topic(name).read()) for name in kafka.topics()}, [*tmp_path.iterdir()]
 
     frame, before = reader.sql("SELECT ? AS secret", [7]), state()
-    assert frame._table == "_ottla_0"
+    assert frame._table.name == "_ottla_0"
     for attack in filter(None, (CHANGES + FILES + SETTINGS + PROCESS).splitlines()):
         with pytest.raises(ottla.SqlError, match=REFUSED):
             reader.sql(attack)

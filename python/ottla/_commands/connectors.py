@@ -113,11 +113,11 @@ def main(kind: str, arguments: Sequence[str]) -> int:
         if options.drop:
             print(command.drop(session.context, kind, options.name, given))
         else:
-            connector = session.connector(kind, options.name, given, replace=options.replace)
+            definition = session.create_connector(kind, options.name, given, replace=options.replace)
             if options.copy_again is not None:
                 table = None if options.copy_again == "*" else options.copy_again
-                connector.recopy(table, delete_topic=options.delete_topic)
-            print(command.run(connector, once=options.once))
+                session.handle_for(definition).recopy(table, delete_topic=options.delete_topic)
+            print(command.run(session.context, definition, once=options.once))
         return 0
 
     return common.run(options, work, is_service=False)

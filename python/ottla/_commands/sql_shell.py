@@ -24,8 +24,9 @@ from ottla.sql.database import concrete, quote
 from ottla.sql.dialects import options, parser, tokens
 from ottla.sql.dialects.parameters import bind
 from ottla.sql.model import PSEUDOCOLUMNS
-from ottla.sql.query import Changes, Query, Rows
-from ottla.sql.runtime import worker
+from ottla.sql.query import ChangeReader, Query
+from ottla.sql.rows import ResultTable
+from ottla.sql.runtime import catalog, worker
 from ottla.sql.serialization import json_values
 from ottla.sql.session import Names, Session
 from ottla.sql.syntax import sql_errors
@@ -74,7 +75,7 @@ class Shell:
             raise _moved(error, text, 0, line) from None
         for statement, (start, _) in zip(statements, tokens.statements(text)):
             try:
-                self._print(self._session.execute(statement.text, run=self._has_prompt))
+                self._print(self._session.evaluate(statement.text, run=self._has_prompt))
             except SqlError as error:
                 is_placed = error.position is not None and error.args[1] == statement.text
                 raise (_moved(error, text, start, line) if is_placed else error) from None
@@ -96,7 +97,7 @@ class Shell:
     def flink(self, name: str, gateway: str | None) -> None:
         flink = _sql.module("sql.flink")
         self._session.catalog.refresh()
-        definition = self._session._named_query(parser.Statement(""), name)
+        definition = self._session.named_query(parser.Statement(""), name)
         if gateway is None:
             script = flink.script(self._connection, definition)
             (self._say if self._as_json or sys.stdout.isatty() else print)(script)  # escapes would change its texts
@@ -111,27 +112,29 @@ class Shell:
         print("\n".join(map(printable, text.split("\n"))), flush=True)
 
     def _print(self, result: object) -> None:
-        if isinstance(result, Query):
+        if isinstance(result, catalog.Definition):
             self._say(self._runner_message(result))
-        elif isinstance(result, Connector):
+        elif isinstance(result, catalog.Connector):
             self._say(self._connector_message(result))
-        elif isinstance(result, Changes):
-            with result:
+        elif isinstance(result, ChangeReader):
+            with contextlib.closing(result):
                 if self._has_prompt:
                     self._say("Ctrl-C ends this query.")
                 self._print_rows(result.batches())
-        elif not isinstance(result, Rows):
+        elif not isinstance(result, ResultTable):
             self._say(str(result))
-        elif result._title is not None and not self._as_json:
+        elif result.title is not None and not self._as_json:
             self._print_report(result)
         else:
             self._print_rows([result])
             if not self._as_json:
                 self._say(f"({count(len(result), 'row')})")
 
-    def _runner_message(self, query: Query) -> str:
-        status, local = query.status(), self._session.context.local
-        if status.state != "paused" and local is not None and local.has_chosen(query._current()):
+    def _runner_message(self, definition: catalog.Definition) -> str:
+        context = self._session.context
+        query = Query(context, definition)
+        status, local = query.status(), context.local
+        if status.state != "paused" and local is not None and local.has_chosen(context.current(definition)):
             return (
                 f"Query {query.name} runs in this shell until the shell exits. After that it needs a worker: ottla "
                 "sql --serve"
@@ -142,39 +145,40 @@ class Shell:
             return f"Query {query.name} is not running yet, because there is no worker. Start one: ottla sql --serve"
         return str(query)
 
-    def _connector_message(self, connector: Connector) -> str:
-        current, local = connector._current(), self._session.context.local
+    def _connector_message(self, connector: catalog.Connector) -> str:
+        context = self._session.context
+        current, local = context.current(connector), context.local
         if not current.paused and local is not None and local.has_chosen(current):
             return f"Connector {connector.name} runs in this shell until the shell exits"
         if not current.paused and current.connection and self._connection.group(worker.WORKERS).members():
             return f"Connector {connector.name} will be run by the workers"
-        return str(connector)
+        return str(Connector(context, connector))
 
-    def _print_rows(self, batches: Iterable[Rows]) -> None:
+    def _print_rows(self, batches: Iterable[ResultTable]) -> None:
         widths: list[int] = []
         for rows in batches:
             if self._as_json:
                 fields = list(zip(rows.columns, map(_json, rows.columns, rows.types)))
                 with sql_errors():
-                    for chunk in _chunks(rows._fetch(json_values.write_object(fields))):
+                    for chunk in _chunks(rows.fetch(json_values.write_object(fields))):
                         print("".join(f"{_one_line(text)}\n" for (text,) in chunk), end="", flush=True)
                 continue
-            for chunk in _chunks(rows._fetch("COLUMNS(*)::VARCHAR")):
+            for chunk in _chunks(rows.fetch("COLUMNS(*)::VARCHAR")):
                 cells = [["NULL" if cell is None else printable(cell) for cell in row] for row in chunk]
                 if not widths:
                     cells.insert(0, list(map(printable, rows.columns)))
-                print("\n".join(_aligned(cells, rows._numeric, widths, _PADDING_MAX)), flush=True)
+                print("\n".join(_aligned(cells, rows.numeric, widths, _PADDING_MAX)), flush=True)
 
-    def _print_report(self, rows: Rows) -> None:
+    def _print_report(self, rows: ResultTable) -> None:
         """A table that is wider than the terminal becomes a paragraph for each row."""
-        cells = [[printable(cell or "") for cell in row] for row in rows._fetch("COLUMNS(*)::VARCHAR")]
+        cells = [[printable(cell or "") for cell in row] for row in rows.fetch("COLUMNS(*)::VARCHAR")]
         width = shutil.get_terminal_size().columns
-        lines = _aligned([rows.columns, *cells], rows._numeric, [], width) if cells else []
+        lines = _aligned([rows.columns, *cells], rows.numeric, [], width) if cells else []
         if any(_width(line) > width for line in lines):
             pairs = [[[name, cell] for name, cell in zip(rows.columns, row) if cell] for row in cells]
             widths = [max(map(len, rows.columns)), 0]
             lines = [line for record in pairs for line in ("", *_aligned(record, [False, False], widths, width))]
-        self._say("\n".join([printable(rows._title or ""), *lines]))
+        self._say("\n".join([printable(rows.title or ""), *lines]))
 
     # --- The prompt
 

@@ -11,20 +11,21 @@ from ottla.connectors import handle
 from ottla.connectors.session import Session
 from ottla.sql import aio
 from ottla.sql.aio import cancellable
+from ottla.sql.context import Context
 
 __all__ = ["Connector"]
 
 
-async def execute(connection: BaseConnection, *arguments: Any) -> Any:
+async def execute(connection: BaseConnection, session: Session, *arguments: Any) -> Any:
     """Like `ottla.sql.aio.execute`, for statements that may also return a connector."""
-    result = await aio.execute(connection, *arguments)
-    return Connector(connection, result) if isinstance(result, handle.Connector) else result
+    result = await aio.execute(connection, session, *arguments)
+    return Connector(connection, session.context, result) if isinstance(result, handle.Connector) else result
 
 
 async def connector(
     connection: BaseConnection, session: Session, get: Callable[[Session], handle.Connector]
 ) -> Connector:
-    return Connector(connection, await cancellable(connection, session.context, lambda: get(session)))
+    return Connector(connection, session.context, await cancellable(connection, session.context, lambda: get(session)))
 
 
 class Connector:
@@ -33,9 +34,9 @@ class Connector:
     name   its name
     """
 
-    def __init__(self, connection: BaseConnection, inner: handle.Connector) -> None:
+    def __init__(self, connection: BaseConnection, context: Context, inner: handle.Connector) -> None:
         self._inner = inner
-        self._call = functools.partial(cancellable, connection, inner._context)
+        self._call = functools.partial(cancellable, connection, context)
         self.name = inner.name
 
     async def wait(self, timeout: float | None = 60) -> None:

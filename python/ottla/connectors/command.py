@@ -12,7 +12,6 @@ from ottla._common.clock import monotonic
 from ottla._common.error_codes import ErrorCode
 from ottla._display.render import count, printable
 from ottla.connectors import statements
-from ottla.connectors.handle import Connector
 from ottla.connectors.run import table_text
 from ottla.errors import Error, SqlError, TimedOutError
 from ottla.sql.context import Context
@@ -25,10 +24,9 @@ _PROGRESS_SECONDS = 2  # between two lines about a copy
 _FAILURE_SECONDS = 60  # --once gives up if it cannot run for this long
 
 
-def run(connector: Connector, *, once: bool) -> str:
+def run(context: Context, definition: catalog.Connector, *, once: bool) -> str:
     """Runs until it is interrupted, or with `once` returns a summary. Raises if it is paused or replaced."""
-    context, definition = connector._context, connector._definition
-    watcher = _Watcher(connector, gives_up=once)
+    watcher = _Watcher(context, definition, gives_up=once)
     before = watcher.written()
     logging.getLogger("ottla.sql").addFilter(lambda record: record.msg != PAUSED)  # the command ends with that reason
     _say(f"connector {definition.name} is a {statements.describe(definition)}")
@@ -87,8 +85,8 @@ def _say(text: str) -> None:
 class _Watcher:
     """Prints the progress of a copy, and raises when the command should end."""
 
-    def __init__(self, connector: Connector, *, gives_up: bool) -> None:
-        self._context, self._definition, self._gives_up = connector._context, connector._definition, gives_up
+    def __init__(self, context: Context, definition: catalog.Connector, *, gives_up: bool) -> None:
+        self._context, self._definition, self._gives_up = context, definition, gives_up
         self._said, self._said_at = "", -_PROGRESS_SECONDS * 1.0
         self._failed_at: float | None = None  # for the first time since it has written `_written` rows
         self._written = 0

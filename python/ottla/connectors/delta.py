@@ -20,9 +20,9 @@ from ottla.connectors.files.folder import Folder, require_one_task, s3_settings
 from ottla.connectors.files.folder import is_transient as is_transient
 from ottla.connectors.lake import delta_files, delta_vacuum, upkeep
 from ottla.connectors.lake.upkeep import Outcome
-from ottla.connectors.target import Destination, Step, Target
+from ottla.connectors.target import Destination, DriverTarget, Step
 from ottla.sql.model import SECOND
-from ottla.sql.rows import Rows
+from ottla.sql.rows import ResultTable
 from ottla.sql.runtime.pipeline import Paused
 
 COMMIT = 60 * SECOND
@@ -38,7 +38,7 @@ _ANY_TOPIC = "ottla"  # an application transaction of each sink, which outlasts 
 _NO_OFFSETS = -1  # in place of an offset or a fingerprint, because an application transaction cannot be removed
 
 
-def open_target(destination: Destination) -> contextlib.AbstractContextManager[Target]:
+def open_target(destination: Destination) -> contextlib.AbstractContextManager[DriverTarget]:
     require_one_task(destination)
     target = _Delta(destination)
     target.check()
@@ -167,7 +167,7 @@ class _Delta:
         table.create_write_transaction(actions, "append", table.schema(), partitions, **self._with_offsets(offsets))
         self._known = (table.metadata().id, version + 1), dict(offsets)
 
-    def commit(self, rows: Rows, step: Step) -> None:
+    def commit(self, rows: ResultTable, step: Step) -> None:
         table = self._load()
         step.check({} if table is None else self._offsets(table))
         wanted = list(zip(rows.columns, rows.types))[: -2 if step.key else None]

@@ -9,9 +9,9 @@ import zlib
 from collections.abc import Mapping
 from typing import Any
 
-from ottla.connectors.target import Destination, Step, Target
+from ottla.connectors.target import Destination, DriverTarget, Step
 from ottla.sql.model import SECOND
-from ottla.sql.rows import Rows
+from ottla.sql.rows import ResultTable, Rows
 from ottla.sql.runtime.pipeline import Paused
 
 COMMIT = SECOND
@@ -23,7 +23,7 @@ def is_transient(error: Exception) -> bool:
     return isinstance(error, OSError)
 
 
-def open_target(destination: Destination) -> contextlib.AbstractContextManager[Target]:
+def open_target(destination: Destination) -> contextlib.AbstractContextManager[DriverTarget]:
     return contextlib.nullcontext(_Given(destination.endpoint.function))
 
 
@@ -48,13 +48,13 @@ class _Given:
     def offsets(self) -> Mapping[str, int] | None:
         return self._given.offsets() if hasattr(self._given, "commit") else None
 
-    def commit(self, rows: Rows, step: Step) -> None:
+    def commit(self, rows: ResultTable, step: Step) -> None:
         # A restored cluster uses a step's number again for other rows, and a receiver would take those for a repeat.
         step = dataclasses.replace(step, id=f"{step.id}-{zlib.crc32(repr(sorted(step.ends.items())).encode()):08x}")
         if hasattr(self._given, "commit"):
-            result = self._given.commit(rows, step)
+            result = self._given.commit(Rows(rows), step)
         else:
-            result = self._given(rows, **({self._step_name: step} if self._step_name else {}))
+            result = self._given(Rows(rows), **({self._step_name: step} if self._step_name else {}))
         if inspect.isawaitable(result) or inspect.isgenerator(result) or inspect.isasyncgen(result):
             getattr(result, "close", lambda: None)()
             raise TypeError("the function must finish its work before it returns, so it cannot be async or a generator")

@@ -5,14 +5,12 @@ from __future__ import annotations
 import collections
 import dataclasses
 
-from ottla._common.error_codes import ErrorCode
 from ottla._display.render import Displayable, Grid, Page, count
 from ottla.connectors import selection, statements
 from ottla.connectors.run import table_text
-from ottla.errors import Error
 from ottla.sql.context import Context, dead_letters_text
 from ottla.sql.pull import warn
-from ottla.sql.rows import Rows
+from ottla.sql.rows import ResultTable
 from ottla.sql.runtime import catalog, worker
 
 _SLOT_WARNING = "while it does not run, its replication slot makes the database keep all new WAL"
@@ -67,11 +65,12 @@ class Status(Displayable):
     tables: tuple[TableStatus, ...]
 
     def _page(self) -> Page:
-        return Page(self._summary(), [Grid(["status", "value"], _status_rows(self))])
+        return Page(_summary(self), [Grid(["status", "value"], _status_rows(self))])
 
-    def _summary(self) -> str:
-        parts = f"{self.state}, lag {self.lag}", self.progress, self.reason, _tables_summary(self), self.warning
-        return "; ".join(filter(None, parts))
+
+def _summary(status: Status) -> str:
+    parts = f"{status.state}, lag {status.lag}", status.progress, status.reason, _tables_summary(status), status.warning
+    return "; ".join(filter(None, parts))
 
 
 def _tables_summary(status: Status) -> str | None:
@@ -94,7 +93,7 @@ def status_of(context: Context, connector: catalog.Connector) -> Status:
     return Status(**{field.name: known[field.name] for field in dataclasses.fields(Status)})
 
 
-def show(context: Context) -> Rows:
+def show(context: Context) -> ResultTable:
     rows = []
     for connector in context.catalog.connectors():
         status = status_of(context, connector)
@@ -104,7 +103,7 @@ def show(context: Context) -> Rows:
     return context.store.report(f"Connectors: {len(rows)}", ", ".join(["name", "definition", *fields]), rows)
 
 
-def describe(context: Context, connector: catalog.Connector) -> Rows:
+def describe(context: Context, connector: catalog.Connector) -> ResultTable:
     given = {name: it for name, it in vars(connector.options).items() if it != getattr(type(connector.options), name)}
     if connector.options.table:
         given["table"] = ".".join(connector.options.table)
@@ -145,13 +144,6 @@ class Connector(Displayable):
         self._definition = definition
         self.name = definition.name
 
-    def _current(self) -> catalog.Connector:
-        self._context.catalog.refresh()
-        current = self._context.catalog.current(self._definition)
-        if current is None:
-            raise Error(ErrorCode.INVALID_STATE, f"connector {self.name} was dropped")
-        return current
-
     def wait(self, timeout: float | None = 60) -> None:
         """Waits until it has copied everything that exists now. It ends its step early for that.
 
@@ -163,17 +155,17 @@ class Connector(Displayable):
     def status(self) -> Status:
         """Returns its state, lag and counters, wherever it runs."""
         self._context.flush()
-        return status_of(self._context, self._current())
+        return status_of(self._context, self._context.current(self._definition))
 
     def pause(self) -> None:
         """Pauses the connector and keeps its position, like PAUSE."""
-        self._context.pause(self._current())
+        self._context.pause(self._context.current(self._definition))
         if self.status().wal_size is not None:
             warn(f"connector {self.name}: {_SLOT_WARNING}")
 
     def resume(self) -> None:
         """Resumes the connector, and tries its paused tables again, like RESUME."""
-        statements.resume(self._context, self._current())
+        statements.resume(self._context, self._context.current(self._definition))
 
     def recopy(self, table: str | None = None, *, delete_topic: bool = False) -> None:
         """Copies this table or all tables again, like RECOPY. It also resumes the connector.
@@ -185,15 +177,15 @@ class Connector(Displayable):
                        The queries and the sinks that depend on the topic then rebuild their tables. A sink into files
                        pauses until it gets a RECOPY of its own
         """
-        statements.recopy(self._context, self._current(), table, deletes_topic=delete_topic)
+        statements.recopy(self._context, self._context.current(self._definition), table, deletes_topic=delete_topic)
 
     def drop(self) -> str:
         """Removes the connector, like DROP CONNECTOR, and returns its message. Its topics and its target stay."""
-        return statements.drop(self._context, self._current())
+        return statements.drop(self._context, self._context.current(self._definition))
 
     def _page(self) -> Page:
-        current = self._current()
-        return Page(f"Connector {self.name}, a {statements.describe(current)}: {self.status()._summary()}", [])
+        current = self._context.current(self._definition)
+        return Page(f"Connector {self.name}, a {statements.describe(current)}: {_summary(self.status())}", [])
 
     def __repr__(self) -> str:
         return f"<Connector {self.name}>"

@@ -31,9 +31,9 @@ from ottla.connectors.files import columns, folder
 from ottla.connectors.lake import iceberg_upkeep, upkeep
 from ottla.connectors.lake.iceberg_upkeep import KEEP_COUNT, KEEP_MS, OFFSETS, offsets_in
 from ottla.connectors.lake.upkeep import Outcome
-from ottla.connectors.target import Destination, Step, Target
+from ottla.connectors.target import Destination, DriverTarget, Step
 from ottla.sql.model import SECOND, Column
-from ottla.sql.rows import Rows
+from ottla.sql.rows import ResultTable
 from ottla.sql.runtime.pipeline import Paused
 
 COMMIT = 60 * SECOND
@@ -68,7 +68,7 @@ def connect(endpoint: Endpoint, check_stopped: Callable[[], None]) -> contextlib
 
 
 @contextlib.contextmanager
-def open_target(destination: Destination) -> Iterator[Target]:
+def open_target(destination: Destination) -> Iterator[DriverTarget]:
     folder.require_one_task(destination)
     with _table(destination) as target:
         target.check()
@@ -200,7 +200,7 @@ class _Iceberg:
     def offsets(self) -> Mapping[str, int]:
         return _offsets(self._load())
 
-    def commit(self, rows: Rows, step: Step) -> None:
+    def commit(self, rows: ResultTable, step: Step) -> None:
         table = self._load()
         step.check(before := _offsets(table))
         fit = columns.Fit(columns.ICEBERG, zip(rows.columns, rows.types), table and table.schema().as_arrow())

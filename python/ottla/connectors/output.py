@@ -170,27 +170,32 @@ class Output:
 
     def check(self) -> None:
         """Raises Paused if the topic was deleted, even if it exists again. A recent proof saves the request."""
-        if self._is_check_due():
+        if self.is_check_due():
             found = current(self._link, self.topic)
             if found is None or found.id != self.id:
                 raise deleted(self.topic, self._remedy)
             self.partition_count, self._checked = found.partition_count, monotonic()
 
-    def _is_check_due(self) -> bool:
+    def is_check_due(self) -> bool:
         return monotonic() - self._checked > _CHECK_SECONDS
 
+    def note_lookup(self, found: TopicInfo | None, time: float) -> None:
+        """Takes the topic's metadata as of `time`. If the topic is missing or replaced, the next `check` asks again."""
+        if found is not None and found.id == self.id:
+            self.partition_count, self._checked = found.partition_count, time
+        else:
+            self._checked = -math.inf
+
     @staticmethod
-    def look_up(outputs: Iterable[Output], *, is_forced: bool = False) -> None:
+    def look_up(link: Link, outputs: Iterable[Output], *, is_forced: bool = False) -> None:
         """Lets one request serve the next `check` of all these. With `is_forced`, no earlier proof counts."""
-        due = {it.topic: it for it in outputs if is_forced or it._is_check_due()}
+        due = {it.topic: it for it in outputs if is_forced or it.is_check_due()}
         if not due:
             return
-        link, now = next(iter(due.values()))._link, monotonic()
+        now = monotonic()
         found = link.describe_all(list(due))
         for topic, output in due.items():
-            output._checked = -math.inf
-            if topic in found and found[topic].id == output.id:
-                output.partition_count, output._checked = found[topic].partition_count, now
+            output.note_lookup(found.get(topic), now)
 
     def ends(self) -> dict[int, int]:
         """The high watermarks. They are beyond all committed rows, whereas the last stable offsets may lag."""

@@ -12,7 +12,8 @@ from ottla.errors import SqlError
 from ottla.sql import session
 from ottla.sql.dialects import parser
 from ottla.sql.query import Message
-from ottla.sql.session import Names, error_at
+from ottla.sql.runtime import catalog
+from ottla.sql.session import Names, Outcome, error_at
 
 
 class Session(session.Session):
@@ -24,15 +25,25 @@ class Session(session.Session):
         if is_deleted:
             statements.drop_slots(self.context)
 
+    def handle_for(self, outcome: Outcome | catalog.Connector) -> Any:
+        if isinstance(outcome, catalog.Connector):
+            return handle.Connector(self.context, outcome)
+        return super().handle_for(outcome)
+
     def connector(self, kind: str, name: str | None, given: Mapping[str, Any], *, replace: bool) -> handle.Connector:
-        """Creates a connector, or continues the one of this name. See `Connection.source` and `Connection.sink`."""
+        """Implements `Connection.source` and `Connection.sink`."""
+        return handle.Connector(self.context, self.create_connector(kind, name, given, replace=replace))
+
+    def create_connector(
+        self, kind: str, name: str | None, given: Mapping[str, Any], *, replace: bool
+    ) -> catalog.Connector:
+        """Creates a connector, or continues the one of this name, and runs it in this process."""
         if self.is_read_only:
             raise SqlError("this connection may only read topics, so it cannot create a connector")
         self.context.flush()
         self.catalog.refresh()
         if_exists = "replace" if replace else "continue"
-        created = statements.create(self.context, kind, name, given, Names(self, {}), if_exists=if_exists, run=True)
-        return handle.Connector(self.context, created)
+        return statements.create(self.context, kind, name, given, Names(self, {}), if_exists=if_exists, run=True)
 
     def named_connector(self, name: str) -> handle.Connector:
         if self.is_read_only:  # even its `wait` writes to the catalog
@@ -54,10 +65,9 @@ class Session(session.Session):
         match statement:
             case parser.CreateConnector():
                 if_exists = "replace" if statement.replace else "keep" if statement.if_not_exists else "refuse"
-                created = statements.create(
+                return statements.create(
                     self.context, statement.kind, statement.name, statement.given, names, if_exists=if_exists, run=run
                 )
-                return handle.Connector(self.context, created)
             case parser.OnConnector():
                 return self._on_connector(statement)
             case parser.Show(what="connectors"):
@@ -67,7 +77,7 @@ class Session(session.Session):
                     raise error_at(f"{found.name} is a connector; use DROP CONNECTOR", statement, name)
                 connector = handle.Connector(self.context, found)
                 connector.pause() if statement.action == "pause" else connector.resume()
-                return connector
+                return found
         return super()._execute(statement, run, names)
 
     def _on_connector(self, statement: parser.OnConnector) -> Any:
@@ -79,5 +89,4 @@ class Session(session.Session):
             return Message(statements.drop(context, found))
         if statement.action == "describe":
             return handle.describe(context, found)
-        revised = statements.recopy(context, found, statement.table, deletes_topic=statement.delete_topic)
-        return handle.Connector(context, revised)
+        return statements.recopy(context, found, statement.table, deletes_topic=statement.delete_topic)

@@ -14,7 +14,7 @@ from ottla.connectors.sink_position import Position
 from ottla.sql import database
 from ottla.sql.database import literal, quote
 from ottla.sql.model import Column, Relation
-from ottla.sql.rows import Arrow, Rows, Store
+from ottla.sql.rows import Arrow, ResultTable, Store
 from ottla.sql.runtime.feed import Link
 from ottla.sql.runtime.pipeline import dead_letter_headers
 from ottla.sql.serialization import connect, formats, json_values
@@ -134,7 +134,7 @@ class Decoded:
             self._batches = None
             self._execute(f"DROP TABLE IF EXISTS {self._table}")
 
-    def rows(self) -> Rows | None:
+    def rows(self) -> ResultTable | None:
         """Removes the records with a problem, and returns the rows for the target if there are any."""
         if not self.count:
             return None
@@ -143,7 +143,7 @@ class Decoded:
             self.bad = 0
         name, select = self._store.new_name(), f"SELECT {', '.join(self._items)} FROM ({self._kept()})"
         [(count,)] = self._db.execute(f"CREATE TABLE {name} AS {select}").fetchall()
-        rows = Rows(self._store, name, None, self._header and (*self._header, count))
+        rows = ResultTable(self._store, name, None, self._header and (*self._header, count))
         self._header = self._header or (list(rows.columns), list(rows.types))
         self._store.connect().close()  # this drops the rows of earlier steps, even if the target never reads any
         return rows if count else None
@@ -185,7 +185,7 @@ class Decoded:
         topic = self._relation.topic
         return f"the record at offset {offset} of partition {at} of topic {topic} is bad: {problem}"
 
-    def dead_letters(self) -> Iterator[Rows]:
+    def dead_letters(self) -> Iterator[ResultTable]:
         headers = dead_letter_headers(self._relation.topic, "'bad'", "_problem")
         for records in self._batches if self._batches and self.bad else ():
             self._db.register("_records", records)

@@ -17,7 +17,7 @@ from ottla.connectors import sink_moves, sink_rows
 from ottla.connectors.endpoint import Endpoint, Unavailable
 from ottla.connectors.run import Run, recopy_text
 from ottla.connectors.sink_position import Position, Positions, key_of
-from ottla.connectors.target import Destination, Refused, Step, Target
+from ottla.connectors.target import Destination, DriverTarget, Refused, Step
 from ottla.sql import database
 from ottla.sql.database import quote_if_needed
 from ottla.sql.model import REGISTRY_FORMATS
@@ -69,7 +69,9 @@ def remedy(sink: Connector, topic: str) -> str:
     return f"To replace the rows in its target with those that the topic has now, run {statement}"
 
 
-def own_offsets(target: Target, position: Position, destination: Destination, again: str) -> dict[str, int] | None:
+def own_offsets(
+    target: DriverTarget, position: Position, destination: Destination, again: str
+) -> dict[str, int] | None:
     """What the target has of this task's partitions. `again` says what to do with the rows of an earlier topic."""
     if (offsets := target.offsets()) is None:
         return None
@@ -118,7 +120,7 @@ class Table:
         position = dataclasses.replace(position, offsets={at: position.offsets.get(at, 0) for at in owned})
         destination = destination_of(sink, run.index, run.endpoint, position, shared.connection)
         self._destination = destination._replace(stops=self._stops, report=self._report, check_stopped=self._link.check)
-        self._target: Target = stack.enter_context(shared.driver.open_target(self._destination))
+        self._target: DriverTarget = stack.enter_context(shared.driver.open_target(self._destination))
         known = position.offsets | (position.ends or {})
         self.position = position = self._reconciled(position)
         self.next = dict(position.offsets)

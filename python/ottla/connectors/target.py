@@ -10,7 +10,7 @@ from typing import Any, NamedTuple, Protocol
 from ottla.connectors.endpoint import Endpoint, Unavailable
 from ottla.sql.database import quote
 from ottla.sql.model import Column
-from ottla.sql.rows import Rows
+from ottla.sql.rows import ResultTable, Rows
 from ottla.sql.runtime.catalog import Connector
 
 
@@ -66,6 +66,14 @@ class Target(Protocol):
         """
 
 
+class DriverTarget(Protocol):
+    """The target that a driver opens. Unlike a `Target`, it gets the rows as a table that it can query in place."""
+
+    def offsets(self) -> Mapping[str, int] | None: ...
+
+    def commit(self, rows: ResultTable, step: Step) -> None: ...
+
+
 class Destination(NamedTuple):
     """What a driver's `open_target` gets. It returns a context manager for the target, and changes nothing yet."""
 
@@ -102,8 +110,8 @@ class Refused(Exception):
         self.reasons = reasons  # by the index of the row
 
 
-def between(rows: Rows, start: int, end: int) -> str:
+def between(rows: ResultTable, start: int, end: int) -> str:
     """A subquery for a slice of the rows. It renames the columns, because one of them may hide DuckDB's rowid."""
     numbered = {f"_{at}": quote(name) for at, name in enumerate(rows.columns)}
     items = ", ".join(f"{number} AS {name}" for number, name in numbered.items())
-    return f"(SELECT {items} FROM {rows._table} AS t({', '.join(numbered)}) WHERE rowid >= {start} AND rowid < {end})"
+    return f"(SELECT {items} FROM {rows.name} AS t({', '.join(numbered)}) WHERE rowid >= {start} AND rowid < {end})"

@@ -16,6 +16,7 @@ from ottla.aio import _Iterator
 from ottla.sql import pull, query
 from ottla.sql.context import Context
 from ottla.sql.query import Row, Rows, Status
+from ottla.sql.runtime.catalog import Definition
 from ottla.sql.runtime.feed import POLL_SECONDS
 from ottla.sql.session import Session
 
@@ -49,12 +50,12 @@ async def execute(
     run: bool,
     variables: Mapping[str, Any],
 ) -> Any:
-    result = await cancellable(
-        connection, session.context, lambda: session.execute(text, parameters, run=run, variables=variables)
+    outcome = await cancellable(
+        connection, session.context, lambda: session.evaluate(text, parameters, run=run, variables=variables)
     )
-    if isinstance(result, query.Query):
-        return Query(connection, result)
-    return Changes(connection, result) if isinstance(result, query.Changes) else result
+    if isinstance(outcome, Definition):
+        return Query(connection, session.context, outcome)
+    return Changes(connection, outcome) if isinstance(outcome, query.ChangeReader) else session.handle_for(outcome)
 
 
 class Query:
@@ -70,14 +71,16 @@ class Query:
     Row(customer='ann', n=2)
     """
 
-    def __init__(self, connection: BaseConnection, inner: query.Query) -> None:
+    def __init__(self, connection: BaseConnection, context: Context, definition: Definition) -> None:
         self._connection = connection
-        self._inner = inner
-        self.name = inner.name
-        self.topic = inner.topic
+        self._context = context
+        self._definition = definition
+        self._inner = query.Query(context, definition)
+        self.name = self._inner.name
+        self.topic = self._inner.topic
 
     async def _call[T](self, method: Callable[..., T], *arguments: Any) -> T:
-        return await cancellable(self._connection, self._inner._context, functools.partial(method, *arguments))
+        return await cancellable(self._connection, self._context, functools.partial(method, *arguments))
 
     async def wait(self, timeout: float | None = 60) -> None:
         """Waits until everything that was sent earlier is reflected in the result."""
@@ -122,7 +125,7 @@ class Query:
 
     async def watch(self, seconds: float | None = None) -> None:
         """Shows its status and its rows, and redraws them. Outside a notebook it returns after `seconds`."""
-        watch = await self._call(self._inner._watch, seconds)
+        watch = await self._call(query.new_watch, self._context, self._definition, seconds)
         watch.show()
         watch.start()
         if not watch.is_in_notebook:
@@ -147,25 +150,25 @@ class Changes:
     [1, 2]
     """
 
-    def __init__(self, connection: BaseConnection, inner: query.Changes) -> None:
+    def __init__(self, connection: BaseConnection, reader: query.ChangeReader) -> None:
         self._connection = connection
-        self._inner = inner
+        self._reader = reader
         self._arrived = arrived = asyncio.Event()
-        self.columns = inner.columns
+        self.columns = reader.pump.columns
         loop = asyncio.get_running_loop()
 
         def notify() -> None:
             with contextlib.suppress(RuntimeError):  # the event loop has ended
                 loop.call_soon_threadsafe(arrived.set)
 
-        inner._pump.notify = notify
+        reader.pump.notify = notify
 
     async def _next[T](self, poll: Callable[[float], T | None]) -> T:
-        while not self._inner._has_ended:
+        while not self._reader.has_ended:
             self._arrived.clear()
             if (found := poll(0)) is not None:
                 return found
-            if self._inner._pump.queue.empty() and not self._inner._has_ended:
+            if self._reader.pump.queue.empty() and not self._reader.has_ended:
                 await self._arrived.wait()
         raise StopAsyncIteration
 
@@ -173,15 +176,18 @@ class Changes:
         return self
 
     async def __anext__(self) -> Row:
-        return await self._next(self._inner._next_row)
+        return await self._next(self._reader.next_row)
 
     def batches(self) -> AsyncIterator[Rows]:
         """Yields rows in batches as they arrive, without creating a Python object per row."""
-        return _Iterator(functools.partial(self._next, self._inner._poll))
+        return _Iterator(self._next_batch)
+
+    async def _next_batch(self) -> Rows:
+        return Rows(await self._next(self._reader.poll))
 
     async def close(self) -> None:
         """Ends the query, and any loop over it."""
-        await self._connection._call(self._inner.close)
+        await self._connection._call(self._reader.close)
 
     async def __aenter__(self) -> Changes:
         return self
@@ -190,4 +196,4 @@ class Changes:
         await self.close()
 
     def __repr__(self) -> str:
-        return repr(self._inner)
+        return repr(query.Changes(self._reader))

@@ -11,7 +11,7 @@ from typing import Any
 from ottla._client.base_connection import BaseConnection
 from ottla._common.error_codes import ErrorCode
 from ottla._display.render import count
-from ottla.errors import ClosedError
+from ottla.errors import ClosedError, Error
 from ottla.sql.background import Background, Watch
 from ottla.sql.database import quote_if_needed
 from ottla.sql.model import Relation
@@ -64,6 +64,14 @@ class Context:
         if self._closing.is_set():
             raise ClosedError(ErrorCode.CLOSED, "the connection was closed", fatal=True)
         self._flush()
+
+    def current[J: Job](self, job: J) -> J:
+        """Reads the catalog, and returns the latest definition of a query or a connector. Raises if it was dropped."""
+        self.catalog.refresh()
+        current = self.catalog.current(job)
+        if current is None:
+            raise Error(ErrorCode.INVALID_STATE, f"{job.noun} {job.name} was dropped")
+        return current
 
     def run(self, definition: Definition, *, is_new: bool) -> None:
         """Runs a query here. An existing one stays with the workers; if another program runs it, this stands by."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import contextvars
 import dataclasses
-import sys
+import inspect
 import threading
 import time
 import warnings
@@ -21,7 +21,7 @@ from ottla.errors import ClosedError, TimedOutError
 from ottla.sql import database
 from ottla.sql.database import quote
 from ottla.sql.model import KEY_BYTES, Relation
-from ottla.sql.rows import Rows, Store
+from ottla.sql.rows import ResultTable, Store
 from ottla.sql.rules.source import ARRIVAL
 from ottla.sql.runtime.feed import Link, topic_settings
 from ottla.sql.serialization import formats
@@ -42,8 +42,8 @@ def check_cancellation() -> None:
 
 def warn(text: str) -> None:
     """Issues a warning that points to the line of user code that called Ottla."""
-    level, frame = 1, sys._getframe()
-    while frame.f_back is not None and frame.f_globals.get("__name__", "").startswith("ottla."):
+    level, frame = 1, inspect.currentframe()
+    while frame and frame.f_back and frame.f_globals.get("__name__", "").startswith("ottla."):
         level, frame = level + 1, frame.f_back
     warnings.warn(text, RuntimeWarning, stacklevel=level)
 
@@ -102,7 +102,7 @@ class Puller:
         last: int | None = None,
         by_offset: bool = False,
         on_misfits: OnMisfits | None = None,
-    ) -> Rows:
+    ) -> ResultTable:
         """Runs a SELECT on these columns of these relations. `last` limits a stream to its newest offsets."""
         with self._lock:
             try:

@@ -28,7 +28,7 @@ from ottla.sql.model import Relation
 from ottla.sql.planning import replacing
 from ottla.sql.planning.plan import Plan
 from ottla.sql.pull import warn_of_records
-from ottla.sql.rows import Arrow, Message, Row, Rows, Store
+from ottla.sql.rows import Arrow, Message, ResultTable, Row, Rows, Store
 from ottla.sql.runtime import worker
 from ottla.sql.runtime.catalog import Definition
 from ottla.sql.runtime.feed import POLL_SECONDS, Feed, Link, Offsets
@@ -81,10 +81,13 @@ class Status(Displayable):
 
     def _page(self) -> Page:
         rows = [[name, str(value)] for name, value in vars(self).items() if value not in (None, "")]
-        return Page(self._summary(), [Grid(["status", "value"], rows)])
+        return Page(_summary(self), [Grid(["status", "value"], rows)])
 
-    def _summary(self) -> str:
-        return "; ".join(filter(None, [f"{self.state}, lag {self.lag}", self.warning, self.reason, self.waits_for]))
+
+def _summary(status: Status) -> str:
+    return "; ".join(
+        filter(None, [f"{status.state}, lag {status.lag}", status.warning, status.reason, status.waits_for])
+    )
 
 
 def status_of(context: Context, definition: Definition) -> Status:
@@ -124,13 +127,6 @@ class Query(Displayable):
         self.name = definition.name
         self.topic = definition.relation.topic
 
-    def _current(self) -> Definition:
-        self._context.catalog.refresh()
-        current = self._context.catalog.current(self._definition)
-        if current is None:
-            raise Error(ErrorCode.INVALID_STATE, f"query {self.name} was dropped")
-        return current
-
     def wait(self, timeout: float | None = 60) -> None:
         """Waits until everything that was sent earlier is reflected in the result, including through upstream queries.
 
@@ -147,15 +143,15 @@ class Query(Displayable):
     def status(self) -> Status:
         """Returns its state, lag, watermark and counters, wherever it runs."""
         self._context.flush()
-        return status_of(self._context, self._current())
+        return status_of(self._context, self._context.current(self._definition))
 
     def pause(self) -> None:
         """Pauses the query and keeps its state, like PAUSE. It writes nothing after this returns."""
-        self._context.pause(self._current())
+        self._context.pause(self._context.current(self._definition))
 
     def resume(self) -> None:
         """Resumes the query, like RESUME."""
-        self._context.resume(self._current())
+        self._context.resume(self._context.current(self._definition))
 
     def flink(self, *, topic: str | None = None) -> str:
         """Returns the same query as a script for Apache Flink. Raises a SqlError if it cannot be translated.
@@ -164,26 +160,18 @@ class Query(Displayable):
         """
         from ottla.sql import flink
 
-        return flink.script(self._context.link, self._current(), topic=topic)
+        return flink.script(self._context.link, self._context.current(self._definition), topic=topic)
 
     def submit_to_flink(self, gateway: str, *, topic: str | None = None) -> Job:
         """Creates that topic, and starts the script through the SQL Gateway at this URL. The query keeps running."""
         from ottla.sql import flink
 
-        return flink.submit(self._context.link, self._current(), gateway, topic=topic)
+        return flink.submit(self._context.link, self._context.current(self._definition), gateway, topic=topic)
 
     def rows(self) -> Rows:
         """Returns all rows committed so far."""
         self._context.flush()
-        return self._select("")
-
-    def _select(self, rest: str, parameters: Any = None, last: int | None = None, *, warns: bool = True) -> Rows:
-        relation = self._current().relation
-        if warns:
-            self._context.warn_of_gaps([relation])
-        with self._context.store.cursor() as db:
-            reads = [(relation, [name for name, _ in relation.columns])]
-            return self._context.puller.run(db, f"FROM {quote(relation.name)} {rest}", reads, parameters, last)
+        return Rows(_select(self._context, self._definition, ""))
 
     def get(self, key: Any) -> Row | None:
         """Returns the row with this key in a table, or None."""
@@ -196,11 +184,10 @@ class Query(Displayable):
         if len(parts) != len(relation.key):
             raise TypeError(f"key: expects a value for each of {', '.join(relation.key)}, not {key!r}")
         self._context.flush()
+        condition = " AND ".join(f"{quote(column)} IS NOT DISTINCT FROM ?" for column in relation.key)
         with syntax.sql_errors():
-            found = self._select(
-                f"WHERE {' AND '.join(f'{quote(column)} IS NOT DISTINCT FROM ?' for column in relation.key)}", parts
-            )
-        return next(iter(list(found)), None)
+            found = _select(self._context, self._definition, f"WHERE {condition}", parts)
+        return next(iter(list(Rows(found))), None)
 
     def __getitem__(self, key: Any) -> Row:
         row = self.get(key)
@@ -224,36 +211,59 @@ class Query(Displayable):
         `seconds` have passed, the query is dropped, or `watch` is called again. Elsewhere it returns after `seconds` or
         Ctrl-C.
         """
-        watch = self._watch(seconds)
+        watch = new_watch(self._context, self._definition, seconds)
         watch.show()
         if watch.is_in_notebook:
             return watch.start()
         with contextlib.suppress(KeyboardInterrupt), contextlib.closing(watch):
             watch.run()
 
-    def _watch(self, seconds: float | None) -> Watch:
-        watches = self._context.watches
-        if (earlier := watches.get(self.name.lower())) is not None:
-            earlier.close()
-        watch = watches[self.name.lower()] = Watch(self._rows_page, _deadline(seconds))
-        return watch
-
-    def _rows_page(self) -> Page:
-        relation = self._definition.relation
-        if relation.kind == "table":
-            rows = self._select(f"ORDER BY {', '.join(map(quote, relation.key))}" if relation.key else "", warns=False)
-        else:  # a transaction's marker has an offset, too
-            newest = f"OFFSET (SELECT greatest(0, count(*) - {ROWS_MAX}) FROM {quote(relation.name)})"
-            rows = self._select(newest, last=2 * ROWS_MAX, warns=False)
-        status = status_of(self._context, self._definition)
-        return Page(f"{relation.kind.capitalize()} {relation.name}: {status._summary()}", rows._page().grids)
-
     def _page(self) -> Page:
-        relation, status = self._definition.relation, status_of(self._context, self._current())
-        return Page(f"Query {self.name}, into {relation.kind} {relation.name}: {status._summary()}", [])
+        relation, status = self._definition.relation, status_of(self._context, self._context.current(self._definition))
+        return Page(f"Query {self.name}, into {relation.kind} {relation.name}: {_summary(status)}", [])
 
     def __repr__(self) -> str:
         return f"<Query {self.name}>"
+
+
+def _select(
+    context: Context,
+    query: Definition,
+    rest: str,
+    parameters: Any = None,
+    last: int | None = None,
+    *,
+    warns: bool = True,
+) -> ResultTable:
+    """Runs a pull query on the result of a persistent query. `rest` is what follows the FROM clause."""
+    relation = context.current(query).relation
+    if warns:
+        context.warn_of_gaps([relation])
+    with context.store.cursor() as db:
+        reads = [(relation, [name for name, _ in relation.columns])]
+        return context.puller.run(db, f"FROM {quote(relation.name)} {rest}", reads, parameters, last)
+
+
+def new_watch(context: Context, query: Definition, seconds: float | None) -> Watch:
+    """Creates the live display of a query, and closes the query's previous one."""
+    name = query.name.lower()
+    if (earlier := context.watches.get(name)) is not None:
+        earlier.close()
+    watch = context.watches[name] = Watch(lambda: _rows_page(context, query), _deadline(seconds))
+    return watch
+
+
+def _rows_page(context: Context, query: Definition) -> Page:
+    relation = query.relation
+    if relation.kind == "table":
+        order = f"ORDER BY {', '.join(map(quote, relation.key))}" if relation.key else ""
+        rows = _select(context, query, order, warns=False)
+    else:
+        # Twice as many offsets are read, because the markers of transactions have offsets, too.
+        newest = f"OFFSET (SELECT greatest(0, count(*) - {ROWS_MAX}) FROM {quote(relation.name)})"
+        rows = _select(context, query, newest, last=2 * ROWS_MAX, warns=False)
+    status = status_of(context, query)
+    return Page(f"{relation.kind.capitalize()} {relation.name}: {_summary(status)}", rows.page().grids)
 
 
 def _deadline(seconds: float | None) -> float:
@@ -272,7 +282,7 @@ class _WiderPlanError(Exception):
 
 
 class Pump(Background):
-    """Runs a push query. Its queue receives `Rows` and warnings, and finally an exception or None."""
+    """Runs a push query. Its queue receives batches of rows and warnings, and finally an exception or None."""
 
     def __init__(
         self, context: Context, plan: Plan, offsets: Offsets, ends: Offsets, limit: int | None, widen: Widen
@@ -393,6 +403,62 @@ class Pump(Background):
             self._put(rows)
 
 
+class ChangeReader:
+    """Starts a push query, and takes the rows from its queue. The blocking and the asyncio `Changes` both use it."""
+
+    def __init__(self, pump: Pump) -> None:
+        self.pump = pump
+        # `next_row` has returned `_taken` rows of `_batch`, and `_rows` yields the others.
+        self._rows: Iterator[Row] = iter(())
+        self._batch: ResultTable | None = None
+        self._taken = 0
+        self.has_ended = False
+        weakref.finalize(self, pump.stopping.set)
+        pump.start()
+
+    def poll(self, timeout: float) -> ResultTable | None:
+        """Returns the rows that `next_row` has left of the last batch, or else the next batch, if one arrives."""
+        if self._batch is not None and self._taken < len(self._batch):
+            rest, self._batch, self._rows = self._batch.after(self._taken), None, iter(())
+            return rest
+        if self.pump.stopping.is_set() and not self.has_ended:
+            raise ClosedError(ErrorCode.CLOSED, "the connection of this push query was closed", fatal=True)
+        try:
+            item = None if self.has_ended else self.pump.queue.get(timeout=timeout)
+        except queue.Empty:
+            return None
+        if isinstance(item, ResultTable):
+            return item
+        if isinstance(item, tuple):
+            warn_of_records(item[0], item[1], "late or bad record", item[2])
+            return None
+        self.has_ended = True
+        if item is not None:
+            raise item
+        return None
+
+    def next_row(self, timeout: float) -> Row | None:
+        if self._batch is None or self._taken >= len(self._batch):
+            batch = self.poll(timeout)
+            self._batch, self._taken, self._rows = batch, 0, iter(Rows(batch) if batch else ())
+        try:
+            row = next(self._rows, None)
+        except BaseException:  # Ctrl-C has ended the iterator, but not the batch.
+            self._rows = itertools.islice(Rows(self._batch) if self._batch else (), self._taken, None)
+            raise
+        self._taken += 1
+        return row
+
+    def batches(self) -> Iterator[ResultTable]:
+        while not self.has_ended:
+            if (rows := self.poll(POLL_SECONDS)) is not None:
+                yield rows
+
+    def close(self) -> None:
+        self.has_ended = True
+        self.pump.close()
+
+
 class Changes(Displayable):
     """A push query, returned by SELECT ... EMIT CHANGES. Iterating yields the current rows, and then each change.
 
@@ -416,55 +482,16 @@ class Changes(Displayable):
     Row(item='tea', price=3, deleted=True)
     """
 
-    def __init__(self, pump: Pump) -> None:
-        self._pump = pump
-        self._rows: Iterator[Row] = iter(())  # the rest of the last batch
-        self._batch: Rows | None = None
-        self._taken = 0
-        self._has_ended = False
-        self.columns = pump.columns
-        weakref.finalize(self, pump.stopping.set)
-        pump.start()
-
-    def _poll(self, timeout: float) -> Rows | None:
-        """The next batch, or what a loop has left of the last one."""
-        if self._batch is not None and self._taken < len(self._batch):
-            rest, self._batch, self._rows = self._batch._after(self._taken), None, iter(())
-            return rest
-        if self._pump.stopping.is_set() and not self._has_ended:
-            raise ClosedError(ErrorCode.CLOSED, "the connection of this push query was closed", fatal=True)
-        try:
-            item = None if self._has_ended else self._pump.queue.get(timeout=timeout)
-        except queue.Empty:
-            return None
-        if isinstance(item, Rows):
-            return item
-        if isinstance(item, tuple):
-            warn_of_records(item[0], item[1], "late or bad record", item[2])
-            return None
-        self._has_ended = True
-        if item is not None:
-            raise item
-        return None
-
-    def _next_row(self, timeout: float) -> Row | None:
-        if self._batch is None or self._taken >= len(self._batch):
-            batch = self._poll(timeout)
-            self._batch, self._taken, self._rows = batch, 0, iter(batch or ())
-        try:
-            row = next(self._rows, None)
-        except BaseException:  # Ctrl-C has ended the iterator, but not the batch
-            self._rows = itertools.islice(self._batch or (), self._taken, None)
-            raise
-        self._taken += 1
-        return row
+    def __init__(self, reader: ChangeReader) -> None:
+        self._reader = reader
+        self.columns = reader.pump.columns
 
     def __iter__(self) -> Changes:
         return self
 
     def __next__(self) -> Row:
-        while not self._has_ended:
-            if (row := self._next_row(POLL_SECONDS)) is not None:
+        while not self._reader.has_ended:
+            if (row := self._reader.next_row(POLL_SECONDS)) is not None:
                 return row
         raise StopIteration
 
@@ -475,9 +502,8 @@ class Changes(Displayable):
         >>> sum(len(rows) for rows in kafka.sql("SELECT * FROM orders EMIT CHANGES LIMIT 3").batches())
         3
         """
-        while not self._has_ended:
-            if (rows := self._poll(POLL_SECONDS)) is not None:
-                yield rows
+        for table in self._reader.batches():
+            yield Rows(table)
 
     def watch(self, seconds: float | None = None) -> None:
         """Consumes the rows and shows the newest, until the query ends, `seconds` have passed, or Ctrl-C."""
@@ -486,16 +512,15 @@ class Changes(Displayable):
         shown: list[Any] = []
         total = 0
         with contextlib.suppress(KeyboardInterrupt):
-            while not self._has_ended and (left := deadline - monotonic()) > 0:
-                if (rows := self._poll(min(left, POLL_SECONDS))) is not None:
-                    [grid] = rows._after(max(0, len(rows) - ROWS_MAX))._page().grids
+            while not self._reader.has_ended and (left := deadline - monotonic()) > 0:
+                if (rows := self._reader.poll(min(left, POLL_SECONDS))) is not None:
+                    [grid] = rows.after(max(0, len(rows) - ROWS_MAX)).page().grids
                     shown, total = [*shown, *grid.rows][-ROWS_MAX:], total + len(rows)
                     screen.show(Page(f"The last {len(shown)} of {total}", [dataclasses.replace(grid, rows=shown)]))
 
     def close(self) -> None:
         """Ends the query, and any loop over it. Any thread may call this."""
-        self._has_ended = True
-        self._pump.close()
+        self._reader.close()
 
     def __enter__(self) -> Changes:
         return self
@@ -504,7 +529,8 @@ class Changes(Displayable):
         self.close()
 
     def _page(self) -> Page:
-        return Page(f"Push query with the columns {', '.join(self.columns)}{', ended' if self._has_ended else ''}", [])
+        ended = ", ended" if self._reader.has_ended else ""
+        return Page(f"Push query with the columns {', '.join(self.columns)}{ended}", [])
 
     def __repr__(self) -> str:
         return f"<Changes of {', '.join(self.columns)}>"

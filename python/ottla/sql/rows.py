@@ -72,6 +72,59 @@ def _row(names: Sequence[str], values: tuple[Any, ...]) -> Row:
     return _row_class(names)(*values)
 
 
+class ResultTable:
+    """The table in a `Store` that holds a result. It is dropped with this object. Users see it as `Rows`.
+
+    title   the heading of a report, such as the result of SHOW. It is None for the result of a query
+    """
+
+    def __init__(self, store: Store, name: str, title: str | None, shape: Shape | None = None) -> None:
+        self.store = store
+        self.name = name
+        self.title = title
+        weakref.finalize(self, store.unused.append, name)
+        if shape is None:
+            with store.cursor() as db:
+                relation, [(size,)] = db.table(name), db.execute(f"SELECT count(*) FROM {name}").fetchall()
+                shape = relation.columns, [str(type) for type in relation.types], size
+        self.columns: list[str] = list(shape[0])
+        self.types: list[str] = list(shape[1])
+        self._count: int = shape[2]
+
+    def fetch(self, columns: str, rest: str = "") -> Iterator[tuple[Any, ...]]:
+        with self.store.cursor() as db:
+            db.execute(f"SELECT {columns} FROM {self.name} {rest}")
+            while rows := db.fetchmany(_FETCH_ROWS):
+                yield from rows
+
+    def after(self, count: int) -> ResultTable:
+        """Returns a copy without the first `count` rows."""
+        with self.store.cursor() as db:
+            return self.store.rows(db, f"FROM {self.name} OFFSET {count}")
+
+    def __len__(self) -> int:
+        return self._count
+
+    def __arrow_c_stream__(self, requested_schema: Any = None) -> Any:
+        return self.store.connect().table(self.name).__arrow_c_stream__()
+
+    @property
+    def numeric(self) -> list[bool]:
+        return [type.endswith(_NUMBERS) or (type.startswith("DECIMAL") and type[-1] == ")") for type in self.types]
+
+    def page(self) -> Page:
+        texts, half = "COLUMNS(*)::VARCHAR", ROWS_MAX // 2
+        if self.title is not None:
+            rows = [[printable(cell or "") for cell in row] for row in self.fetch(texts)]
+        else:  # The grid replaces the row after the first half by an ellipsis.
+            shown = [*self.fetch(texts, f"LIMIT {half + 1}")]
+            shown += self.fetch(texts, f"OFFSET {max(half + 1, self._count - half)}")
+            rows = [["NULL" if cell is None else printable(cell, CELL_MAX) for cell in row] for row in shown]
+        rows_max = ROWS_MAX if self.title is None else len(rows)
+        grid = Grid([printable(name) for name in self.columns], rows, numeric=self.numeric, rows_max=rows_max)
+        return Page(printable(self.title or count(self._count, "row")), [grid])
+
+
 class Rows(Displayable):
     """The result of a pull query, or of SHOW, DESCRIBE or EXPLAIN. It is immutable and outlives its connection.
 
@@ -96,34 +149,16 @@ class Rows(Displayable):
     tea       3
     """
 
-    def __init__(self, store: Store, table: str, title: str | None, shape: Shape | None = None) -> None:
-        self._store = store
+    def __init__(self, table: ResultTable) -> None:
         self._table = table
-        self._title = title  # a report of Ottla has one
-        weakref.finalize(self, store.unused.append, table)
-        if shape is None:
-            with store.cursor() as db:
-                relation, [(size,)] = db.table(table), db.execute(f"SELECT count(*) FROM {table}").fetchall()
-                shape = relation.columns, [str(type) for type in relation.types], size
-        self.columns: list[str] = list(shape[0])
-        self.types: list[str] = list(shape[1])
-        self._count: int = shape[2]
-
-    def _fetch(self, columns: str, rest: str = "") -> Iterator[tuple[Any, ...]]:
-        with self._store.cursor() as db:
-            db.execute(f"SELECT {columns} FROM {self._table} {rest}")
-            while rows := db.fetchmany(_FETCH_ROWS):
-                yield from rows
-
-    def _after(self, count: int) -> Rows:
-        with self._store.cursor() as db:
-            return self._store.rows(db, f"FROM {self._table} OFFSET {count}")
+        self.columns: list[str] = list(table.columns)
+        self.types: list[str] = list(table.types)
 
     def __len__(self) -> int:
-        return self._count
+        return len(self._table)
 
     def __iter__(self) -> Iterator[Row]:
-        return map(functools.partial(tuple.__new__, _row_class(self.columns)), self._fetch("*"))
+        return map(functools.partial(tuple.__new__, _row_class(self.columns)), self._table.fetch("*"))
 
     async def __aiter__(self) -> AsyncIterator[Row]:
         for row in self:
@@ -134,7 +169,7 @@ class Rows(Displayable):
             raise TypeError(f"expects the name of a column, not {column!r}; list(rows) has the rows")
         if column.lower() not in map(str.lower, self.columns):
             raise KeyError(f"there is no column {column!r}{column_advice(column, self.columns)}")
-        return [value for (value,) in self._fetch(quote(column))]
+        return [value for (value,) in self._table.fetch(quote(column))]
 
     def to_arrow(self) -> Any:
         """Returns the rows as a `pyarrow.Table`."""
@@ -153,32 +188,19 @@ class Rows(Displayable):
         return _library("polars", "to_polars").DataFrame(self)
 
     def __arrow_c_stream__(self, requested_schema: Any = None) -> Any:
-        return self._store.connect().table(self._table).__arrow_c_stream__()
+        return self._table.__arrow_c_stream__()
 
     def __arrow_c_schema__(self) -> Any:
         return _native.schema_of_stream(self.__arrow_c_stream__())
 
-    @property
-    def _numeric(self) -> list[bool]:
-        return [type.endswith(_NUMBERS) or (type.startswith("DECIMAL") and type[-1] == ")") for type in self.types]
-
     def _page(self) -> Page:
-        texts, half = "COLUMNS(*)::VARCHAR", ROWS_MAX // 2
-        if self._title is not None:
-            rows = [[printable(cell or "") for cell in row] for row in self._fetch(texts)]
-        else:  # the grid leaves out the row after the first half
-            shown = [*self._fetch(texts, f"LIMIT {half + 1}")]
-            shown += self._fetch(texts, f"OFFSET {max(half + 1, self._count - half)}")
-            rows = [["NULL" if cell is None else printable(cell, CELL_MAX) for cell in row] for row in shown]
-        rows_max = ROWS_MAX if self._title is None else len(rows)
-        grid = Grid([printable(name) for name in self.columns], rows, numeric=self._numeric, rows_max=rows_max)
-        return Page(printable(self._title or count(self._count, "row")), [grid])
+        return self._table.page()
 
     def __reduce__(self) -> tuple[Any, ...]:
         raise TypeError("a result belongs to its process and cannot be pickled; pickle list(rows) instead")
 
     def __repr__(self) -> str:
-        return f"<Rows, {self._count} of {', '.join(self.columns)}>"
+        return f"<Rows, {len(self)} of {', '.join(self.columns)}>"
 
 
 class Message(Displayable):
@@ -251,12 +273,14 @@ class Store:
     def new_name(self) -> str:
         return f"_ottla_{next(self._numbers)}"
 
-    def rows(self, db: database.Connection, select: str, parameters: Any = None, title: str | None = None) -> Rows:
+    def rows(
+        self, db: database.Connection, select: str, parameters: Any = None, title: str | None = None
+    ) -> ResultTable:
         table = self.new_name()
         db.execute(f"CREATE TABLE {table} AS {select}", parameters)
-        return Rows(self, table, title)
+        return ResultTable(self, table, title)
 
-    def report(self, title: str, columns: str, rows: Iterable[Sequence[Any]]) -> Rows:
+    def report(self, title: str, columns: str, rows: Iterable[Sequence[Any]]) -> ResultTable:
         """`columns` is a string such as "name, lag BIGINT". A column without a type holds strings."""
         typed = [[*column.split(), "VARCHAR"][:2] for column in columns.split(", ")]
         values = [list(column) for column in zip(*rows)] or [[] for _ in typed]

@@ -38,8 +38,8 @@ from ottla.sql.planning.batch import batch_query
 from ottla.sql.planning.builder import backlog_note
 from ottla.sql.planning.plan import Plan, plan_query
 from ottla.sql.pull import OnMisfits, warn
-from ottla.sql.query import Changes, Message, Pump, Query, Rows, Widen, status_of
-from ottla.sql.rows import Arrow
+from ottla.sql.query import ChangeReader, Changes, Pump, Query, Widen, status_of
+from ottla.sql.rows import Arrow, Message, ResultTable, Rows
 from ottla.sql.runtime import evolution, worker
 from ottla.sql.runtime.catalog import TASKS_MAX, TOPIC, Connector, Definition
 from ottla.sql.runtime.feed import ANY_TIMESTAMP, first_offsets, start_offsets, topic_settings
@@ -47,7 +47,8 @@ from ottla.sql.runtime.task import dead_letter_topic
 from ottla.sql.serialization import formats, json_values, widening
 from ottla.sql.serialization.discovery import discover, ksqldb_key, latest_schema, widened
 
-Result = Rows | Query | Changes | Message
+Outcome = ResultTable | Definition | ChangeReader | Message
+"""The internal form of a statement's result. `Session.handle_for` turns it into what users get."""
 
 _CACHE = "cache.max.bytes.buffering"  # without that cache, ksqlDB writes each change of a table
 _ATTEMPTS_MAX = 10  # of a CREATE while others change the same name, and of a pull query that finds wider types
@@ -88,15 +89,26 @@ class Session:
             read_only.check_verbs(text)
         return parser.parse(text, self.chosen_dialect)
 
-    def execute(
+    def execute(self, text: str, parameters: Parameters | None = None, **keywords: Any) -> Any:
+        """Implements `Connection.sql`. It takes the arguments of `evaluate`."""
+        return self.handle_for(self.evaluate(text, parameters, **keywords))
+
+    def handle_for(self, outcome: Outcome) -> Any:
+        if isinstance(outcome, ResultTable):
+            return Rows(outcome)
+        if isinstance(outcome, Definition):
+            return Query(self.context, outcome)
+        return Changes(outcome) if isinstance(outcome, ChangeReader) else outcome
+
+    def evaluate(
         self,
         text: str,
         parameters: Parameters | None = None,
         *,
         run: bool = True,
         variables: Mapping[str, Any] | None = None,
-    ) -> Result:
-        """Executes the statements of a text in turn, and returns the result of the last. See `Connection.sql`.
+    ) -> Outcome:
+        """Executes the statements of a text in turn, and returns the outcome of the last.
 
         variables   the data frames that a pull query may read by name
         """
@@ -107,7 +119,7 @@ class Session:
         for statement in statements[:-1]:
             if isinstance(statement, parser.Print) or (isinstance(statement, parser.Query) and statement.emit):
                 raise SqlError("a push query must be the last statement", text, text.find(statement.text))
-        result: Result = Message("There is no statement")
+        result: Outcome = Message("There is no statement")
         for statement in statements:
             self.context.flush()
             self.catalog.refresh()
@@ -119,7 +131,7 @@ class Session:
             result = self._execute(statement, run, Names(self, {} if self.is_read_only else variables or {}))
         return result
 
-    def _execute(self, statement: parser.Statement, run: bool, names: Names) -> Result:
+    def _execute(self, statement: parser.Statement, run: bool, names: Names) -> Outcome:
         query = statement.target if isinstance(statement, parser.Explain) else statement
         if self.is_read_only and isinstance(query, parser.Query):
             read_only.check_query(query, names)
@@ -166,13 +178,13 @@ class Session:
 
     # --- Pull and push queries
 
-    def _pull(self, query: parser.Query, names: Names) -> Rows:
+    def _pull(self, query: parser.Query, names: Names) -> ResultTable:
         for _ in range(_ATTEMPTS_MAX):
             with contextlib.suppress(_WidenedError):
                 return self._pull_once(query.select(names), names, names.widen)
         return self._pull_once(query.select(names), names, None)
 
-    def _pull_once(self, select: Select, names: Names, on_misfits: OnMisfits | None) -> Rows:
+    def _pull_once(self, select: Select, names: Names, on_misfits: OnMisfits | None) -> ResultTable:
         try:
             with syntax.sql_errors(select), self.store.cursor() as db:
                 sql, reads = names.batch_query(db, select)
@@ -191,7 +203,7 @@ class Session:
             reason = f"there is no stream, table, topic or data frame {unknown[1]}"
             raise SqlError(reason + (f"; did you mean {close[0]}?" if close else ""), *error.args[1:]) from None
 
-    def _print(self, statement: parser.Print, names: Names) -> Changes:
+    def _print(self, statement: parser.Print, names: Names) -> ChangeReader:
         """A value that has a schema is shown as JSON, and any other as its text or its bytes."""
         if (topic := names.topic(statement.topic)) is None:
             raise error_at(
@@ -214,7 +226,7 @@ class Session:
         start = Options("earliest" if statement.from_beginning else "latest")
         return self._changes(plan_query(select, lambda name: relation, start), statement.limit)
 
-    def _push(self, query: parser.Query, names: Names) -> Changes:
+    def _push(self, query: parser.Query, names: Names) -> ChangeReader:
         given = query.options(self._defaults)
         plan = plan_query(query.select(names), names, given, None)
         undeclared = {source.relation.name for source in plan.sources if names.is_sampled(source.relation)}
@@ -235,14 +247,14 @@ class Session:
 
         return self._changes(plan, query.limit, widen)
 
-    def _changes(self, plan: Plan, limit: int | None, widen: Widen = lambda plan, source, values: None) -> Changes:
+    def _changes(self, plan: Plan, limit: int | None, widen: Widen = lambda plan, source, values: None) -> ChangeReader:
         sources = [source.relation for source in plan.sources]
         self.context.warn_of_gaps(sources)
         offsets = first_offsets(self.link, sources, self._starts(plan))
         ends = {(source.name, at): end for source in sources for at, end in self.link.ends(source.topic).items()}
         pump = Pump(self.context, plan, offsets, {key: ends[key] for key in offsets}, limit, widen)
         self.context.pumps.add(pump)
-        return Changes(pump)
+        return ChangeReader(pump)
 
     def _starts(self, plan: Plan) -> dict[str, dict[int, int]]:
         """`start` applies to a query's streams, or to its tables if it has no stream."""
@@ -257,7 +269,7 @@ class Session:
 
     # --- CREATE
 
-    def _create(self, statement: parser.Create, run: bool) -> Result:
+    def _create(self, statement: parser.Create, run: bool) -> Outcome:
         def define(old: Definition | None, names: Names) -> Definition:
             if old is not None and not statement.replace:
                 if statement.if_not_exists:
@@ -404,7 +416,7 @@ class Session:
         run: bool,
         partitions: int | None = None,
         replicas: int | None = None,
-    ) -> Result:
+    ) -> Outcome:
         """Stores what `define` returns for the current definition. It retries if another process changes that.
 
         given   builds the definition that the statement describes. This program runs no other query with its
@@ -436,7 +448,7 @@ class Session:
             )
         if new is not old and not new.revision:
             self._warn_of_backlog(new)
-        return Query(self.context, new)
+        return new
 
     def _change(self, name: str, old: Definition | None, decide: Callable[[], Definition | None]) -> None:
         """Changes the catalog, unless another statement has changed this name since `old` was read."""
@@ -562,7 +574,7 @@ class Session:
 
     # --- INSERT
 
-    def _insert(self, statement: parser.InsertValues | parser.InsertSelect, run: bool, names: Names) -> Result:
+    def _insert(self, statement: parser.InsertValues | parser.InsertSelect, run: bool, names: Names) -> Outcome:
         relation = self._target(statement, names)
         select = statement.values if isinstance(statement, parser.InsertValues) else statement.query.select(names)
         with syntax.sql_errors(select), self.store.cursor() as db:
@@ -672,17 +684,17 @@ class Session:
                 self.catalog.set_paused(old, old.paused)
             raise
 
-    def _named_query(self, statement: parser.Statement, name: str) -> Definition:
+    def named_query(self, statement: parser.Statement, name: str) -> Definition:
         found = self.catalog.get(name)
         if found is None or not found.is_query:
             known = [definition.name for definition in self.catalog.definitions() if definition.is_query]
             raise error_at(f"there is no query {name}{options.suggest(name, known) if known else ''}", statement, name)
         return found
 
-    def _control(self, statement: parser.Control) -> Result:
+    def _control(self, statement: parser.Control) -> Outcome:
         queries = [definition for definition in self.catalog.definitions() if definition.is_query]
         if statement.name is not None:
-            queries = [self._named_query(statement, statement.name)]
+            queries = [self.named_query(statement, statement.name)]
         for query in queries:
             if statement.action == "pause":
                 self.context.pause(query)
@@ -691,7 +703,7 @@ class Session:
             else:
                 self._terminate(query)
         if statement.name is not None and statement.action != "terminate":
-            return Query(self.context, queries[0])
+            return queries[0]
         return Message(f"{statement.action.capitalize()}d {', '.join(query.name for query in queries) or 'no query'}")
 
     def _terminate(self, query: Definition) -> None:
@@ -701,7 +713,7 @@ class Session:
 
     # --- SHOW, DESCRIBE and EXPLAIN
 
-    def _show(self, statement: parser.Show) -> Rows:
+    def _show(self, statement: parser.Show) -> ResultTable:
         definitions = self.catalog.definitions()
         rows: Sequence[Sequence[Any]]
         if statement.what == "topics":
@@ -741,7 +753,7 @@ class Session:
             ]
         return self.store.report(f"{statement.what.capitalize()}: {len(rows)}", columns, rows)
 
-    def _describe(self, statement: parser.Describe, names: Names) -> Rows:
+    def _describe(self, statement: parser.Describe, names: Names) -> ResultTable:
         relation, found = names.get(statement), self.catalog.get(statement.name)
         rows = []
         for column in (*relation.columns, *(relation.pseudocolumns if statement.extended else ())):
@@ -757,7 +769,7 @@ class Session:
         title += f", key_format {relation.key_format}, value_format {relation.value_format}"
         return self.store.report(title, "name, type, role", rows)
 
-    def _explain(self, statement: parser.Explain, names: Names) -> Rows:
+    def _explain(self, statement: parser.Explain, names: Names) -> ResultTable:
         target = statement.target
         rows: list[Sequence[Any]]
         if isinstance(target, parser.Query) and not target.emit:
@@ -775,7 +787,7 @@ class Session:
                 plan = plan_query(select, names, target.options(self._defaults), None)
             else:
                 if isinstance(target, str):
-                    definition = self._named_query(statement, target)
+                    definition = self.named_query(statement, target)
                 elif isinstance(target, parser.Create):
                     definition = self._definition(target, names)
                 else:

@@ -16,7 +16,7 @@ from ottla.connectors.target import Refused, between
 from ottla.sql import database
 from ottla.sql.database import quote
 from ottla.sql.model import Column
-from ottla.sql.rows import Rows
+from ottla.sql.rows import ResultTable
 from ottla.sql.runtime.pipeline import Paused
 from ottla.sql.serialization.json_values import shape
 from ottla.sql.serialization.widening import common, follows_exactly, widens
@@ -55,7 +55,7 @@ def _nested(kind: str, parts: list[Column]) -> str:
     return f"STRUCT({', '.join(f'{quote(name)} {type}' for name, type in parts)})"
 
 
-def refusing[T](rows: Rows, items: str, use: Callable[[database.Connection, str], T]) -> T:
+def refusing[T](rows: ResultTable, items: str, use: Callable[[database.Connection, str], T]) -> T:
     """Calls `use` with a SELECT of these items. If that fails for some rows, it raises Refused for them."""
 
     def failing(start: int, end: int) -> Iterator[tuple[int, str]]:
@@ -68,9 +68,9 @@ def refusing[T](rows: Rows, items: str, use: Callable[[database.Connection, str]
                 yield from failing(start, (start + end) // 2)
                 yield from failing((start + end) // 2, end)
 
-    with rows._store.cursor() as db:
+    with rows.store.cursor() as db:
         try:
-            return use(db, f"SELECT {items} FROM {rows._table}")
+            return use(db, f"SELECT {items} FROM {rows.name}")
         except _BAD_VALUE:
             if reasons := dict(islice(failing(0, len(rows)), _REFUSED_MAX)):
                 raise Refused(reasons) from None
@@ -143,7 +143,7 @@ class Fit:
             new = db.from_arrow(given.__arrow_c_stream__()).select(", ".join(casts)).to_arrow_table()
         return pyarrow.table({name: (new if name in self.changed else old)[name] for name, _ in self.columns})
 
-    def arrow(self, rows: Rows, *more: str) -> Any:
+    def arrow(self, rows: ResultTable, *more: str) -> Any:
         """The rows in these columns, and then in the `more` columns as they are."""
         given = {name.lower() for name, _ in self._wanted}
         items = [

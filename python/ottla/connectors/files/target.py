@@ -18,10 +18,10 @@ from ottla.connectors.endpoint import Endpoint
 from ottla.connectors.files import columns
 from ottla.connectors.files.folder import Folder, sync, whole_file
 from ottla.connectors.files.folder import is_transient as is_transient
-from ottla.connectors.target import Destination, Step, Target
+from ottla.connectors.target import Destination, DriverTarget, Step
 from ottla.sql.database import literal, quote
 from ottla.sql.model import SECOND
-from ottla.sql.rows import Rows
+from ottla.sql.rows import ResultTable
 from ottla.sql.runtime.pipeline import Paused
 from ottla.sql.serialization import json_values
 
@@ -30,7 +30,7 @@ MERGES = False
 RESET_IS_FINAL = True  # the files have the history of the changes, and no earlier version keeps them
 
 
-def open_target(destination: Destination) -> contextlib.AbstractContextManager[Target]:
+def open_target(destination: Destination) -> contextlib.AbstractContextManager[DriverTarget]:
     folder = Folder(destination.endpoint)
     if destination.is_new:
         advice = "A new sink cannot tell which rows they have, so choose an empty folder"
@@ -78,7 +78,7 @@ class _Files:
     def offsets(self) -> None:
         return None
 
-    def commit(self, rows: Rows, step: Step) -> None:
+    def commit(self, rows: ResultTable, step: Step) -> None:
         typed = list(zip(map(quote, rows.columns), rows.types))
         if self._format == "parquet":
             items = ", ".join(f"{name}::{columns.stored(columns.PARQUET, type)} AS {name}" for name, type in typed)
@@ -89,7 +89,7 @@ class _Files:
             if any("JSON" in type for type in rows.types):  # such a value keeps the line breaks between its tokens
                 items = f"replace(replace({items}, chr(10), ' '), chr(13), ' ')"
             options = "FORMAT csv, HEADER false, QUOTE '', ESCAPE ''"
-        local = f"{rows._store.directory}/step"
+        local = f"{rows.store.directory}/step"
         columns.refusing(rows, items, lambda db, select: db.execute(f"COPY ({select}) TO {literal(local)} ({options})"))
         with pyarrow.memory_map(local) as file:
             self._put(f"{step.id}.{self._format}", file.read_buffer())

@@ -212,7 +212,7 @@ class _Source:
             survey = self._survey()
         self._changes.commit()
         self._update(survey)
-        output.Output.look_up((topic.output for topic in active.topics.values()), is_forced=True)
+        output.Output.look_up(self._run.link, (topic.output for topic in active.topics.values()), is_forced=True)
         for topic in [*active.topics.values()]:
             try:
                 topic.output.check()

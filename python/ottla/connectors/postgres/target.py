@@ -23,7 +23,7 @@ from ottla.connectors.postgres.writing import Change, Search, Writer
 from ottla.connectors.target import Destination, Refused, Step
 from ottla.sql.database import literal, quote
 from ottla.sql.model import SECOND, Column
-from ottla.sql.rows import Rows
+from ottla.sql.rows import ResultTable
 from ottla.sql.runtime.pipeline import Paused
 
 COMMIT = SECOND
@@ -155,7 +155,7 @@ class _Table:
         self._has_waiting = any(name.endswith(_COUNT) for name in offsets)
         return {name: offset for name, offset in offsets.items() if not name.endswith(_COUNT)}
 
-    def commit(self, rows: Rows, step: Step) -> None:
+    def commit(self, rows: ResultTable, step: Step) -> None:
         columns = [*map(Column, rows.columns, rows.types)][: -2 if self._key else None]
         if columns != list(self._columns):
             self._columns, self._layout = columns, None
@@ -218,12 +218,12 @@ class _Table:
 
     # --- Writing
 
-    def _export(self, rows: Rows) -> list[Change]:
+    def _export(self, rows: ResultTable) -> list[Change]:
         values = ", ".join(f"{literal(name)}, ({text_of(name, type)})::VARCHAR || ''" for name, type in self._columns)
         lacks_key = " OR ".join(f"{quote(name)} IS NULL" for name in self._key)
         flags = f"_deleted, NOT _deleted AND ({lacks_key})" if self._key else "false, false"
-        with rows._store.cursor() as db:
-            found = db.execute(f"SELECT json_object({values}), {flags} FROM {rows._table}").fetchall()
+        with rows.store.cursor() as db:
+            found = db.execute(f"SELECT json_object({values}), {flags} FROM {rows.name}").fetchall()
         if bad := [at for at, (_, _, is_bad) in enumerate(found) if is_bad]:
             raise Refused(dict.fromkeys(bad, "its key has a NULL, so an upsert would never find its row"))
         return [Change(data, is_deleted, at) for at, (data, is_deleted, _) in enumerate(found)]

@@ -198,7 +198,7 @@ class Writer:
         The transaction begins only when all rows are records, so its time does not depend on the CPU.
         """
         batches = [it for it in batches if it.rows and (not it.topic.forgives or it.fields == it.topic.fields())]
-        output.Output.look_up(batch.topic.output for batch in batches)
+        output.Output.look_up(self._run.link, (batch.topic.output for batch in batches))
         for batch in batches:
             if not batch.topic.is_paused:
                 with batch.topic.alone():

@@ -289,6 +289,14 @@ class LocalWorker(_Supervisor):
     def _task_maker(self, connector: Job) -> MakeTask:
         return self._task_makers[connector.id]
 
+    @property
+    def is_closed(self) -> bool:
+        return self._stopping.is_set()
+
+    def has_tasks_of(self, definition: Job) -> bool:
+        """Whether a task of this query or connector runs here, or has ended and is not yet retired."""
+        return any(id == definition.id for id, _ in list(self._running))
+
     def has_chosen(self, definition: Job) -> bool:
         """A query stays chosen while it follows the types of its sources, and a connector through RECOPY."""
         own, _ = chosen = self._chosen.get(definition.id, (None, 0))
@@ -446,7 +454,7 @@ def pause(connection: Connection, catalog: Catalog, definition: Job, local: Loca
         local.wake()
     for _ in attempts(monotonic() + _STOP_SECONDS):  # the tasks write a last snapshot
         catalog.refresh()
-        runs_here = local is not None and any(key[0] == definition.id for key in list(local._running))
+        runs_here = local is not None and local.has_tasks_of(definition)
         if not runs_here and all(
             task.state in ("stopped", "paused") for task in task_statuses(catalog, definition, None)
         ):
@@ -461,7 +469,7 @@ def task_statuses(catalog: Catalog, definition: Job, local: LocalWorker | None) 
     stored = {index: Status.from_json(fields) for index, fields in catalog.statuses(definition).items()}
     stored.update(local.statuses(definition) if local is not None else {})
     found = [stored.get(index, Status()) for index in range(definition.options.tasks)]
-    is_chosen = local is not None and local.has_chosen(definition) and not local._stopping.is_set()
+    is_chosen = local is not None and local.has_chosen(definition) and not local.is_closed
     absent = _NO_PROGRAM if isinstance(definition, Connector) and definition.connection is None else _NO_WORKER
     for index, task in enumerate(found):
         is_over = task.state == "stopped" or (task.state == "paused" and not definition.paused)
