@@ -121,7 +121,7 @@ def test_it_neither_skips_nor_repeats_rows_after_a_failover_to_a_partial_mirror(
     monkeypatch.setattr(reading, "ROWS_MAX", 2)
     put(folder, "c.jsonl", lines(0))
     files = copy(kafka, "jsonl", folder)
-    origin = run_blocking(kafka._describe_topic("orders"))["topicId"]
+    origin = run_blocking(kafka._client.describe_topic("orders"))["topicId"]
     (folder / "c.jsonl").unlink()
     put(folder, "a.jsonl", lines(1, 2, 3))
     files.wait()

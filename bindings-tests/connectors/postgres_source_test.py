@@ -389,7 +389,7 @@ def test_it_copies_again_if_a_mirror_has_its_position_but_not_all_rows(kafka, db
     db(ORDERS)
     source = started(kafka, db)
     pause(source, db)
-    origin = run_blocking(kafka._describe_topic("orders"))["topicId"]
+    origin = run_blocking(kafka._client.describe_topic("orders"))["topicId"]
     kafka.delete_topic("orders")
     kafka.create_topic("orders", settings={"cleanup.policy": "compact", "ottla.origin.id": origin})
     source.resume()

@@ -10,7 +10,7 @@ from harness.waiting import eventually
 from ottla._common.error_codes import ErrorCode
 from ottla.connectors.run import Run
 from ottla.sql.runtime import snapshot
-from ottla.sql.runtime.feed import Link
+from ottla.sql.runtime.feed import LinkClient
 from sourcing import ORDERS, QUIET, after_commits, assert_equal, changes, rows, started
 
 pytestmark = QUIET
@@ -44,14 +44,14 @@ def test_neither_requests_nor_the_stored_position_grow_with_the_tables(kafka, db
     source = many_tables(kafka, db)
     insert_into_all(db, 0)  # the producer gets to know the topics
     source.wait()
-    requests, run_admin = [], Link._run_admin
+    requests, run_admin = [], LinkClient.run_admin
 
     def counted(link, operation, arguments, timeout_ms):
         if '"t1"' in arguments:
             requests.append(arguments)
         return run_admin(link, operation, arguments, timeout_ms)
 
-    monkeypatch.setattr(Link, "_run_admin", counted)
+    monkeypatch.setattr(LinkClient, "run_admin", counted)
     before = state_topic(kafka).partitions()[0].end_offset
     insert_into_all(db, 1)
     source.wait()

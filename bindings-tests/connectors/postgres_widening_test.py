@@ -111,7 +111,7 @@ def test_a_wider_type_never_turns_off_the_checks_of_its_subject(kafka, db, monke
         db(f"ALTER TABLE orders {change}; UPDATE orders SET n = n + 0.5")
         assert_equal(source, kafka, db)
     assert levels == {"BACKWARD"} and subject.versions() == [1, 2, 3, 4]
-    kafka._registry.request("PUT", "/config", {"compatibility": "FULL"}, about="")
+    kafka._client.registry.request("PUT", "/config", {"compatibility": "FULL"}, about="")
     assert subject.compatibility() == "FULL", "the subject still inherits its level"
 
 

@@ -301,9 +301,9 @@ def test_wrong_amounts_are_refused(cluster):
         cluster.advance_time("8d")
     for by_ms in [0, -1, 1.5, "1", 201 * 365 * DAY_MS, 2**70]:
         with pytest.raises(ottla.Error, match="byMs: expects from 1 ms to 200 years"):
-            cluster._fault("advance_time", by_ms=by_ms)
+            cluster.fault("advance_time", by_ms=by_ms)
     cluster.advance_time(datetime.timedelta(days=1), hours=12)
-    assert "time has advanced by 36 hours" in str(cluster._fault("history"))
+    assert "time has advanced by 36 hours" in str(cluster.fault("history"))
 
 
 def test_many_advances(cluster):

@@ -309,7 +309,7 @@ def test_a_held_partition_that_fills_the_buffer_does_not_block_the_others(topic,
 def test_assign_keeps_the_records_that_a_waiting_poll_was_about_to_take(topic, consumer, name):
     topic.send_arrow(numbers(3))
     assert column(read(consumer, 1, max_records=1)[0][name], "offset") == [0]
-    consumer._native.notify_readable(ottla._native.Queue(1), 0)  # as a poll of ottla.aio does
+    consumer._member.native.notify_readable(ottla._native.Queue(1), 0)  # as a poll of ottla.aio does
     consumer.assign([(name, 0)])
     topic.send_arrow(numbers(1))
     assert column(read(consumer, 1, max_records=1)[0][name], "offset") == [1]

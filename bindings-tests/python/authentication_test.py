@@ -68,7 +68,7 @@ def test_an_outage_is_not_blamed_on_a_password_that_was_wrong_earlier():
     user = {"sasl_mechanism": "SCRAM-SHA-512", "sasl_jaas_config": 'username="billing" password="tea";'}
     with ottla.Cluster(secure=True) as cluster, ottla.connect(config=cluster.config, timeout=0, **user) as kafka:
         with pytest.raises(ottla.Error, match="SASL_AUTHENTICATION_FAILED"):
-            kafka._client.connect(30_000)
+            kafka._client.native.connect(30_000)
         assert (
             cluster.admin.send_request("AlterUserScramCredentials", {"upsertions": [credential]})["results"][0][
                 "errorCode"
@@ -78,7 +78,7 @@ def test_an_outage_is_not_blamed_on_a_password_that_was_wrong_earlier():
         kafka.topics()
         cluster.nodes[0].kill()
         with pytest.raises(ottla.NotConnectedError):
-            eventually(lambda: kafka._client.connect(0) and False, "the client does not notice")
+            eventually(lambda: kafka._client.native.connect(0) and False, "the client does not notice")
 
 
 def test_a_new_controller_does_not_bring_the_first_password_back(tmp_path):

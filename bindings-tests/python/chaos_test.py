@@ -13,7 +13,7 @@ def wait_for(cluster, chaos, text, count=1):
     """The descriptions of its faults, up to the one with which `text` has occurred so often."""
 
     def history():
-        return [fault["description"] for fault in cluster._fault("history", after=chaos.id)]
+        return [fault["description"] for fault in cluster.fault("history", after=chaos.id)]
 
     def up_to_text():
         faults = history()
@@ -41,7 +41,7 @@ def test_a_seed_repeats_its_faults(cluster):
 def test_it_begins_at_once_also_on_one_node():
     with ottla.Cluster() as cluster:
         with cluster.chaos() as chaos:
-            assert cluster._fault("history", after=chaos.id)
+            assert cluster.fault("history", after=chaos.id)
             assert cluster.topic("orders").send(b"tea").result().offset == 0
         assert cluster.faults() == []
 
@@ -69,7 +69,7 @@ def test_a_topic_with_one_replica_keeps_its_records(cluster):
     single = cluster.topic("single", value="int")
     count = 0
     with cluster.chaos(KILLS_NODE_2):
-        while not any("is killed" in fault["description"] for fault in cluster._fault("history")):
+        while not any("is killed" in fault["description"] for fault in cluster.fault("history")):
             single.send(count, partition=count % 3).result()
             count += 1
     assert sorted(record.value for record in single.read()) == list(range(count))

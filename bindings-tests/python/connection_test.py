@@ -229,7 +229,7 @@ def test_a_wait_times_out(topic, kafka):
         ottla.TimedOutError, match="not taken within max.block.ms: there is no metadata yet for topic other"
     ):
         connection.topic("other").send(b"3")
-    connection._release()
+    connection._client.release()
 
 
 def test_topics_are_created_listed_and_deleted(kafka, name):

@@ -213,7 +213,8 @@ def test_the_same_with_asyncio(servers, kafka, numbers):
 
     async def run():
         async with ottla.aio.connect(
-            servers, **{name.replace(".", "_"): value for name, value in kafka._settings if name != "bootstrap.servers"}
+            servers,
+            **{name.replace(".", "_"): value for name, value in kafka._client.settings if name != "bootstrap.servers"},
         ) as mine:
             async with mine.consumer(numbers.name, value="int", auto_ack=False) as consumer:
 

@@ -21,7 +21,7 @@ import pytest
 from harness.raw_client import crc32c
 from harness.waiting import times_out_with
 from helpers import eventually
-from ottla._commands.program import PATH
+from ottla._common.c_library import PROGRAM
 
 
 @dataclasses.dataclass
@@ -157,7 +157,7 @@ def test_a_backup_keeps_a_group_and_a_topic_that_it_may_no_longer_describe(targe
     with ottla.Cluster(secure=True) as source:
         fill(source)
         config = tmp_path / "copier.properties"
-        add = [PATH, "user", "add", "copier", "--file", "-", "--command-config", source.config]
+        add = [PROGRAM, "user", "add", "copier", "--file", "-", "--command-config", source.config]
         config.write_bytes(subprocess.run(add, capture_output=True, check=True).stdout)
         for resource in ("topic", "group"):
             source.admin.create_acl("copier", "all", resource, "*")
@@ -165,7 +165,7 @@ def test_a_backup_keeps_a_group_and_a_topic_that_it_may_no_longer_describe(targe
         with ottla.connect(config=config) as copier:
             archive.backup(copier)
             for resource in (("group", "billing"), ("topic", "paid")):
-                deny = [PATH, "acl", "deny", "copier", "describe", *resource, "--command-config", source.config]
+                deny = [PROGRAM, "acl", "deny", "copier", "describe", *resource, "--command-config", source.config]
                 subprocess.run(deny, capture_output=True, check=True)
             with pytest.raises(ottla.Error, match="the backup was written, but has the problems"):
                 archive.backup(copier)
@@ -325,7 +325,7 @@ def test_a_restore_ends_by_naming_what_it_has_left_out_or_changed(target, tmp_pa
         source.create_topic("orders", 1, replication_factor=3, settings={"min.insync.replicas": 2})
         source.admin.create_acl("shop", "read", "topic", "orders")
         ottla.Archive(tmp_path).backup(source)
-    words = [PATH, "restore", tmp_path, "--bootstrap-server", target.bootstrap_servers]
+    words = [PROGRAM, "restore", tmp_path, "--bootstrap-server", target.bootstrap_servers]
     output = subprocess.run(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=True).stdout
     ending = output.partition("ottla: ")[2]
     assert (
@@ -419,7 +419,7 @@ def test_continuous_backups_have_metrics_and_end_at_a_signal(source, tmp_path):
     with socket.create_server(("127.0.0.1", 0)) as free:
         address = f"127.0.0.1:{free.getsockname()[1]}"
     words = ["backup", tmp_path, "--follow", "--interval", "200ms", "--metrics", address]
-    with subprocess.Popen([PATH, *words, "--bootstrap", source.bootstrap_servers], stdout=subprocess.PIPE) as backup:
+    with subprocess.Popen([PROGRAM, *words, "--bootstrap", source.bootstrap_servers], stdout=subprocess.PIPE) as backup:
         assert b"2 topics, 13 offsets, 2 groups" in backup.stdout.readline() and backup.stdout.readline()
         with urllib.request.urlopen(f"http://{address}/metrics") as page:
             metrics = dict(line.split() for line in page.read().decode().splitlines() if line[0] != "#")

@@ -79,7 +79,7 @@ def test_a_range_shows_its_first_records():
         every, header = numbers.read(), ["partition", "offset", "key", "value"]
         first = [["0", str(number), "None", str(number)] for number in range(10)]
         assert rows(every) == [["The first 10 records of numbers"], [""], header, *first]
-        assert every._kept is None and len(every) == 1001 and kafka.groups() == []
+        assert every._reader._kept is None and len(every) == 1001 and kafka.groups() == []
         assert asyncio.run(awaited(kafka.bootstrap_servers)) == ("<ottla.aio.Range, not awaited yet>", str(every))
         last = numbers.read(last=1)
         assert rows(last)[3:] == [["0", "1000", "'eu'", "b'" + "<script>" * 9 + "<sc..."]]

@@ -217,4 +217,4 @@ def test_a_failure_is_logged_although_nobody_waits(caplog):
         orders.send(b"2")
         eventually(lambda: caplog.records)
     assert "a record for topic orders was not stored: TIMED_OUT" in caplog.text
-    connection._release()
+    connection._client.release()

@@ -10,7 +10,7 @@ import ottla
 import pytest
 import suite
 from helpers import eventually
-from ottla.faults._isolation import Isolation
+from ottla._testing.isolation import Isolation
 
 ROUNDS = suite.count(0, 20)
 
@@ -99,7 +99,7 @@ def test_the_history_drops_only_faults_that_have_ended():
         for _ in range(501):
             cluster.nodes[0].resume()
             cluster.nodes[0].pause()
-        assert len(cluster._fault("history")) == 1002 and lasting.active and not ended.active
+        assert len(cluster.fault("history")) == 1002 and lasting.active and not ended.active
     assert not lasting.active
     with pytest.raises(ottla.ClosedError):
         _ = lasting.hits
@@ -114,7 +114,7 @@ def test_wrong_calls_are_refused(three):
         ("remove", {"id": 99}, "there is no fault 99"),
     ]:
         with pytest.raises(ottla.Error, match=message):
-            three._fault(operation, **arguments)
+            three.fault(operation, **arguments)
     with ottla.Cluster() as other, pytest.raises(ValueError, match="belongs to another cluster"):
         three.full_disk(other.nodes[0])
 

@@ -10,6 +10,7 @@ import ottla
 import polars
 import pytest
 from helpers import SECONDS, eventually
+from ottla._client.range import RangeReader
 
 
 @pytest.fixture
@@ -66,9 +67,9 @@ def test_offsets_without_records_do_not_count(kafka, name):
 @pytest.mark.parametrize("use", [list, tuple, polars.DataFrame, lambda table: duckdb.sql('from "table"').fetchall()])
 def test_the_length_makes_nobody_fetch_the_records_twice(cluster, monkeypatch, use):
     cluster.topic("orders").send_many([b"tea", b"milk"])
-    records, open_reader, opened = cluster.topic("orders").read(), ottla.Range._open_reader, []
+    records, open_reader, opened = cluster.topic("orders").read(), RangeReader._open_reader, []
     monkeypatch.setattr(
-        ottla.Range,
+        RangeReader,
         "_open_reader",
         lambda self, starts, follow: opened.append(starts) or open_reader(self, starts, follow),
     )

@@ -161,7 +161,7 @@ class Gateway(http.server.BaseHTTPRequestHandler):
 def test_a_refused_job_leaves_no_topic_and_its_error_has_no_secret(declared, monkeypatch):
     query = declared.sql("CREATE STREAM unwanted AS SELECT id FROM orders", run=False)
     link = query._context.link
-    monkeypatch.setattr(link, "_settings", [*link._settings, ("sasl.jaas.config", JAAS)])
+    monkeypatch.setattr(link._client, "settings", [*link._client.settings, ("sasl.jaas.config", JAAS)])
     with http.server.HTTPServer(("127.0.0.1", 0), Gateway) as server:
         server.seen, url = [], f"http://127.0.0.1:{server.server_port}"
         threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()

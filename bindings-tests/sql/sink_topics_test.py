@@ -126,9 +126,11 @@ def test_a_step_takes_two_commits_for_all_its_tables_and_an_idle_table_takes_no_
     target, commits, requests = Tables(), [], []
     sink = kafka.sink("shop_*", target, commit="1h")
     sink.wait()
-    commit, admin = Run.commit, feed.Link._admin
+    commit, admin = Run.commit, feed.LinkClient.admin
     monkeypatch.setattr(Run, "commit", lambda run, position: commits.append(position) or commit(run, position))
-    monkeypatch.setattr(feed.Link, "_admin", lambda *args, **named: requests.append(named) or admin(*args, **named))
+    monkeypatch.setattr(
+        feed.LinkClient, "admin", lambda *args, **named: requests.append(named) or admin(*args, **named)
+    )
     send(kafka, **dict.fromkeys(names[:6], (2,)))
     sink.wait()
     assert len(commits) == 2 and len(target.steps) == 8 + 6

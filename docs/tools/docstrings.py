@@ -68,7 +68,7 @@ def as_at_run_time(member):
 
 
 def own_members(owner):
-    """Gives a class copies of its public members, in the order of the page: its own, inherited ones, and `close`."""
+    """Gives a class copies of its public members, in the order of the page: its own, inherited ones, `flush`, `close`."""
     members = {}
     for base in [owner, *owner.mro()] if owner.module.name != "errors" else [owner]:
         for name, member in base.members.items():
@@ -76,7 +76,7 @@ def own_members(owner):
                 members.setdefault(name, final(member))
     rows = [names for names, _ in ROW.findall(owner.docstring.value) if names in members]
     order = [*dict.fromkeys([*rows, *members])]
-    order.sort(key=lambda name: name == "close")
+    order.sort(key=lambda name: (name == "close", name == "flush"))
     owner.members = {name: member for name, member in owner.members.items() if name[0] == "_"}
     for line, name in enumerate(order, 1):
         owner.members[name] = member = as_at_run_time(members[name])

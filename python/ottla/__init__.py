@@ -16,7 +16,8 @@ from typing import Any as _Any
 
 from ottla._client.admin import Admin
 from ottla._client.arrow import RecordBatch, Records
-from ottla._client.consumer import Consumer, Consumption
+from ottla._client.consumer import Consumer
+from ottla._client.consumption import Consumption
 from ottla._client.group import Group, GroupMember, GroupProgress, RevivedJobs
 from ottla._client.producer import Delivery, RecordMetadata
 from ottla._client.queue import Job, Queue

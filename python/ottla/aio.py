@@ -20,35 +20,43 @@ import contextlib
 import functools
 import logging
 import os
-from collections.abc import AsyncIterator, Callable, Coroutine, Generator, Iterable, Iterator, Mapping, Sequence
+from collections.abc import (
+    AsyncIterator,
+    Awaitable,
+    Callable,
+    Coroutine,
+    Generator,
+    Iterable,
+    Iterator,
+    Mapping,
+    Sequence,
+)
 from typing import Any, Literal, Self, overload
 
 from ottla import _sql
 from ottla._client import admin as _admin
 from ottla._client import consumer as _consumer
 from ottla._client import group as _group
-from ottla._client import producer as _producer
-from ottla._client import queue as _queue
 from ottla._client import range as _range
 from ottla._client import subject as _subject
 from ottla._client import topic as _topic
 from ottla._client import transactions as _transactions
-from ottla._client.base_connection import Flushable
-from ottla._client.event_loop import LoopConnection, LoopTransactionalProducer
-from ottla._client.own_sends import OwnSends
-from ottla._client.producer import SLOW_CLOSE_SECONDS, RecordMetadata, Report, Unsent, timed_out, warn_of_slow_close
+from ottla._client.api import CONNECTION_HINTS, ClientApi
+from ottla._client.consumption import prepare_group, reader_of
+from ottla._client.event_loop import LoopClient, LoopConnection, LoopDelivery, LoopTransactionManager
+from ottla._client.loop_members import LoopGroupReader, LoopIterator, LoopQueueWorker
+from ottla._client.producer import SLOW_CLOSE_SECONDS, RecordMetadata, warn_of_slow_close
 from ottla._client.queue import BaseJob, Outcome, QueueOptions
 from ottla._client.range import Position
 from ottla._client.record import Record
 from ottla._client.settings import SettingValue, client_settings
-from ottla._client.topic import Headers
+from ottla._client.topic_client import BaseTopic, Headers, topic_client_of
 from ottla._common.error_codes import ErrorCode
 from ottla._common.hints import AttributeHints, keyword_hints
 from ottla._common.sync import awaited, delegated
-from ottla._common.validation import NamedTopic, TopicOrName, check_int, check_name
+from ottla._common.validation import NamedTopic, Parameters, TopicOrName, check_int, check_name
 from ottla._display.render import Displayable, Page
 from ottla._serialization.serdes import SerdePair, SerdeSpec
-from ottla.connection import ClientApi
 from ottla.errors import Error
 
 __all__ = [
@@ -72,6 +80,8 @@ __all__ = [
 _log = logging.getLogger("ottla")
 
 _CANCELLED_CLOSE_S = 2  # so long, the end of an `async with` block delays a cancellation
+
+type _Fetch[K, V] = Callable[[], Awaitable[list[Record[K, V]] | None]]
 
 _closing: set[asyncio.Task[None]] = set()  # an event loop has only weak references to its tasks
 
@@ -125,31 +135,6 @@ class _Closeable[T](_Openable[T]):
             )
 
 
-class _Iterator[T]:
-    """Calls `next` until it returns nothing. Unlike an async generator, it survives a wait that was cancelled."""
-
-    def __init__(self, next: Callable[[], Coroutine[Any, Any, T | None]], sends: OwnSends | None = None) -> None:
-        self._next = next
-        self._sends = sends
-        if sends is not None:
-            sends.on_new_loop()
-
-    def __aiter__(self) -> _Iterator[T]:
-        return self
-
-    def __anext__(self) -> Coroutine[Any, Any, T]:
-        # This runs in the caller's task, while `asyncio.wait_for` may run the coroutine in another.
-        if self._sends is not None:
-            self._sends.on_next()
-        return self._next_or_stop()
-
-    async def _next_or_stop(self) -> T:
-        item = await self._next()
-        if not item:
-            raise StopAsyncIteration
-        return item
-
-
 class Delivery:
     """The pending result of a send. The record is sent in the background, even if nobody awaits it.
 
@@ -159,85 +144,38 @@ class Delivery:
     RecordMetadata(topic='orders', partition=0, offset=0)
     """
 
-    __slots__ = ("_callbacks", "_connection", "_has_callback", "_inner", "_producer", "topic")
+    __slots__ = ("_state", "topic")
 
-    def __init__(self, connection: LoopConnection, producer: _producer.Producer, topic: str) -> None:
-        self._connection = connection
-        self._producer = producer
-        self.topic = topic
-        self._inner: Report | None = None  # None while the record waits for buffer space
-        self._callbacks: list[Callable[[Delivery], Any]] = []
-        self._has_callback = False  # of the program, which then handles a failure
-
-    def _on_sent(self, inner: _producer.Delivery | None, error: Error | None) -> None:
-        self._inner = inner if error is None else Unsent(self.topic, error)
-        if error is not None and not self._callbacks:
-            self._report_failure()
-        callbacks, self._callbacks = self._callbacks, []
-        for callback in callbacks:
-            self._when_done(callback)
-            self._connection.flush_soon()
-
-    def _is_pending(self) -> bool:
-        return self._inner is None or self._inner._code is None
-
-    def _unchecked_failure(self) -> Report | None:
-        inner = self._inner
-        return inner if inner is not None and inner._code and not inner._seen and not self._has_callback else None
-
-    def _report_failure(self) -> None:
-        """Logs a failure that nobody awaits. The next flush raises it, unless it is checked by then."""
-        if (failure := self._unchecked_failure()) is not None:
-            self._producer.report_failure(failure)
+    def __init__(self, state: LoopDelivery) -> None:
+        self._state = state
+        self.topic = state.topic
 
     def done(self) -> bool:
         """Whether the record is stored or has failed."""
-        return self._inner is not None and self._inner.done()
+        return self._state.done()
 
     async def result(self, timeout: float | None = None) -> RecordMetadata:
         """Waits until the record is stored, and returns its position. Sends it immediately, ignoring linger.ms."""
-        return (await self._wait(timeout)).result(0)
+        return (await self._state.wait(timeout)).result(0)
 
     async def exception(self, timeout: float | None = None) -> Error | None:
         """Waits like `result`, and returns the error, or None if the record was stored."""
-        return (await self._wait(timeout)).exception(0)
-
-    async def _wait(self, timeout: float | None) -> Report:
-        if not self.done():
-            completed = self._connection.loop.create_future()
-            self._when_done(lambda _: None if completed.done() else completed.set_result(None))
-            self._connection.flush_soon()
-            try:
-                await asyncio.wait({completed}, timeout=timeout)
-                if not completed.done():
-                    raise timed_out(self._producer, self.topic, timeout)
-            except BaseException:
-                completed.cancel()
-                self._when_done(Delivery._report_failure)
-                raise
-        assert self._inner is not None
-        return self._inner
+        return (await self._state.wait(timeout)).exception(0)
 
     def add_done_callback(self, callback: Callable[[Delivery], Any]) -> None:
         """Has the event loop call callback(delivery) when done. If it is already done, calls it immediately."""
-        self._has_callback = True
-        self._when_done(callback)
-
-    def _when_done(self, callback: Callable[[Delivery], Any]) -> None:
-        if self._inner is None:
-            self._callbacks.append(callback)
-        else:
-            self._inner.add_done_callback(lambda _: callback(self))
+        self._state.has_callback = True
+        self._state.when_done(lambda: callback(self))
 
     def future(self) -> asyncio.Future[RecordMetadata]:
         """Returns an asyncio future for the delivery, for functions such as `asyncio.wait`."""
-        return self._connection.loop.create_task(self.result())
+        return self._state.loop.create_task(self.result())
 
     def __await__(self) -> Generator[Any, None, RecordMetadata]:
         return self.result().__await__()
 
 
-class Range[K, V](_Openable[_range.Range[K, V]], Displayable):
+class Range[K, V](_Openable[_range.RangeReader[K, V]], Displayable):
     """Records of a topic. The first `await` or loop fixes the start and end; every loop then reads the same records.
 
     Once awaited, it is also a table like `ottla.Range`: polars.DataFrame(await orders.read()). That blocks the event
@@ -254,34 +192,34 @@ class Range[K, V](_Openable[_range.Range[K, V]], Displayable):
     """
 
     def __aiter__(self) -> AsyncIterator[Record[K, V]]:
-        return _Iterator(_RangeCursor(self).next)
+        return LoopIterator(_RangeCursor(self._batch_fetcher).next)
 
     def __len__(self) -> int:
-        return len(self._inner)
+        return len(self._blocking)
 
     def __bool__(self) -> bool:
-        return bool(self._inner)
+        return bool(self._blocking)
 
     def __iter__(self) -> Iterator[Record[K, V]]:
-        return iter(self._inner)
+        return iter(self._blocking)
 
     @overload
     def __getitem__(self, index: int) -> Record[K, V]: ...
     @overload
     def __getitem__(self, index: slice) -> list[Record[K, V]]: ...
     def __getitem__(self, index: int | slice) -> Record[K, V] | list[Record[K, V]]:
-        return self._inner[index]
+        return self._blocking[index]
 
     def __eq__(self, other: object) -> bool:
-        return self._inner == other if isinstance(other, list) else NotImplemented
+        return self._blocking == other if isinstance(other, list) else NotImplemented
 
     __hash__ = object.__hash__
 
     def __arrow_c_stream__(self, requested_schema: Any = None) -> Any:
-        return self._inner.__arrow_c_stream__(requested_schema)
+        return self._blocking.__arrow_c_stream__(requested_schema)
 
     def __arrow_c_schema__(self) -> Any:
-        return self._inner.__arrow_c_schema__()
+        return self._blocking.__arrow_c_schema__()
 
     async def to_arrow(self) -> Any:
         """Fetches the records as `ottla.Range.to_arrow` does, on another thread."""
@@ -296,11 +234,19 @@ class Range[K, V](_Openable[_range.Range[K, V]], Displayable):
         return await self._convert(_range.Range.to_polars)
 
     async def _convert(self, convert: Callable[[_range.Range[K, V]], Any]) -> Any:
-        inner = (await self)._inner
-        return await inner._connection._call(lambda: convert(inner))
+        await self
+        return await self._inner.client.call(functools.partial(convert, self._blocking))
+
+    @property
+    def _blocking(self) -> _range.Range[K, V]:
+        return _range.Range(self._inner)
+
+    async def _batch_fetcher(self) -> _Fetch[K, V]:
+        await self
+        return self._inner.batch_fetcher()
 
     def _page(self) -> Page:
-        return self._inner._page()
+        return self._inner.page()
 
     def __repr__(self) -> str:
         if self._opened is None:
@@ -311,44 +257,22 @@ class Range[K, V](_Openable[_range.Range[K, V]], Displayable):
 class _RangeCursor[K, V]:
     """The state of one loop over a range."""
 
-    def __init__(self, records: Range[K, V]) -> None:
-        self._records = records
-        self._reader: Any = None
-        self._fetched: list[Record[K, V]] | None = None  # until their schemas are loaded, which may be cancelled
+    def __init__(self, open: Callable[[], Awaitable[_Fetch[K, V]]]) -> None:
+        self._open = open
+        self._fetch: _Fetch[K, V] | None = None
         self._buffered: Iterator[Record[K, V]] = iter(())
 
     async def next(self) -> Record[K, V] | None:
         while True:
             for record in self._buffered:
                 return record
-            if self._fetched is None:
-                self._fetched = await self._fetch()
-            if self._fetched is None:
+            self._fetch = self._fetch or await self._open()
+            if (records := await self._fetch()) is None:
                 return None
-            await self._records._inner._connection._load_schemas(self._fetched)
-            self._buffered, self._fetched = iter(self._fetched), None
-
-    async def _fetch(self) -> list[Record[K, V]] | None:
-        inner = (await self._records)._inner
-        if self._reader is None and inner._kept is not None:
-            self._reader = inner._kept  # no records follow these
-            return inner._kept
-        if isinstance(self._reader, list):
-            return None
-        if inner._last is None:
-            self._reader = self._reader or inner._open_reader(inner._starts, inner._follow)
-            return await inner._connection._poll_reader(self._reader, inner._topic)
-        newest = await inner._newest(inner._last, inner._connection._poll_reader)
-        self._reader = newest  # no records follow these
-        return newest
+            self._buffered = iter(records)
 
 
-def _own_sends(member: _consumer.BaseConsumer) -> OwnSends:
-    assert isinstance(member._sends, OwnSends)
-    return member._sends
-
-
-class Consumption[K, V](_Closeable[_consumer.Consumption[K, V]]):
+class Consumption[K, V](_Closeable[LoopGroupReader[K, V]]):
     """The records of one member of a consumer group, like `ottla.Consumption`.
 
     An acknowledgement waits only for the loop's own records: those sent on this connection by its task, or by tasks
@@ -364,31 +288,20 @@ class Consumption[K, V](_Closeable[_consumer.Consumption[K, V]]):
     milk
     """
 
-    stop = delegated(_consumer.Consumption.stop)
-    _commit = awaited(_consumer.Consumption.commit)
+    def stop(self) -> None:
+        """Ends the loop before its next record."""
+        self._inner.is_stopped = True
 
     async def commit(self, timeout: float = 30) -> None:
         """Commits now. This acknowledges the current record, unless `auto_ack` is False."""
-        _own_sends(self._inner).on_handled()
-        await self._commit(timeout)
+        await self._inner.commit(timeout)
 
     def ack(self, record: Record[K, V]) -> None:
         """Acknowledges a record. Requires `auto_ack=False`."""
         self._inner.ack(record)
 
     def __aiter__(self) -> AsyncIterator[Record[K, V]]:
-        self._inner._restart_loop()
-        sends = _own_sends(self._inner)
-        return _Iterator(functools.partial(self._next, sends), sends)
-
-    async def _next(self, sends: OwnSends) -> Record[K, V] | None:
-        record = None if sends.flush_count else self._inner._next_at_once()
-        return next(iter(await self._next_batch(1, 0)), None) if record is None else record
-
-    async def _next_batch(self, size: int, timeout: float) -> list[Record[K, V]]:
-        # Another task's commit acknowledges all processed records after its flush, so none may be added meanwhile.
-        await _own_sends(self._inner).wait_for_flushes()
-        return await self._inner._next_batch(size, timeout)
+        return self._inner.record_iterator()
 
     def batches(self, size: int, timeout: float = 1) -> AsyncIterator[list[Record[K, V]]]:
         """Yields up to `size` records at a time, waiting up to `timeout` seconds to fill a batch.
@@ -396,13 +309,12 @@ class Consumption[K, V](_Closeable[_consumer.Consumption[K, V]]):
         A batch is acknowledged when the loop asks for the next one.
         """
         check_int("size", size, 1)
-        self._inner._restart_loop()
-        return _Iterator(functools.partial(self._next_batch, size, timeout), _own_sends(self._inner))
+        return self._inner.batch_iterator(size, timeout)
 
     async def close(self) -> None:
         """Commits the acknowledged records, and leaves the group."""
         if self._opened is not None:
-            await self._opened._close()
+            await self._opened.close()
 
 
 class Job[K, V](BaseJob[K, V]):
@@ -432,20 +344,16 @@ class Job[K, V](BaseJob[K, V]):
         """Rejects the job, as `ottla.Job.reject` does."""
         await self._finish(Outcome.REJECTED, reason)
 
-    def _sends_of(self, queue: _queue.Queue[Any, Any]) -> Flushable:
-        # If the loop has not started the caller's task, any record of the connection may be this job's.
-        return queue._sends if _own_sends(queue).has_caller() else queue._connection
-
     async def __aenter__(self: Self) -> Self:
-        if self._queue is not None and (queue := self._queue()) is not None:
-            _own_sends(queue).add_caller()
+        if self._attempt is not None and isinstance(worker := self._attempt.worker(), LoopQueueWorker):
+            worker.sends.add_caller()
         return self
 
     async def __aexit__(self, kind: object, error: BaseException | None, trace: object) -> None:
         await self._end_block(error)
 
 
-class Queue[K, V](_Closeable[_queue.Queue[K, V]]):
+class Queue[K, V](_Closeable[LoopQueueWorker]):
     """The jobs of one worker of a share group, like `ottla.Queue`.
 
     A job waits only for the loop's own records, as in a `Consumption`, and for those sent in `async with job:`.
@@ -458,29 +366,34 @@ class Queue[K, V](_Closeable[_queue.Queue[K, V]]):
     cat.png
     """
 
-    stop = delegated(_queue.Queue.stop)
-    commit = awaited(_queue.Queue.commit)
+    def stop(self) -> None:
+        """Ends the loop before its next job."""
+        self._inner.is_stopped = True
+
+    async def commit(self, timeout: float = 30) -> None:
+        """Waits until the cluster has confirmed all outcomes, so that no finished job can be redelivered.
+
+        Raises an Error if a job was lost since the last commit. The current job has no outcome until you call its
+        `done()`.
+        """
+        await self._inner.commit(timeout)
 
     def __aiter__(self) -> AsyncIterator[Job[K, V]]:
-        return _Iterator(functools.partial(self._next, self._inner._restart_loop()), _own_sends(self._inner))
-
-    async def _next(self, loop: int) -> Job[K, V] | None:
-        return next(iter(await self._inner._next_batch(loop, 1, 0)), None)
+        return self._inner.job_iterator()
 
     def batches(self, size: int, timeout: float = 1) -> AsyncIterator[list[Job[K, V]]]:
         """Yields up to `size` jobs at a time, as `ottla.Queue.batches` does."""
         check_int("size", size, 1)
-        next_batch = functools.partial(self._inner._next_batch, self._inner._restart_loop(), size, timeout)
-        return _Iterator(next_batch, _own_sends(self._inner))
+        return self._inner.batch_iterator(size, timeout)
 
     async def close(self) -> None:
         """Sends the outcomes, releases unfinished jobs, and leaves the group."""
         if self._opened is not None:
-            await self._opened._close()
+            await self._opened.close()
 
     async def __aexit__(self, kind: object, error: BaseException | None, trace: object) -> None:
         if self._opened is not None:
-            self._opened._end_block(error)
+            self._opened.end_block(error)
         await super().__aexit__(kind, error, trace)
 
 
@@ -507,14 +420,15 @@ class Consumer[K, V](_Closeable[_consumer.Consumer[K, V]]):
     lag = awaited(_consumer.Consumer.lag)
     commit = awaited(_consumer.Consumer.commit)
     committed = awaited(_consumer.Consumer.committed)
+    _close = awaited(_consumer.Consumer.close)
 
     async def close(self) -> None:
         """Commits the acknowledged records, and leaves the group."""
         if self._opened is not None:
-            await self._opened._close()
+            await self._close()
 
 
-class Topic[K, V](NamedTopic):
+class Topic[K, V](BaseTopic):
     """A topic with the serdes for its keys and values, created by `Connection.topic`.
 
     name         its name
@@ -526,10 +440,11 @@ class Topic[K, V](NamedTopic):
     [('eu', {'id': 1})]
     """
 
-    def __init__(self, connection: Connection, inner: _topic.Topic[K, V]) -> None:
+    def __init__(self, connection: Connection, client: LoopClient, inner: _topic.Topic[K, V]) -> None:
+        super().__init__(topic_client_of(inner))
         self.connection = connection
+        self._client = client
         self._inner = inner
-        self.name, self._specs = inner.name, inner._specs
 
     def send(
         self,
@@ -546,18 +461,16 @@ class Topic[K, V](NamedTopic):
         you send more. The first records of a typed topic also wait for the registry, and their deliveries report its
         errors.
         """
-        connection = self.connection._inner
-        producer = self._inner._connection._cached_producer or self._inner._connection._producer
-        delivery = Delivery(connection, producer, self.name)
-        if self._inner._typed and (unprepared := self._inner._unprepared(value, key)):
-            send = self._inner._prepare_later(value, key, headers, partition, timestamp)
-            connection.send_after([typed.prepare_writes for typed in unprepared], producer, send, delivery._on_sent)
+        client, topic = self._client, self._topic
+        producer = topic.producer
+        state = LoopDelivery(client, producer, self.name)
+        if topic.serdes.typed and (unprepared := topic.unprepared(value, key)):
+            send = topic.prepare_later(value, key, headers, partition, timestamp)
+            client.send_after([typed.prepare_writes for typed in unprepared], producer, send, state.on_sent)
         else:
-            connection.send(
-                producer, self._inner._prepare(value, key, headers, partition, timestamp), delivery._on_sent
-            )
-        connection.track(producer, self.name, delivery)
-        return delivery
+            client.send(producer, topic.prepare(value, key, headers, partition, timestamp), state.on_sent)
+        client.track(producer, self.name, state)
+        return Delivery(state)
 
     async def send_many(
         self,
@@ -567,11 +480,11 @@ class Topic[K, V](NamedTopic):
         timestamp: str | None = None,
     ) -> int:
         """Sends all values like `ottla.Topic.send_many`, waits until they are stored, and returns their count."""
-        return await _send_many(self, values, key=key, timestamp=timestamp)
+        return await self._topic.send_many(values, key, timestamp)
 
     async def send_arrow(self, table: Any) -> int:
         """Sends a table's rows like `ottla.Topic.send_arrow`, waits until they are stored, and returns their count."""
-        return await self._inner._send_arrow(table, True)
+        return await self._topic.send_arrow(table, waits=True)
 
     def read(
         self,
@@ -587,8 +500,7 @@ class Topic[K, V](NamedTopic):
     ) -> Range[K, V]:
         """Returns the committed records that are in the topic, as `ottla.Topic.read` does."""
         return Range(
-            lambda: _read(
-                self,
+            lambda: self._topic.read(
                 start=start,
                 end=end,
                 last=last,
@@ -604,11 +516,9 @@ class Topic[K, V](NamedTopic):
         """Joins a consumer group, and returns the records of this member, as `ottla.Topic.consume` does."""
         check_name("group", group)
 
-        async def join() -> _consumer.Consumption[K, V]:
-            member: _consumer.Consumption[K, V] = await _consume(self, group, follow=follow, auto_ack=auto_ack)
-            member._sends = sends = OwnSends(self.connection._inner, is_flushed=auto_ack)
-            member._has_loop_ended = sends.has_loop_ended
-            return member
+        async def join() -> LoopGroupReader[K, V]:
+            await prepare_group(self._client, self.name, group, follow)
+            return LoopGroupReader(self._client, self._topic.serdes, group, follow, auto_ack)
 
         return Consumption(join)
 
@@ -627,23 +537,16 @@ class Topic[K, V](NamedTopic):
         options = QueueOptions(group, follow, auto_ack, prefetch, attempts, backoff, dead_letters)
         options.check(self.name)
 
-        async def join() -> _queue.Queue[K, V]:
-            await options.apply(self.connection._inner, self.name)
-            member: _queue.Queue[K, V] = _queue.Queue(self.connection._inner, self._inner, options, Job)
-            member._sends = OwnSends(self.connection._inner)
-            return member
+        async def join() -> LoopQueueWorker:
+            await options.apply(self._client, self.name)
+            return LoopQueueWorker(self._client, self._topic.serdes, options, Job)
 
         return Queue(join)
 
     partitions = awaited(_topic.Topic.partitions)
 
     def __repr__(self) -> str:
-        return f"<ottla.aio.Topic {self.name}, key={self._inner._key.name}, value={self._inner._value.name}>"
-
-
-_read = awaited(_topic.Topic.read)
-_send_many = awaited(_topic.Topic.send_many)
-_consume = awaited(_topic.Topic.consume)
+        return repr(self._inner).replace("ottla.", "ottla.aio.", 1)
 
 
 class Group:
@@ -758,12 +661,14 @@ class Transaction:
     2
     """
 
-    def __init__(self, connection: Connection, inner: _transactions.Transaction) -> None:
+    def __init__(self, connection: Connection, client: LoopClient, topics: _transactions.TransactionalTopics) -> None:
         self._connection = connection
-        self._inner = inner
+        self._client = client
+        self._topics = topics
+        self._inner = _transactions.Transaction(topics)
 
     def _topic(self, topic: str | Topic[Any, Any]) -> Topic[Any, Any]:
-        return Topic(self._connection, self._inner._topic(topic._inner if isinstance(topic, Topic) else topic))
+        return Topic(self._connection, self._client, self._topics[topic])
 
     def send(self, topic: str | Topic[Any, Any], value: Any, **options: Any) -> Delivery:
         """Sends a record like `Topic.send`. `topic` is a `Topic`, or a topic name if the values are bytes."""
@@ -782,12 +687,12 @@ class Transaction:
 
     async def send_arrow(self, topic: str | Topic[Any, Any], table: Any) -> int:
         """Sends a table like `Topic.send_arrow`, but leaves it to the commit to wait until the records are stored."""
-        return await self._topic(topic)._inner._send_arrow(table, False)
+        return await topic_client_of(self._topics[topic]).send_arrow(table, waits=False)
 
     send_offsets = delegated(_transactions.Transaction.send_offsets)
 
 
-class TransactionalProducer(_Closeable[LoopTransactionalProducer]):
+class TransactionalProducer(_Closeable[LoopTransactionManager]):
     """A transactional producer, created by `Connection.transactional`.
 
     >>> async with kafka.transactional("billing-1") as producer:
@@ -795,9 +700,7 @@ class TransactionalProducer(_Closeable[LoopTransactionalProducer]):
     ...         _ = await out.send("invoices", b"invoice 1")
     """
 
-    def __init__(
-        self, connection: Connection, open: Callable[[], Coroutine[Any, Any, LoopTransactionalProducer]]
-    ) -> None:
+    def __init__(self, connection: Connection, open: Callable[[], Coroutine[Any, Any, LoopTransactionManager]]) -> None:
         super().__init__(open)
         self._connection = connection
 
@@ -808,14 +711,15 @@ class TransactionalProducer(_Closeable[LoopTransactionalProducer]):
         records    the result of `Topic.consume`. The transaction commits the offsets of its current records, which are
                    redelivered after an abort. Not allowed with `auto_ack=False`
         """
-        inner, consumption = self._inner, records._inner if isinstance(records, Consumption) else records
-        out = await inner._begin(consumption)
+        manager = self._inner
+        reader = records._inner if isinstance(records, Consumption) else reader_of(records)  # noqa: SLF001
+        topics = await manager.begin(reader)
         try:
-            yield Transaction(self._connection, out)
+            yield Transaction(self._connection, manager.client, topics)
         except BaseException as error:
-            await inner._abort(consumption, error)
+            await manager.abort(reader, error)
             raise
-        await inner._commit(consumption)
+        await manager.commit(reader)
 
     async def close(self) -> None:
         """Closes the producer, and aborts any open transaction."""
@@ -831,7 +735,19 @@ class Connection(_Closeable[LoopConnection], AttributeHints):
     ['orders']
     """
 
-    _own_hints = ClientApi._own_hints
+    _own_hints = CONNECTION_HINTS
+
+    def __init__(self, open: Callable[[], Coroutine[Any, Any, LoopConnection]], *, sql_read_only: bool = False) -> None:
+        super().__init__(open)
+        self._sql_read_only = sql_read_only
+
+    @property
+    def _client(self) -> LoopClient:
+        return self._inner.client
+
+    @functools.cached_property
+    def _sql_sessions(self) -> _sql.SqlSessions:
+        return _sql.SqlSessions(self._client, is_read_only=self._sql_read_only, flushes=False)
 
     @overload
     def topic(self, name: str, *, key: Literal["str"] = ..., value: Literal["bytes"] = ...) -> Topic[str, bytes]: ...
@@ -869,19 +785,15 @@ class Connection(_Closeable[LoopConnection], AttributeHints):
         self, name: TopicOrName, *, key: SerdeSpec | None = None, value: SerdeSpec | None = None
     ) -> Topic[Any, Any]:
         """Returns a topic for sending and reading, as `ottla.Connection.topic` does."""
-        return Topic(self, self._inner.topic(name, key=key, value=value))  # type: ignore[arg-type]
+        return Topic(self, self._client, self._inner.topic(name, key=key, value=value))  # type: ignore[arg-type]
 
     def transactional(self, transactional_id: str) -> TransactionalProducer:
         """Returns a transactional producer when awaited or entered. It fences older producers with this id."""
 
-        async def open() -> LoopTransactionalProducer:
-            producer = LoopTransactionalProducer(self._inner, transactional_id)
-            try:
-                await producer._init_transactions(int(self._inner._max_block_s * 1000))
-            except BaseException:
-                producer.close()
-                raise
-            return producer
+        async def open() -> LoopTransactionManager:
+            manager = LoopTransactionManager(self._client, transactional_id)
+            await manager.init_transactions()
+            return manager
 
         return TransactionalProducer(self, open)
 
@@ -891,7 +803,7 @@ class Connection(_Closeable[LoopConnection], AttributeHints):
         """Returns a consumer as `ottla.Connection.consumer` does, once it is awaited or entered."""
 
         async def open() -> _consumer.Consumer[Any, Any]:
-            return _consumer.Consumer(self._inner, group, key, value, auto_ack)
+            return _consumer.Consumer(self._client, group, key, value, auto_ack)
 
         return Consumer(open)
 
@@ -910,6 +822,7 @@ class Connection(_Closeable[LoopConnection], AttributeHints):
         """Creates a topic and returns it, as `ottla.Connection.create_topic` does."""
         return Topic(
             self,
+            self._client,
             await self._create_topic(
                 name,
                 partitions,
@@ -933,9 +846,7 @@ class Connection(_Closeable[LoopConnection], AttributeHints):
         """Admin operations on nodes, replicas, settings, users, ACLs, quotas and transactions."""
         return Admin(self._inner.admin)
 
-    def sql(
-        self, text: str, parameters: _sql.Parameters | None = None, *, run: bool = True
-    ) -> Coroutine[Any, Any, Any]:
+    def sql(self, text: str, parameters: Parameters | None = None, *, run: bool = True) -> Coroutine[Any, Any, Any]:
         """Executes SQL statements when awaited, like `ottla.Connection.sql` but on a separate thread.
 
         If the wait is cancelled, a pull query is interrupted and the statements after it are skipped. Any other
@@ -945,11 +856,13 @@ class Connection(_Closeable[LoopConnection], AttributeHints):
         >>> list(await kafka.sql("SELECT amount FROM orders"))
         [Row(amount=3)]
         """
-        connection, variables = self._inner, _sql.variables_of_caller()
+        client, variables = self._client, _sql.variables_of_caller()
 
         async def execute() -> Any:
-            session = await connection._call(lambda: connection._sql_session(flushes=False))
-            return await _sql.module("connectors.aio").execute(connection, session, text, parameters, run, variables)
+            session = await client.call(self._sql_sessions.get)
+            from ottla.connectors import aio
+
+            return await aio.execute(client, session, text, parameters, run, variables)
 
         return execute()
 
@@ -983,10 +896,11 @@ class Connection(_Closeable[LoopConnection], AttributeHints):
         timeout: float | None = 60,
     ) -> Any:
         """Compares the tables of a database with a sink's target, like `ottla.Connection.verify`."""
-        connection = self._inner
-        session = await connection._call(lambda: connection._sql_session(flushes=False))
-        return await _sql.module("sql.aio").cancellable(
-            connection,
+        session = await self._client.call(self._sql_sessions.get)
+        from ottla.sql.aio import cancellable
+
+        return await cancellable(
+            self._client,
             session.context,
             lambda: session.verify(source, target, tables, sink=sink, limit=limit, timeout=timeout),
         )
@@ -996,9 +910,10 @@ class Connection(_Closeable[LoopConnection], AttributeHints):
         return await self._connector(lambda session: session.named_connector(name))
 
     async def _connector(self, get: Callable[[Any], Any]) -> Any:
-        connection = self._inner
-        session = await connection._call(lambda: connection._sql_session(flushes=False))
-        return await _sql.module("connectors.aio").connector(connection, session, get)
+        session = await self._client.call(self._sql_sessions.get)
+        from ottla.connectors.aio import connector
+
+        return await connector(self._client, session, get)
 
     def subject(self, name: str) -> Subject:
         """Returns a schema registry subject, for registering, checking, reading and deleting its versions."""
@@ -1010,33 +925,33 @@ class Connection(_Closeable[LoopConnection], AttributeHints):
 
     async def flush(self, timeout: float | None = None) -> None:
         """Waits until all records that were sent are stored, as `ottla.Connection.flush` does."""
-        await self._inner._flush(timeout)
+        await self._client.flush(timeout)
 
     async def close(self, timeout: float | None = None) -> None:
         """Waits for the records in flight, and closes the connection, as `ottla.Connection.close` does."""
-        if self._opened is None or self._opened._closed:
+        if self._opened is None or self._client.is_closed:
             return
-        warning = self._opened.loop.call_later(SLOW_CLOSE_SECONDS, warn_of_slow_close)
+        warning = self._client.loop.call_later(SLOW_CLOSE_SECONDS, warn_of_slow_close)
         try:
             await self.flush(timeout)
-            await self._opened._close_members(timeout)
-            if self._opened._sql_sessions:
-                await self._opened._call(self._opened._close_sql)
+            await self._client.close_members(timeout)
+            if self._sql_sessions.is_used:
+                await self._client.call(self._sql_sessions.close)
         finally:
             warning.cancel()
-            self._opened._release()
+            self._client.release()
 
     async def _close_cancelled(self) -> None:
         """Loses no records: the close continues in the background, or at exit if the event loop ends first."""
 
         async def close() -> None:
-            await self._inner._drains_within(None)
+            await self._client.drains_within(None)
             try:
                 await self.close()
             except Error as error:
                 _log.error("%s", error)
 
-        task = self._inner.loop.create_task(close())
+        task = self._client.loop.create_task(close())
         _closing.add(task)
         task.add_done_callback(_closing.discard)
         await asyncio.wait({task}, timeout=_CANCELLED_CLOSE_S)
@@ -1045,24 +960,6 @@ class Connection(_Closeable[LoopConnection], AttributeHints):
         if self._opened is None:
             return "<ottla.aio.Connection, not open yet>"
         return repr(self._opened).replace("ottla.", "ottla.aio.", 1)
-
-
-class _LazyConnection(Connection):
-    """Opens in the event loop that first uses it, and connects in the background."""
-
-    def __init__(self, settings: list[tuple[str, str]]) -> None:
-        async def open() -> LoopConnection:
-            return self._inner
-
-        super().__init__(open)
-        self._settings = settings
-
-    @property
-    def _inner(self) -> LoopConnection:
-        if self._opened is None:
-            asyncio.get_running_loop()  # raises before anything is opened
-            self._opened = LoopConnection(self._settings)
-        return self._opened
 
 
 def connect(
@@ -1086,13 +983,12 @@ def connect(
 
     async def open() -> LoopConnection:
         connection = LoopConnection(pairs)
-        connection._sql_read_only = sql_read_only
         try:
             if timeout:
-                await connection.connect(timeout)
+                await connection.client.connect(timeout)
         except BaseException:
-            connection._release()
+            connection.client.release()
             raise
         return connection
 
-    return Connection(open)
+    return Connection(open, sql_read_only=sql_read_only)

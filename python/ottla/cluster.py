@@ -12,10 +12,11 @@ import time
 import warnings
 import weakref
 from collections.abc import Callable, Iterable, Mapping
-from typing import Any
+from typing import Any, NamedTuple
 
 from ottla import _native
-from ottla._client.base_connection import close_connections
+from ottla._client.api import ClientApi, client_of
+from ottla._client.client import Client, close_connections
 from ottla._client.settings import SettingValue, is_only_for_clients, pairs_of, values_of_nodes
 from ottla._client.summaries import cluster_page
 from ottla._cluster.console import Console
@@ -25,9 +26,10 @@ from ottla._common.error_codes import ErrorCode
 from ottla._common.sync import run_blocking
 from ottla._common.validation import NamedTopic, TopicOrName, check_int, milliseconds, topic_name
 from ottla._display.render import Displayable, Page, count
-from ottla.connection import ClientApi, Connection, connect
+from ottla._sql import SqlApi, SqlSessions, sessions_of
+from ottla.connection import Connection, connect
 from ottla.errors import Error, InUseError
-from ottla.faults._base import Fault, Node, Seconds
+from ottla.faults._base import Fault, Node, Seconds, is_recording
 from ottla.faults._chaos import ChaosFaults
 from ottla.faults._cluster import ClusterFaults
 from ottla.faults._disks import DiskFaults
@@ -44,7 +46,15 @@ _MACOS_OPEN_MAX = 10240
 _ADDRESSES_SHOWN = 3
 _PORT_MAX = 65535
 
-_open: weakref.WeakSet[Cluster] = weakref.WeakSet()
+
+class _Opened(NamedTuple):
+    """The process that has opened a cluster, and the directories that it was given."""
+
+    pid: int
+    log_dirs: set[str]
+
+
+_open: weakref.WeakKeyDictionary[Cluster, _Opened] = weakref.WeakKeyDictionary()
 
 
 class NetworkPartition:
@@ -67,7 +77,7 @@ class NetworkPartition:
             self.heal()
 
 
-class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, ChaosFaults, Displayable):
+class Cluster(ClientApi, SqlApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, ChaosFaults, Displayable):
     """A Kafka-compatible cluster inside this process. It also has every method of a `Connection`.
 
     By default it listens on a free port on 127.0.0.1 and keeps its data in a temporary directory, which is removed on
@@ -153,11 +163,13 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         # same.
         try:
             self._native = _native.Cluster(
-                pairs, None if log is None else functools.partial(_forward_log, weakref.ref(self)), nodes
+                pairs,
+                None if log is None else functools.partial(_forward_log, weakref.WeakMethod(self._write_log)),
+                nodes,
             )
         except InUseError as error:
             if error.code != ErrorCode.DIRECTORY_IN_USE or not any(
-                self._log_dirs & other._log_dirs for other in list(_open)
+                self._log_dirs & other.log_dirs for other in list(_open.values())
             ):
                 raise
             advice = (
@@ -168,7 +180,7 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         self._closed = False
         self._connection: Connection | None = None
         self._connections: dict[int, Connection] = {}  # the same, for an atomic setdefault()
-        _open.add(self)
+        _open[self] = _Opened(self._pid, self._log_dirs)
         try:
             if self._client_settings:
                 self._connect()  # so that a wrong setting raises here
@@ -176,6 +188,10 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         except BaseException:
             self.close()
             raise
+
+    def _write_log(self, level: int, line: str) -> None:
+        assert self._log is not None
+        self._log(level, line)
 
     def _create_first_topics(self) -> None:
         if self._archive is not None:
@@ -202,7 +218,7 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         ...     print(cluster.listeners["OUTSIDE"])
         127.0.0.1:...
         """
-        return {listener["name"]: listener["bootstrapServers"] for listener in self._fault("listeners")}
+        return {listener["name"]: listener["bootstrapServers"] for listener in self.fault("listeners")}
 
     @property
     def schema_registry_url(self) -> str:
@@ -246,7 +262,7 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         ...     cluster.controller == first
         False
         """
-        return self._node_of(self._fault("controller")["node"])
+        return self._node_of(self.fault("controller")["node"])
 
     def add_node(self, timeout: Seconds = 60) -> Node:
         """Starts another node, and returns it once it serves clients. `bootstrap_servers` then includes its address.
@@ -264,10 +280,10 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         """
         if self._node_count >= _FEW_NODES:
             _raise_descriptor_limit()
-        node = Node(self, self._fault("add_node", timeout=timeout)["node"])
+        node = Node(self, self.fault("add_node", timeout=timeout)["node"])
         if self._connection is not None:
             # This connects the cluster's client to every node. Those that it knows so far may stop next.
-            run_blocking(self._connection._admin("describe_activity"))
+            run_blocking(client_of(self._connection).admin("describe_activity"))
         return node
 
     def rolling_restart(self, timeout: Seconds = 60) -> None:
@@ -282,7 +298,7 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         ...     len(cluster.topic("orders").read())
         2
         """
-        self._fault("rolling_restart", timeout=timeout)
+        self.fault("rolling_restart", timeout=timeout)
 
     def console(self, *, height: int = 720) -> Console:
         """Returns the web console, which a notebook shows in a frame of this height. The first call opens its port.
@@ -300,7 +316,7 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         ...     orders.send(b"tea").result().offset  # a new leader has taken over
         0
         """
-        leaders = run_blocking(self._connect()._offset_bounds(topic_name(topic), partition)).leaders
+        leaders = run_blocking(client_of(self).offset_bounds(topic_name(topic), partition)).leaders
         return self._node_of(leaders[partition])
 
     def cut(self, node: Node | int, *others: Node | int) -> NetworkPartition:
@@ -317,16 +333,7 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
             if not isinstance(number, int):
                 raise TypeError(f"cut: expects nodes or their numbers, not {number!r}")
         rest = rest or [peer.number for peer in self.nodes if peer.number != first]
-        return NetworkPartition(self, [Fault(self, link) for link in self._fault("cut", node=first, others=rest)])
-
-    def fault(self, operation: str, /, **arguments: Any) -> Any:
-        """Runs any operation from docs/reference/faults.md by name. That page spells `client_id` as clientId.
-
-        >>> with ottla.Cluster() as cluster:
-        ...     cluster.fault("pause", node=1)["description"]
-        'node 1 is paused'
-        """
-        return self._fault(operation, **arguments)
+        return NetworkPartition(self, [Fault(self, link) for link in self.fault("cut", node=first, others=rest)])
 
     def wait(self, timeout: float = 30) -> None:
         """Waits until all replicas are in sync. The TimedOutError names an under-replicated partition and the reason.
@@ -363,24 +370,23 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         if not keep_schemas:
             delete_subjects(self._connect())
         self._create_first_topics()
-        self._fault("record_requests", enabled=self._is_recording())
+        self.fault("record_requests", enabled=is_recording(self))
 
-    def _drains_within(self, seconds: float) -> bool:
-        producer = None if self._connection is None else self._connection._cached_producer
-        return producer is None or producer.drains_within(seconds)
+    def _connected_client(self) -> Client | None:
+        return None if self._connection is None else client_of(self._connection)
 
     def _connect(self) -> Connection:
         if self._connection is None or self._closed:
             made = connect(self.bootstrap_servers, config=self.config, settings=self._client_settings)
-            made._is_temporary = not self._log_dirs
+            sessions_of(made).is_temporary = not self._log_dirs
             # Another thread may have connected meanwhile. close() flushes one connection, so all must use that one.
             self._connection = self._connections.setdefault(0, made)
             if self._connection is not made:
                 made.close()
         return self._connection
 
-    def _sql_session(self) -> Any:
-        return self._connect()._sql_session()
+    def _sql_sessions(self) -> SqlSessions:
+        return sessions_of(self._connect())
 
     def close(self, timeout: float | None = None) -> None:
         """Stops the cluster. When this returns, the port is free.
@@ -405,7 +411,7 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         self._connection = None
         self._connections.clear()
         self._closed = True
-        _open.discard(self)
+        _open.pop(self, None)
         try:
             self._native.close()
         except Error as error:
@@ -413,7 +419,7 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
                 error.code == ErrorCode.INVALID_STATE and self._is_serving()
             ):  # the close was rejected, so it is still open
                 self._closed = False
-                _open.add(self)
+                _open[self] = _Opened(self._pid, self._log_dirs)
             raise
 
     def _is_serving(self) -> bool:
@@ -454,7 +460,7 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         # The only node of a cluster may have any id.
         states = {node.number: node.state for node in self.nodes} if self._node_count > 1 else None
         return run_blocking(
-            cluster_page(self._connect(), f"Cluster of {count(self._node_count, 'node')} at {at}", states)
+            cluster_page(client_of(self), f"Cluster of {count(self._node_count, 'node')} at {at}", states)
         )
 
     def __repr__(self) -> str:
@@ -495,10 +501,9 @@ def _raise_descriptor_limit() -> None:
         resource.setrlimit(resource.RLIMIT_NOFILE, (_MACOS_OPEN_MAX, hard))
 
 
-def _forward_log(reference: weakref.ref[Cluster], level: int, line: str) -> None:
-    cluster = reference()
-    if cluster is not None and cluster._log is not None:
-        cluster._log(level, line)
+def _forward_log(reference: weakref.WeakMethod[LogCallback], level: int, line: str) -> None:
+    if (write := reference()) is not None:
+        write(level, line)
 
 
 @atexit.register
@@ -508,8 +513,8 @@ def _close_all() -> None:
     Connections to them are closed first.
     """
     close_connections()
-    for cluster in list(_open):
-        if cluster._pid == os.getpid():
+    for cluster, opened in list(_open.items()):
+        if opened.pid == os.getpid():
             try:
                 cluster.close()
             except Error as error:

@@ -9,10 +9,11 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from ottla import testcontainers
+from ottla._client.api import client_of
+from ottla._testing.container_report import container_sections
+from ottla._testing.isolation import Checkpoint, Isolation
 from ottla.cluster import Cluster
 from ottla.faults._chaos import how_to_repeat
-from ottla.faults._isolation import Checkpoint, Isolation
 
 if TYPE_CHECKING:
     from ottla import aio
@@ -21,6 +22,9 @@ __all__ = ["ottla_aio", "ottla_cluster", "ottla_topic"]
 
 SCOPES = ("session", "package", "module", "class", "function")
 NAME_MAX = 200  # a topic's name may have 249 characters, and a random suffix follows
+
+_ISOLATION = pytest.StashKey[Isolation]()
+_CHAOS_SEED = pytest.StashKey[int]()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -57,13 +61,19 @@ def _isolate(item: Any, cluster: object = None) -> Isolation | None:
     """Begins a test's isolation as soon as it has its cluster. Hooks do this, so it works for any `ottla_cluster`."""
     cluster = cluster or (getattr(item, "funcargs", None) or {}).get("ottla_cluster")
     if _isolation_of(item) is None and isinstance(cluster, Cluster) and not cluster.closed:
-        item._ottla_isolation = Isolation(cluster)
-        item.addfinalizer(lambda: vars(item).pop("_ottla_isolation").end())
+        item.stash[_ISOLATION] = Isolation(cluster)
+        item.addfinalizer(lambda: _end_isolation(item))
     return _isolation_of(item)
 
 
 def _isolation_of(item: pytest.Item) -> Isolation | None:
-    return getattr(item, "_ottla_isolation", None)
+    return item.stash.get(_ISOLATION, None)
+
+
+def _end_isolation(item: pytest.Item) -> None:
+    isolation = item.stash[_ISOLATION]
+    del item.stash[_ISOLATION]
+    isolation.end()
 
 
 @pytest.hookimpl(hookwrapper=True)
@@ -87,7 +97,7 @@ def pytest_runtest_call(item: pytest.Item) -> None:
 def _start_chaos(item: Any, cluster: Cluster) -> None:
     seed = item.config.getoption("ottla_chaos_seed")
     if (item.config.getoption("ottla_chaos") or seed is not None) and not item.get_closest_marker("ottla_no_chaos"):
-        item._ottla_chaos_seed = cluster.chaos(seed).seed
+        item.stash[_CHAOS_SEED] = cluster.chaos(seed).seed
 
 
 @pytest.hookimpl(hookwrapper=True)
@@ -96,9 +106,9 @@ def pytest_runtest_makereport(item: pytest.Item, call: Any) -> Generator[None, A
     if outcome.excinfo is None and (report := outcome.get_result()).failed:
         if isolation := _isolation_of(item):
             report.sections += isolation.report()
-            if (seed := getattr(item, "_ottla_chaos_seed", None)) is not None:
+            if (seed := item.stash.get(_CHAOS_SEED, None)) is not None:
                 report.sections.append(("Ottla: chaos", how_to_repeat(f"--ottla-chaos-seed={seed}")))
-        report.sections += testcontainers._reports(since=call.start)
+        report.sections += container_sections(since=call.start)
 
 
 def _scope(fixture_name: str, config: pytest.Config) -> Any:
@@ -184,9 +194,8 @@ def ottla_aio(ottla_cluster: Cluster) -> Iterator[aio.Connection]:
     It opens in the event loop that first uses it, so it works with pytest-asyncio in any mode and with any loop scope,
     with anyio on asyncio, and inside `asyncio.run()`.
     """
-    from ottla.aio import _LazyConnection  # imported late, because asyncio is slow to import
+    from ottla._testing.lazy_connection import LazyConnection  # imported late, because asyncio is slow to import
 
-    connection = _LazyConnection(ottla_cluster._connect()._settings)
+    connection = LazyConnection(client_of(ottla_cluster).settings)
     yield connection
-    if connection._opened is not None:
-        connection._opened.close()  # this blocks, because the test's event loop does not run any more
+    connection.close_blocking()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import json
 from collections.abc import Mapping, Sequence
 from typing import Any, Literal, NoReturn
@@ -23,6 +24,8 @@ __all__ = [
     "Simulation",
     "simulate",
 ]
+
+_PARTITIONS_SHOWN = 4  # as in the playground
 
 
 def _line(command: str, *words: object, **named: object) -> str:
@@ -56,20 +59,39 @@ def _query(command: str, about: object, partition: int | None, group: str | None
     return _line(command, *words, partition=partition, group=group, transaction=transaction)
 
 
+class _Lab:
+    """Runs the commands of one simulation. The handles of its nodes, clients and faults share it."""
+
+    def __init__(self, native: _native.Simulation) -> None:
+        self.native = native
+
+    def step(self, line: str) -> str:
+        return self.native.call(line)
+
+    def query(self, line: str) -> Table:
+        return Table(self.native.table(line))
+
+    def do(self, command: str, *words: object, **named: object) -> str:
+        return self.step(_line(command, *words, **named))
+
+    def table(self, command: str, *words: object, **named: object) -> Table:
+        return self.query(_line(command, *words, **named))
+
+
 class SimulatedNode:
     """A node of a simulation.
 
     number   its number, starting at 1
     """
 
-    def __init__(self, simulation: Simulation, number: int) -> None:
-        self._simulation = simulation
+    def __init__(self, lab: _Lab, number: int) -> None:
+        self._lab = lab
         self.number = number
 
     @property
     def state(self) -> str:
         """One of "running", "paused", "stopping", "stopped", "killed" and "powered off"."""
-        return self._simulation._do("state", self.number)
+        return self._lab.do("state", self.number)
 
     @property
     def alive(self) -> bool:
@@ -78,49 +100,49 @@ class SimulatedNode:
 
     def kill(self) -> None:
         """Kills the process, like `kill -9`. Whatever it held in memory is lost, and its files are unchanged."""
-        self._simulation._do("kill", self.number)
+        self._lab.do("kill", self.number)
 
     def power_cut(self) -> None:
         """Kills the process, and also loses whatever the disk had not synced."""
-        self._simulation._do("power-cut", self.number)
+        self._lab.do("power-cut", self.number)
 
     def stop(self) -> None:
         """Begins a clean shutdown, as SIGTERM does. The node first hands over its partitions, which takes some time."""
-        self._simulation._do("stop", self.number)
+        self._lab.do("stop", self.number)
 
     def restart(self) -> None:
         """Starts the node again after kill(), power_cut() or stop()."""
-        self._simulation._do("restart", self.number)
+        self._lab.do("restart", self.number)
 
     def pause(self) -> None:
         """Pauses the process until resume(), as SIGSTOP does. The other nodes see it as unresponsive."""
-        self._simulation._do("pause", self.number)
+        self._lab.do("pause", self.number)
 
     def resume(self) -> None:
         """Resumes a paused node."""
-        self._simulation._do("resume", self.number)
+        self._lab.do("resume", self.number)
 
     def isolate(self) -> SimulatedFault:
         """Cuts the node off from all other nodes. Clients can still reach it."""
-        return SimulatedFault(self._simulation, _line("isolate", self.number), _line("heal", self.number))
+        return SimulatedFault(self._lab, _line("isolate", self.number), _line("heal", self.number))
 
     def refuse(self) -> None:
         """Makes the node refuse its next Produce request with NOT_ENOUGH_REPLICAS, which producers retry."""
-        self._simulation._do("refuse", self.number)
+        self._lab.do("refuse", self.number)
 
     def slow(self, ms: float) -> SimulatedFault:
         """Makes the node react up to `ms` later to each request, message and timer, like an overloaded machine."""
-        return SimulatedFault(self._simulation, _line("slow", self.number, ms), _line("slow", self.number, 0))
+        return SimulatedFault(self._lab, _line("slow", self.number, ms), _line("slow", self.number, 0))
 
     def full_disk(self) -> SimulatedFault:
         """Fills the node's disk. Its partitions continue without it if they can, and otherwise reject writes."""
-        return SimulatedFault(self._simulation, _line("full-disk", self.number), _line("free-disk", self.number))
+        return SimulatedFault(self._lab, _line("full-disk", self.number), _line("free-disk", self.number))
 
     def __eq__(self, other: object) -> bool:
-        return isinstance(other, SimulatedNode) and (self._simulation, self.number) == (other._simulation, other.number)
+        return isinstance(other, SimulatedNode) and (self._lab, self.number) == (other._lab, other.number)
 
     def __hash__(self) -> int:
-        return hash((id(self._simulation), self.number))
+        return hash((id(self._lab), self.number))
 
     def __repr__(self) -> str:
         return f"<ottla.SimulatedNode {self.number}, {self.state}>"
@@ -129,8 +151,8 @@ class SimulatedNode:
 class _Client:
     """A simulated client. The simulation's commands refer to it by its name."""
 
-    def __init__(self, simulation: Simulation, name: str) -> None:
-        self._simulation = simulation
+    def __init__(self, lab: _Lab, name: str) -> None:
+        self._lab = lab
         self.name = name
 
     def __str__(self) -> str:
@@ -149,24 +171,24 @@ class SimulatedProducer(_Client):
     @property
     def deliveries(self) -> Table:
         """Returns the outcome of each record: record, key, partition, sent_ms, acknowledged_ms, offset, error."""
-        return self._simulation._table("deliveries", self.name)
+        return self._lab.table("deliveries", self.name)
 
     @property
     def request_count(self) -> int:
         """How many Produce requests it has sent."""
-        return int(self._simulation._do("requests", self.name))
+        return int(self._lab.do("requests", self.name))
 
     def send(self, count: int = 1) -> None:
         """Sends so many records now, in addition to those that it sends by itself."""
-        self._simulation._do("send", self.name, count)
+        self._lab.do("send", self.name, count)
 
     def stop(self) -> None:
         """Stops sending. The records in its buffer are still delivered."""
-        self._simulation._do("stop", self.name)
+        self._lab.do("stop", self.name)
 
     def drop_connections(self) -> None:
         """Drops its connections, along with any responses in flight."""
-        self._simulation._do("drop", self.name)
+        self._lab.do("drop", self.name)
 
 
 class SimulatedMember(_Client):
@@ -178,7 +200,7 @@ class SimulatedMember(_Client):
     @property
     def group(self) -> str:
         """The name of its group."""
-        return str(self._simulation._table("clients").where(name=self.name)["group"][0])
+        return str(self._lab.table("clients").where(name=self.name)["group"][0])
 
     @property
     def handled(self) -> Table:
@@ -186,32 +208,32 @@ class SimulatedMember(_Client):
 
         `node` is the one that it fetched the record from.
         """
-        return self._simulation._table("handled", self.name)
+        return self._lab.table("handled", self.name)
 
     @property
     def error(self) -> str | None:
         """The Kafka name of the error that ended one of its processes, such as a fenced zombie."""
-        return self._simulation._do("error", self.name) or None
+        return self._lab.do("error", self.name) or None
 
     def kill(self) -> None:
         """Kills it without leaving the group. The group removes it when its session times out."""
-        self._simulation._do("kill", self.name)
+        self._lab.do("kill", self.name)
 
     def close(self) -> None:
         """Leaves the group, which rebalances immediately. With enable.auto.commit, it commits first."""
-        self._simulation._do("stop", self.name)
+        self._lab.do("stop", self.name)
 
     def restart(self) -> None:
         """Starts a new process in its place."""
-        self._simulation._do("restart", self.name)
+        self._lab.do("restart", self.name)
 
     def pause(self) -> None:
         """Pauses it until resume(). It sends no heartbeats while paused."""
-        self._simulation._do("pause", self.name)
+        self._lab.do("pause", self.name)
 
     def resume(self) -> None:
         """Resumes it after a pause."""
-        self._simulation._do("resume", self.name)
+        self._lab.do("resume", self.name)
 
 
 class SimulatedConsumer(SimulatedMember):
@@ -229,7 +251,7 @@ class SimulatedWorker(SimulatedMember):
 
     def kill(self, *, before: Literal["read", "write", "commit"] | None = None) -> None:
         """Kills it without leaving the group, either now or the next time it reaches the given step of its work."""
-        self._simulation._do("kill", self.name, before=before)
+        self._lab.do("kill", self.name, before=before)
 
     def restart(self) -> None:
         """Starts a new process in its place, even while it is paused.
@@ -242,15 +264,15 @@ class SimulatedWorker(SimulatedMember):
 class SimulatedFault:
     """A fault of a simulation, which lasts until heal() or the end of the `with` block."""
 
-    def __init__(self, simulation: Simulation, step: str, healing_step: str) -> None:
-        self._simulation = simulation
+    def __init__(self, lab: _Lab, step: str, healing_step: str) -> None:
+        self._lab = lab
         self._healing_step: str | None = healing_step
-        simulation.step(step)
+        lab.step(step)
 
     def heal(self) -> None:
         """Ends the fault. A second call does nothing."""
         if self._healing_step is not None:
-            self._simulation.step(self._healing_step)
+            self._lab.step(self._healing_step)
         self._healing_step = None
 
     def __enter__(self) -> SimulatedFault:
@@ -322,28 +344,22 @@ class Simulation:
         pairs = list(pairs_of(None, settings, keywords, _refuse_values_of_nodes))
         self._set(_native.Simulation(pairs, nodes, seed), seed, nodes)
         if workload is not None:
-            self._workload_result = self._do("workload", workload, replication_factor=replication_factor)
+            self._workload_result = self._lab.do("workload", workload, replication_factor=replication_factor)
 
     def _set(self, native: _native.Simulation, seed: int, nodes: int) -> None:
-        self._native = native
+        self._lab = _Lab(native)
         self._workload_result = None
         self.seed = seed
-        self.nodes = [SimulatedNode(self, number) for number in range(1, nodes + 1)]
-
-    def _do(self, command: str, *words: object, **named: object) -> str:
-        return self._native.call(_line(command, *words, **named))
-
-    def _table(self, command: str, *words: object, **named: object) -> Table:
-        return Table(self._native.table(_line(command, *words, **named)))
+        self.nodes = [SimulatedNode(self._lab, number) for number in range(1, nodes + 1)]
 
     @property
     def ms(self) -> float:
         """The simulated time, which is 0.0 until the first run()."""
-        return float(self._do("now"))
+        return float(self._lab.do("now"))
 
     def run(self, ms: float) -> None:
         """Advances time. Clients and nodes run during that time."""
-        self._native.run(_line("run", ms))
+        self._lab.native.run(_line("run", ms))
 
     def step(self, line: str) -> str:
         """Takes a step, or answers a query whose result is a text, in the words of `ottla sim`.
@@ -355,7 +371,7 @@ class Simulation:
         >>> sim.step("state 2")
         'killed'
         """
-        return self._native.call(line)
+        return self._lab.step(line)
 
     def at(self, ms: float) -> Simulation:
         """Returns a new simulation that replays the same steps up to this time. This simulation is unchanged.
@@ -370,15 +386,15 @@ class Simulation:
         >>> sim.at(ms=60).ms, sim.ms
         (60.0, 100.0)
         """
-        then = object.__new__(Simulation)
-        then._set(self._native.rewind(round(ms * 1000)), self.seed, len(self.nodes))
+        then: Simulation = object.__new__(Simulation)
+        then._set(self._lab.native.rewind(round(ms * 1000)), self.seed, len(self.nodes))
         return then
 
     # --- The cluster
 
     def node(self, number: int) -> SimulatedNode:
         """Returns the node with this number, starting at 1."""
-        self._do("state", number)  # raises if there is none
+        self._lab.do("state", number)  # raises if there is none
         return self.nodes[number - 1]
 
     def leader(self, topic: str, partition: int = 0) -> SimulatedNode:
@@ -386,23 +402,23 @@ class Simulation:
 
         If there is none, raises an Error that explains why.
         """
-        return self.nodes[int(self._do("leader", topic, partition=partition)) - 1]
+        return self.nodes[int(self._lab.do("leader", topic, partition=partition)) - 1]
 
     def follower(self, topic: str, partition: int = 0) -> SimulatedNode:
         """Returns the first running follower in a partition's ISR. It is the controller only if there is no other."""
-        return self.nodes[int(self._do("node", "follower", topic=topic, partition=partition)) - 1]
+        return self.nodes[int(self._lab.do("node", "follower", topic=topic, partition=partition)) - 1]
 
     def controller(self) -> SimulatedNode:
         """Returns the node that leads the metadata quorum."""
-        return self.nodes[int(self._do("node", "controller")) - 1]
+        return self.nodes[int(self._lab.do("node", "controller")) - 1]
 
     def coordinator(self) -> SimulatedNode:
         """Returns the node that coordinates all groups."""
-        return self.nodes[int(self._do("node", "coordinator")) - 1]
+        return self.nodes[int(self._lab.do("node", "coordinator")) - 1]
 
     def owner(self, topic: str, partition: int = 0, *, group: str | None = None) -> SimulatedMember:
         """Returns the member that reads a partition for a group, by default for the first group."""
-        name = self._do("member", "owner", topic=topic, partition=partition, group=group)
+        name = self._lab.do("member", "owner", topic=topic, partition=partition, group=group)
         members: list[SimulatedMember] = [*self.consumers, *self.workers]
         return next(member for member in members if member.name == name)
 
@@ -415,7 +431,7 @@ class Simulation:
         ...     sim.run(ms=50)
         """
         peers = (other, *others)
-        return SimulatedFault(self, _line("cut", node, peers), _line("heal", node, peers))
+        return SimulatedFault(self._lab, _line("cut", node, peers), _line("heal", node, peers))
 
     def latency(self, node: int, *others: int, ms: float) -> SimulatedFault:
         """Adds `ms` to each message between a node and the given nodes, or all other nodes, in both directions.
@@ -428,7 +444,7 @@ class Simulation:
         ...     sim.run(ms=50)
         """
         peers = others or "all"
-        return SimulatedFault(self, _line("latency", node, peers, ms), _line("latency", node, peers, 0))
+        return SimulatedFault(self._lab, _line("latency", node, peers, ms), _line("latency", node, peers, 0))
 
     def create_topic(
         self,
@@ -450,7 +466,7 @@ class Simulation:
             "replication_factor": replication_factor,
             "replicas": None if replicas is None else list(replicas),
         }
-        self._do("topic", name, **own, **dict(pairs_of(None, settings, keywords)))
+        self._lab.do("topic", name, **own, **dict(pairs_of(None, settings, keywords)))
 
     # --- Clients
 
@@ -493,7 +509,9 @@ class Simulation:
             "value_bytes": value_bytes,
             "wait": wait,
         }
-        return SimulatedProducer(self, self._do("producer", topic, **own, **dict(pairs_of(None, settings, keywords))))
+        return SimulatedProducer(
+            self._lab, self._lab.do("producer", topic, **own, **dict(pairs_of(None, settings, keywords)))
+        )
 
     def consumer(
         self,
@@ -519,7 +537,7 @@ class Simulation:
         'order 1'
         """
         named = dict(pairs_of(None, settings, keywords))
-        return SimulatedConsumer(self, self._do("consumer", topic, record_ms=record_ms, **named))
+        return SimulatedConsumer(self._lab, self._lab.do("consumer", topic, record_ms=record_ms, **named))
 
     def worker(
         self,
@@ -547,22 +565,28 @@ class Simulation:
         'invoice for order 1'
         """
         named = dict(pairs_of(None, settings, keywords))
-        return SimulatedWorker(self, self._do("worker", source, target, commit=commit, every_ms=every_ms, **named))
+        return SimulatedWorker(
+            self._lab, self._lab.do("worker", source, target, commit=commit, every_ms=every_ms, **named)
+        )
 
     @property
     def workers(self) -> list[SimulatedWorker]:
         """All workers."""
-        return [SimulatedWorker(self, name) for name in self._table("clients").where(kind="worker")["name"]]
+        return [SimulatedWorker(self._lab, name) for name in self._lab.table("clients").where(kind="worker")["name"]]
 
     @property
     def consumers(self) -> list[SimulatedConsumer]:
         """All consumers."""
-        return [SimulatedConsumer(self, name) for name in self._table("clients").where(kind="consumer")["name"]]
+        return [
+            SimulatedConsumer(self._lab, name) for name in self._lab.table("clients").where(kind="consumer")["name"]
+        ]
 
     @property
     def producers(self) -> list[SimulatedProducer]:
         """All producers."""
-        return [SimulatedProducer(self, name) for name in self._table("clients").where(kind="producer")["name"]]
+        return [
+            SimulatedProducer(self._lab, name) for name in self._lab.table("clients").where(kind="producer")["name"]
+        ]
 
     # --- Queries
 
@@ -580,7 +604,7 @@ class Simulation:
         """
         if self._workload_result is not None:
             return self._workload_result
-        return self._native.call(_query("explain", about, partition, group, transaction))
+        return self._lab.step(_query("explain", about, partition, group, transaction))
 
     def history(
         self,
@@ -607,7 +631,7 @@ class Simulation:
         >>> sorted({row.role for row in sim.history("orders")} & {"leader", "follower"})
         ['follower', 'leader']
         """
-        return Table(self._native.table(_query("history", topic, partition, group, transaction)))
+        return self._lab.query(_query("history", topic, partition, group, transaction))
 
     def log(self, topic: str, *, partition: int = 0, node: int | None = None) -> Table:
         """Returns a node's log, by default the leader's: offset, kind, record, key, producer, producer_epoch, state.
@@ -617,7 +641,7 @@ class Simulation:
         `state` is that of the record's transaction: "open", "committed" or "aborted". A record outside a transaction
         is "committed" even above the high watermark; `history` has the high watermark.
         """
-        return self._table("log", topic, partition=partition, node=node)
+        return self._lab.table("log", topic, partition=partition, node=node)
 
     def lost(self, topic: str | None = None) -> Table:
         """Returns acknowledged records that the leader lacks: record, topic, partition, offset, acknowledged_ms.
@@ -625,11 +649,11 @@ class Simulation:
         Records that retention or compaction has removed are not among them. Neither are those of a leader that is down
         and has no successor yet.
         """
-        return self._table("lost", *([topic] if topic is not None else []))
+        return self._lab.table("lost", *([topic] if topic is not None else []))
 
     def duplicates(self, topic: str | None = None) -> Table:
         """Returns records that appear again at a later offset: record, topic, partition, offset, first_offset."""
-        return self._table("duplicates", *([topic] if topic is not None else []))
+        return self._lab.table("duplicates", *([topic] if topic is not None else []))
 
     def summary(self) -> dict[str, float]:
         """Returns figures of the run so far, such as how many records were sent, acknowledged, lost and processed.
@@ -639,27 +663,28 @@ class Simulation:
         (6, 3)
         """
         return {
-            row.figure: row.value if row.figure.endswith("_ms") else int(row.value) for row in self._table("summary")
+            row.figure: row.value if row.figure.endswith("_ms") else int(row.value)
+            for row in self._lab.table("summary")
         }
 
     def events(self, *, all: bool = False) -> Table:
         """Returns the event log: ms, who, what. With `all`, it also includes every message."""
-        return self._table("events", all=all)
+        return self._lab.table("events", all=all)
 
     @property
     def partitions(self) -> Table:
         """Returns the partitions of the topics that you created, in that order: topic, partition."""
-        return self._table("partitions")
+        return self._lab.table("partitions")
 
     @property
     def steps(self) -> Table:
         """Returns the steps that you took: ms, step."""
-        return self._table("steps")
+        return self._lab.table("steps")
 
     @property
     def script(self) -> dict[str, Any]:
         """All that repeats this simulation up to now: seed, nodes, settings, steps and end. `simulate` takes it."""
-        script: dict[str, Any] = json.loads(self._do("script"))
+        script: dict[str, Any] = json.loads(self._lab.do("script"))
         return script
 
     def recording(self) -> dict[str, Any]:
@@ -680,12 +705,18 @@ class Simulation:
 
         The page works on a replay, so steps that you take there do not change this simulation.
         """
-        return Console(self, self._native.console_url(), None)
+        return Console(self, self._lab.native.console_url(), None)
 
     def _repr_mimebundle_(self, include: object = None, exclude: object = None) -> dict[str, Any]:
         from ottla._display.simulation import mime_bundle  # imported late, because only a notebook needs it
 
-        return mime_bundle(self) if self._workload_result is None else {"text/plain": self._workload_result}
+        if self._workload_result is not None:
+            return {"text/plain": self._workload_result}
+        partitions = list(self.partitions)[:_PARTITIONS_SHOWN]
+        if not partitions:
+            return {"text/plain": repr(self)}
+        groups = list(dict.fromkeys(member.group for member in (*self.consumers, *self.workers)))
+        return mime_bundle(*_description(self, partitions, groups), lambda: _tables(self, partitions, groups))
 
     def __repr__(self) -> str:
         when = f"at {self.ms:g} ms" if self._workload_result is None else "after a workload"
@@ -693,6 +724,54 @@ class Simulation:
 
     def __reduce__(self) -> str | tuple[Any, ...]:
         raise TypeError("a simulation cannot be pickled; create another one with the same seed and steps")
+
+
+def _description(sim: Simulation, partitions: list[Any], groups: list[str]) -> tuple[str, list[str], dict[str, Any]]:
+    """The title and the texts that a notebook shows, and the query of the playground's link."""
+    if sim.lesson is not None and _is_only_its_lesson(sim):
+        title = sim.lesson.question
+        outcome = sim.lesson.outcome(sim.knob, sim.summary()) or sim.explain(partitions[0].topic)
+        texts = [sim.lesson.introduction, "", f"{sim.lesson.knob} = {sim.knob}", outcome]
+        state = {"lesson": sim.lesson.id, "knob": sim.knob, "seed": sim.seed}
+    else:
+        title = f"The simulation at {sim.ms:g} ms"
+        texts = [f"{topic}-{index}: {sim.explain(topic, partition=index)}" for topic, index in partitions]
+        texts += [
+            line for group in groups[:1] for line in sim.explain(group=group).splitlines()[: _PARTITIONS_SHOWN + 1]
+        ]
+        state = _link_state(sim)
+    return title, texts, state
+
+
+def _is_only_its_lesson(sim: Simulation) -> bool:
+    assert sim.lesson is not None
+    script = sim.lesson.script(sim.knob)
+    return (len(sim.steps), sim.ms) == (len(script["steps"]), script["end"])
+
+
+def _link_state(sim: Simulation) -> dict[str, Any]:
+    """The members of a link's query, as web/playground/playground.js lists them."""
+    script = sim.script
+    settings = [f"{name}={value}" for name, value in script["settings"].items()]
+    return {"seed": sim.seed, "nodes": len(sim.nodes), "set": settings, "step": script["steps"], "end": sim.ms}
+
+
+def _tables(sim: Simulation, partitions: list[Any], groups: list[str]) -> dict[str, Table]:
+    """What shows most of this simulation, by the title of its plot."""
+    for group in [] if sim.workers else groups:  # a worker's effect is in the logs
+        if _has_handover(history := sim.history(group=group)):
+            return {f"group {group}": history}
+    if len(partitions) > 1:
+        return {f"{topic}-{index}": sim.log(topic, partition=index) for topic, index in partitions}
+    [(topic, index)] = partitions
+    return {f"{topic}-{index}": sim.history(topic, partition=index)}
+
+
+def _has_handover(history: Table) -> bool:
+    owners: dict[tuple[str, int], list[str | None]] = {}
+    for row in history:
+        owners.setdefault((row.topic, row.partition), []).append(row.member)
+    return any(old is not None and new != old for each in owners.values() for old, new in itertools.pairwise(each))
 
 
 def lesson(id: str, value: str | int | None = None, *, seed: int = 1) -> Simulation:

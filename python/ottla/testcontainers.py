@@ -7,13 +7,12 @@ import os
 import pathlib
 import re
 import warnings
-import weakref
 from collections.abc import Iterable, Mapping
 from typing import Any, Self
 
 from ottla._common.validation import TopicOrName
+from ottla._testing.container_report import ContainerReport
 from ottla.cluster import Cluster
-from ottla.errors import Error
 
 __all__ = ["KafkaContainer", "RedpandaContainer"]
 
@@ -27,7 +26,6 @@ _OF_THE_CONTAINER = re.compile(
     r"|security\.inter\.broker\.protocol|sasl\.mechanism\.(inter\.broker|controller)\.protocol"
 )
 
-_started: weakref.WeakSet[KafkaContainer] = weakref.WeakSet()
 _running: set[KafkaContainer] = set()  # as in Docker, one that nobody refers to goes on
 
 
@@ -64,7 +62,7 @@ class KafkaContainer:
         self._host_ports: dict[int, int] = {}  # by the exposed ports of the container; 0 is any free port
         self._cluster: Cluster | None = None
         self._lines: collections.deque[str] = collections.deque(maxlen=_LINES_MAX)
-        self._last_report = ""
+        self._report: ContainerReport | None = None
 
     def with_env(self, key: str, value: object) -> Self:
         """Sets a variable. KAFKA_NUM_PARTITIONS means the num.partitions setting. `start` rejects unknown settings."""
@@ -127,7 +125,7 @@ class KafkaContainer:
                 log=lambda _, line: lines.append(line),
             )
             self._cluster.fault("client_errors")  # they are recorded from the first call on
-            _started.add(self)
+            self._report = ContainerReport(type(self).__name__, self._cluster)
             _running.add(self)
         return self
 
@@ -142,7 +140,8 @@ class KafkaContainer:
         return self.start()
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        self._last_report = self._report(0) if kind is not None else ""
+        if kind is not None and self._report is not None:
+            self._report.keep()
         self.stop()
 
     @property
@@ -222,15 +221,6 @@ class KafkaContainer:
             "listener.security.protocol.map": [f"{name}:{protocols.get(name, name)}" for name in listeners.values()],
         }
 
-    def _report(self, since: float) -> str:
-        if self._cluster is None or self._cluster.closed:
-            report, self._last_report = self._last_report, ""
-            return report
-        try:
-            return str(self._cluster.fault("report", since=int(since * 1000))["text"])
-        except Error as error:  # it must not hide the test's own failure
-            return f"the faults cannot be reported: {error}"
-
 
 class RedpandaContainer(KafkaContainer):
     """A replacement for `testcontainers.kafka.RedpandaContainer`: a `KafkaContainer` with a schema registry.
@@ -282,8 +272,3 @@ class RedpandaContainer(KafkaContainer):
 def _port_number(port: str | int) -> int:
     """Docker also writes a port as "9092/tcp"."""
     return int(str(port).partition("/")[0])
-
-
-def _reports(since: float) -> list[tuple[str, str]]:
-    """For the pytest plugin: the sections of a test that has failed."""
-    return [(f"Ottla: {type(each).__name__}", text) for each in list(_started) if (text := each._report(since))]

@@ -1,7 +1,7 @@
 // The client of the module: requests, readers and consumers. producer.cc has the producer.
 //
 // An operation takes a queue and a tag as its last arguments, and does not wait. No signal ends the wait of a poll. So
-// ottla/_client/base_connection.py waits in short steps, and an event loop does not wait here at all.
+// ottla/_client/client.py waits in short steps, and an event loop does not wait here at all.
 #pragma once
 
 #include <pybind11/pybind11.h>

@@ -491,21 +491,20 @@ def test_the_log_is_bounded(cluster, wire):
 
 
 def test_the_last_errors_are_kept_without_the_log(cluster, wire):
-    cluster._fault("client_errors")
+    cluster.fault("client_errors")
     wire.call("CreateTopics", 5, topics=[{"name": "a"}], timeout_ms=30_000)
     for _ in range(30):
         produced(wire, produce(acks=7))
     found = [
-        (error["api"], error["error"], error["count"])
-        for error in cluster._fault("client_errors", clear=True)["errors"]
+        (error["api"], error["error"], error["count"]) for error in cluster.fault("client_errors", clear=True)["errors"]
     ]
     assert found == [("CreateTopics", "TOPIC_ALREADY_EXISTS", 1), ("Produce", "INVALID_REQUIRED_ACKS", 30)]
     await_coordinator(wire)
     cluster.create_topic("cached", partitions=100)
-    cluster._fault("client_errors", clear=True)
+    cluster.fault("client_errors", clear=True)
     wire.call("Heartbeat", 0, group_id="g", member_id="m")
     wire.call("Metadata", 12, topics=[{"name": "cached"}, {"name": "?"}])
-    assert values(cluster._fault("client_errors"), "error") == ["UNKNOWN_MEMBER_ID", "INVALID_TOPIC_EXCEPTION"]
+    assert values(cluster.fault("client_errors"), "error") == ["UNKNOWN_MEMBER_ID", "INVALID_TOPIC_EXCEPTION"]
 
 
 @pytest.mark.parametrize("mechanism", ["PLAIN", "SCRAM-SHA-512"])
@@ -525,7 +524,7 @@ def test_faults_work_with_tls_and_sasl_and_the_log_has_no_secrets(mechanism):
         assert {step.auth_bytes for step in steps} == {steps[-1].response.auth_bytes} == {"[hidden]"}
         [altered] = cluster.requests("IncrementalAlterConfigs")
         assert [config.value for config in altered.resources[0].configs] == ["[hidden]", "[hidden]", "5"]
-        assert "hush" not in str(cluster._fault("requests"))
+        assert "hush" not in str(cluster.fault("requests"))
 
 
 def test_a_commit_without_a_response_is_not_reported_as_failed(cluster):

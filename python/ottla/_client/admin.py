@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Literal
 
-from ottla._client.base_connection import BaseConnection
+from ottla._client.client import Client
 from ottla._client.settings import SettingValue, changes_of
 from ottla._common.hints import AttributeHints
 from ottla._common.sync import blocking
@@ -34,8 +34,8 @@ class Admin(AttributeHints):
         "request": "use send_request()",
     }
 
-    def __init__(self, connection: BaseConnection) -> None:
-        self._connection = connection
+    def __init__(self, client: Client) -> None:
+        self._client = client
 
     # --- The cluster
 
@@ -51,17 +51,17 @@ class Admin(AttributeHints):
         >>> cluster["health"], cluster["problems"], [node["state"] for node in cluster["nodes"]]
         ('healthy', [], ['up'])
         """
-        return dict(await self._connection._admin("describe_cluster"))
+        return dict(await self._client.admin("describe_cluster"))
 
     @blocking
     async def describe_quorum(self) -> Any:
         """Returns the leader, voters and observers of the metadata quorum. Raises an Error if it has no leader."""
-        return await self._connection._admin("describe_quorum")
+        return await self._client.admin("describe_quorum")
 
     @blocking
     async def describe_activity(self) -> dict[str, Any]:
         """Returns the throughput of the "nodes", one hour of "history", and recent "events" such as elections."""
-        return dict(await self._connection._admin("describe_activity"))
+        return dict(await self._client.admin("describe_activity"))
 
     @blocking
     async def can_stop(self, *nodes: int) -> bool:
@@ -73,12 +73,12 @@ class Admin(AttributeHints):
         >>> kafka.admin.can_stop(1)  # it is the only one
         False
         """
-        return bool((await self._connection._admin("can_stop", nodes=nodes))["canStop"])
+        return bool((await self._client.admin("can_stop", nodes=nodes))["canStop"])
 
     @blocking
     async def describe_upgrade(self) -> dict[str, Any]:
         """Returns the finalized "level" of the ottla.version feature, and the levels that the "nodes" support."""
-        return dict(await self._connection._admin("describe_upgrade"))
+        return dict(await self._client.admin("describe_upgrade"))
 
     @blocking
     async def finalize_upgrade(self, level: int | None = None, *, dry_run: bool = False) -> int:
@@ -89,14 +89,14 @@ class Admin(AttributeHints):
 
         If a node is down or too old, raises an Error that names it. Does nothing if the level is already finalized.
         """
-        return int((await self._connection._admin("finalize_upgrade", level=level, dryRun=bool(dry_run)))["level"])
+        return int((await self._client.admin("finalize_upgrade", level=level, dryRun=bool(dry_run)))["level"])
 
     # --- Topics and replicas
 
     @blocking
     async def describe_topics(self, *topics: TopicOrName) -> list[dict[str, Any]]:
         """Returns the partitions of these topics, or of all topics, with the lag of each replica."""
-        return list(await self._connection._admin("describe_topics", topics=topics))
+        return list(await self._client.admin("describe_topics", topics=topics))
 
     @blocking
     async def delete_records(self, topic: TopicOrName, offsets: Mapping[int, int]) -> None:
@@ -108,8 +108,8 @@ class Admin(AttributeHints):
         >>> [record.value for record in orders.read()]
         [b'milk']
         """
-        await self._connection._flush_topic(topic_name(topic))
-        await self._connection._admin("delete_records", topic=topic_name(topic), offsets=dict(offsets))
+        await self._client.flush_topic(topic_name(topic))
+        await self._client.admin("delete_records", topic=topic_name(topic), offsets=dict(offsets))
 
     @blocking
     async def reassign(
@@ -119,7 +119,7 @@ class Admin(AttributeHints):
 
         replicas   the node ids for each partition. The first one is the preferred leader
         """
-        await self._connection._admin("reassign", timeout, topic=topic_name(topic), replicas=dict(replicas))
+        await self._client.admin("reassign", timeout, topic=topic_name(topic), replicas=dict(replicas))
 
     @blocking
     async def balance(self, *, dry_run: bool = False, timeout: float = 600) -> dict[str, Any]:
@@ -128,7 +128,7 @@ class Admin(AttributeHints):
         >>> kafka.admin.balance(dry_run=True)["moves"]
         []
         """
-        return dict(await self._connection._admin("balance", timeout, dryRun=bool(dry_run)))
+        return dict(await self._client.admin("balance", timeout, dryRun=bool(dry_run)))
 
     @blocking
     async def drain(self, *nodes: int, dry_run: bool = False, timeout: float = 600) -> dict[str, Any]:
@@ -136,27 +136,27 @@ class Admin(AttributeHints):
 
         If the drain cannot succeed, raises an Error before anything moves.
         """
-        return dict(await self._connection._admin("drain", timeout, nodes=nodes, dryRun=bool(dry_run)))
+        return dict(await self._client.admin("drain", timeout, nodes=nodes, dryRun=bool(dry_run)))
 
     @blocking
     async def cancel_drain(self, *nodes: int) -> list[dict[str, Any]]:
         """Cancels the drain of the nodes with these ids, and returns the moves that were cancelled."""
-        return list(await self._connection._admin("cancel_drain", nodes=nodes))
+        return list(await self._client.admin("cancel_drain", nodes=nodes))
 
     @blocking
     async def list_moves(self) -> list[dict[str, Any]]:
         """Returns the moves in progress. Each has a "topic", a "partition", and the "from" and "to" replicas."""
-        return list(await self._connection._admin("list_moves"))
+        return list(await self._client.admin("list_moves"))
 
     @blocking
     async def cancel_moves(self, topic: TopicOrName | None = None) -> list[dict[str, Any]]:
         """Cancels the moves of a topic, or all moves, and returns them."""
-        return list(await self._connection._admin("cancel_moves", topic=topic))
+        return list(await self._client.admin("cancel_moves", topic=topic))
 
     @blocking
     async def elect_leaders(self, topic: TopicOrName, partition: int | None = None) -> list[dict[str, Any]]:
         """Elects the preferred leader of one partition, or of all partitions of the topic, and returns them."""
-        return list(await self._connection._admin("elect_leaders", topic=topic_name(topic), partition=partition))
+        return list(await self._client.admin("elect_leaders", topic=topic_name(topic), partition=partition))
 
     @blocking
     async def scrub(self, *topics: TopicOrName, timeout: float = 600) -> dict[str, Any]:
@@ -167,7 +167,7 @@ class Admin(AttributeHints):
         >>> kafka.admin.scrub()["damage"]
         []
         """
-        return dict(await self._connection._admin("scrub", timeout, topics=topics))
+        return dict(await self._client.admin("scrub", timeout, topics=topics))
 
     @blocking
     async def recopy_replica(self, topic: TopicOrName, partition: int, broker: int) -> None:
@@ -175,7 +175,7 @@ class Admin(AttributeHints):
 
         It returns when the broker has begun. The broker keeps its old files. Another replica must be in sync.
         """
-        await self._connection._admin("recopy_replica", topic=topic_name(topic), partition=partition, broker=broker)
+        await self._client.admin("recopy_replica", topic=topic_name(topic), partition=partition, broker=broker)
 
     # --- Settings and quotas
 
@@ -185,7 +185,7 @@ class Admin(AttributeHints):
 
         name   for a node or a logger, the node id. Use "all" for the defaults that apply to every node
         """
-        return list(await self._connection._admin("describe_settings", kind=kind, name=_owner(name)))
+        return list(await self._client.admin("describe_settings", kind=kind, name=_owner(name)))
 
     @blocking
     async def change_settings(self, kind: _Kind, name: TopicOrName | int, settings: Mapping[str, SettingValue]) -> None:
@@ -196,12 +196,12 @@ class Admin(AttributeHints):
         >>> [one["value"] for one in kafka.admin.describe_settings("topic", orders) if one["name"] == "retention.ms"]
         ['60000']
         """
-        await self._connection._admin("change_settings", kind=kind, name=_owner(name), settings=changes_of(settings))
+        await self._client.admin("change_settings", kind=kind, name=_owner(name), settings=changes_of(settings))
 
     @blocking
     async def list_quotas(self, entity: _Entity | None = None) -> list[dict[str, Any]]:
         """Returns each "entity" with its "quotas". With `entity`, returns only those that include its parts."""
-        return list(await self._connection._admin("list_quotas", entity=entity))
+        return list(await self._client.admin("list_quotas", entity=entity))
 
     @blocking
     async def change_quotas(self, entity: _Entity, quotas: Mapping[str, float | None]) -> None:
@@ -214,14 +214,14 @@ class Admin(AttributeHints):
         >>> kafka.admin.list_quotas()
         [{'entity': {'client-id': 'billing'}, 'quotas': {'producer_byte_rate': 1000}}]
         """
-        await self._connection._admin("change_quotas", entity=entity, quotas=quotas)
+        await self._client.admin("change_quotas", entity=entity, quotas=quotas)
 
     # --- Users and ACLs
 
     @blocking
     async def list_users(self) -> list[dict[str, Any]]:
         """Returns each "user" that has a password, with its "mechanisms"."""
-        return list(await self._connection._admin("list_users"))
+        return list(await self._client.admin("list_users"))
 
     @blocking
     async def set_password(self, user: str, password: str) -> None:
@@ -232,17 +232,17 @@ class Admin(AttributeHints):
         ...     [one["user"] for one in cluster.admin.list_users()]
         ['admin', 'billing']
         """
-        await self._connection._admin("set_password", user=user, password=password)
+        await self._client.admin("set_password", user=user, password=password)
 
     @blocking
     async def delete_user(self, user: str) -> None:
         """Deletes a user's password. The ACLs remain, and apply to any token or certificate with that name."""
-        await self._connection._admin("delete_user", user=user)
+        await self._client.admin("delete_user", user=user)
 
     @blocking
     async def list_acls(self) -> list[dict[str, Any]]:
         """Returns all ACLs, as `ottla acl list` prints them."""
-        return list(await self._connection._admin("list_acls"))
+        return list(await self._client.admin("list_acls"))
 
     @blocking
     async def create_acl(
@@ -266,7 +266,7 @@ class Admin(AttributeHints):
         ...     cluster.admin.explain_acl("billing", "read", "topic", "orders-eu")["allowed"]
         True
         """
-        await self._connection._admin(
+        await self._client.admin(
             "create_acl", user=user, operation=operation, type=type, name=name, host=host, deny=deny
         )
 
@@ -282,7 +282,7 @@ class Admin(AttributeHints):
         deny: bool = False,
     ) -> None:
         """Deletes the ACL that `create_acl` creates from the same arguments."""
-        await self._connection._admin(
+        await self._client.admin(
             "delete_acl", user=user, operation=operation, type=type, name=name, host=host, deny=deny
         )
 
@@ -292,9 +292,7 @@ class Admin(AttributeHints):
     ) -> dict[str, Any]:
         """Returns whether the operation is "allowed", along with the deciding "acl" and an "explanation"."""
         return dict(
-            await self._connection._admin(
-                "explain_acl", user=user, operation=operation, type=type, name=name, host=host
-            )
+            await self._client.admin("explain_acl", user=user, operation=operation, type=type, name=name, host=host)
         )
 
     @blocking
@@ -302,19 +300,19 @@ class Admin(AttributeHints):
         self, *, topic: TopicOrName | None = None, group: str | None = None
     ) -> dict[str, Any]:
         """Returns the operations that this client may perform on the "cluster", the "topic" and the "group"."""
-        return dict(await self._connection._admin("describe_permissions", topic=topic, group=group))
+        return dict(await self._client.admin("describe_permissions", topic=topic, group=group))
 
     # --- Transactions
 
     @blocking
     async def list_transactions(self) -> dict[str, Any]:
         """Returns the coordinators' "transactions", whether the list is "complete", and the "missing" nodes."""
-        return dict(await self._connection._admin("list_transactions"))
+        return dict(await self._client.admin("list_transactions"))
 
     @blocking
     async def list_hanging_transactions(self) -> list[dict[str, Any]]:
         """Returns the transactions that are open in a partition but unknown to their coordinators."""
-        return list(await self._connection._admin("list_hanging_transactions"))
+        return list(await self._client.admin("list_hanging_transactions"))
 
     @blocking
     async def abort_transaction(self, id: str | None = None, *, partition: str | None = None) -> None:
@@ -322,7 +320,7 @@ class Admin(AttributeHints):
 
         partition   use instead of an id to abort the hanging transactions of a partition, such as "orders-0"
         """
-        await self._connection._admin("abort_transaction", id=id, partition=partition)
+        await self._client.admin("abort_transaction", id=id, partition=partition)
 
     # --- Mirrors
 
@@ -333,7 +331,7 @@ class Admin(AttributeHints):
         >>> kafka.admin.list_mirrors()
         []
         """
-        return list(await self._connection._admin("list_mirrors"))
+        return list(await self._client.admin("list_mirrors"))
 
     # --- Anything else
 
@@ -346,7 +344,7 @@ class Admin(AttributeHints):
         >>> kafka.admin.run("create_topic", {"topic": "orders", "partitions": 3})
         {'topic': 'orders'}
         """
-        return await self._connection._admin(operation, timeout, **(arguments or {}))
+        return await self._client.admin(operation, timeout, **(arguments or {}))
 
     @blocking
     async def send_request(
@@ -363,10 +361,10 @@ class Admin(AttributeHints):
         >>> response["groups"][0]["groupId"]
         'billing'
         """
-        return await self._connection._request(api, body, to, timeout)
+        return await self._client.request(api, body, to, timeout)
 
     def __repr__(self) -> str:
-        return f"<ottla.Admin of {dict(self._connection._settings)['bootstrap.servers']}>"
+        return f"<ottla.Admin of {dict(self._client.settings)['bootstrap.servers']}>"
 
 
 def _owner(name: TopicOrName | int) -> TopicOrName:

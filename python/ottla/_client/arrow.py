@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from ottla import _native
-from ottla._client.record import TopicSerdes
+from ottla._client.topic_client import BaseTopic, topic_client_of
 from ottla._common.hints import AttributeHints
 
 
@@ -62,13 +62,13 @@ class Records(AttributeHints):
         >>> duckdb.sql("select decoded_value, problem is not null from rows").fetchall()
         [(7, False), (None, True)]
         """
-        serdes = getattr(topic, "_inner", topic)
-        if not isinstance(serdes, TopicSerdes) or not serdes._typed:
+        serdes = topic_client_of(topic).serdes if isinstance(topic, BaseTopic) else None
+        if serdes is None or not serdes.typed:
             raise TypeError(f'topic: expects a typed topic, such as kafka.topic(name, value="registry"), not {topic!r}')
         if serdes.name != self.topic:
             raise ValueError(f"topic: these records are from topic {self.topic}, not from {serdes.name}")
-        keys, values = (typed.batch_decoder() if typed else None for typed in (serdes._typed_key, serdes._typed_value))
-        wait_ms = serdes._typed[0]._registry().wait_ms
+        keys, values = (typed.batch_decoder() if typed else None for typed in (serdes.typed_key, serdes.typed_value))
+        wait_ms = serdes.typed[0].client.registry.wait_ms
         return Records(self._batches.decode(self.topic, keys, values, wait_ms), self.topic, self._count)
 
     def __len__(self) -> int:

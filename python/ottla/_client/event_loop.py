@@ -1,4 +1,4 @@
-"""Client subclasses that yield to an event loop where their base classes block. `ottla.aio` wraps them."""
+"""The client and the transactions of `ottla.aio`. They yield to an event loop where their base classes block."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ from collections.abc import Callable, Collection
 from typing import Any, NamedTuple
 
 from ottla import _native
-from ottla._client.base_connection import BaseConnection, Readable, no_response
+from ottla._client.api import BaseConnection
+from ottla._client.client import Client, Readable, no_response
 from ottla._client.own_sends import OwnSends, Sends, Sent
-from ottla._client.producer import Delivery, Producer, timed_out
-from ottla._client.transactions import QuietProducer, TransactionalProducer
+from ottla._client.producer import Delivery, Producer, Report, Unsent, has_failed_unseen, is_pending, timed_out
+from ottla._client.transactions import QuietProducer, TransactionManager
 from ottla._common.clock import monotonic
 from ottla._common.error_codes import ErrorCode
-from ottla.connection import Connection
 from ottla.errors import ClosedError, DeliveryError, Error, TimedOutError
 
 _OnSent = Callable[[Delivery | None, Error | None], None]
@@ -33,7 +33,7 @@ _RECHECK_S = 0.1
 _RECORDS_AT_ONCE = 4096  # before other tasks run
 _RESULTS_MAX = 1_000_000
 
-_with_backlog: set[LoopConnection] = set()  # they must not be garbage-collected while they have a backlog
+_with_backlog: set[LoopClient] = set()  # they must not be garbage-collected while they have a backlog
 
 
 class LoopProducer(Producer):
@@ -67,10 +67,10 @@ class _BulkSend:
 
     is_running = True
 
-    def _is_pending(self) -> bool:
+    def is_pending(self) -> bool:
         return self.is_running
 
-    def _unchecked_failure(self) -> None:
+    def unchecked_failure(self) -> None:
         return None
 
 
@@ -89,17 +89,17 @@ def _in_thread[T](function: Callable[[], T]) -> concurrent.futures.Future[T]:
     return future
 
 
-class LoopConnection(Connection):
+class LoopClient(Client):
     """Watches the file descriptors of two kinds of queues: one for delivery reports, and one for responses."""
 
-    _has_event_loop = True
+    has_event_loop = True
 
     def __init__(self, settings: list[tuple[str, str]]) -> None:
         super().__init__(settings)
         self.loop = asyncio.get_running_loop()
         # send() must not block here. Records wait in the backlog instead.
-        self._max_block_s, self._block_ms = self._block_ms / 1000, 0
-        self._created_producer: Producer = LoopProducer(self._client, self._block_ms)
+        self._max_block_s, self.block_ms = self.block_ms / 1000, 0
+        self.created_producer: Producer = LoopProducer(self.native, self.block_ms)
         self._results = _native.Queue(_RESULTS_MAX)
         # A notification outlives a wait that is cancelled or has timed out.
         self._notifications: weakref.WeakKeyDictionary[Readable, asyncio.Future[Any]] = weakref.WeakKeyDictionary()
@@ -113,11 +113,11 @@ class LoopConnection(Connection):
         self._dequeued_count = 0  # records that have left the backlog
         self._producer_fds: dict[Producer, int] = {}
         self.loop.add_reader(self._results.fd(), self._on_results)
-        self.watch_producer(self._created_producer)
+        self.watch_producer(self.created_producer)
 
     async def connect(self, timeout: float) -> None:
-        await self._run(self._client.notify_connected, timeout=timeout)
-        self._client.connect(0)  # raises the reason if it is not connected
+        await self.run(self.native.notify_connected, timeout=timeout)
+        self.native.connect(0)  # raises the reason if it is not connected
 
     # --- Requests and fetches (see _common/sync.py)
 
@@ -132,14 +132,14 @@ class LoopConnection(Connection):
             if not (future := self._pending.pop(tag)).done():
                 future.set_result((code, text))
 
-    async def _run(self, operation: Callable[..., None], *args: Any, timeout: float | None = None) -> tuple[int, str]:
+    async def run(self, operation: Callable[..., None], *args: Any, timeout: float | None = None) -> tuple[int, str]:
         result = self._start(operation, *args)
         if timeout is None:
             return await result
         await asyncio.wait({result}, timeout=timeout)
         return result.result() if result.done() else no_response(timeout)
 
-    async def _poll_once[T](self, source: Readable, poll: Callable[[int], T], seconds: float) -> T:
+    async def poll_once[T](self, source: Readable, poll: Callable[[int], T], seconds: float) -> T:
         await asyncio.sleep(0)  # other tasks run even if there are always records
         if (found := poll(0)) or not seconds or source.at_end():
             return found
@@ -149,16 +149,16 @@ class LoopConnection(Connection):
         await asyncio.wait({notification}, timeout=min(seconds, _RECHECK_S))
         return found
 
-    async def _sleep(self, seconds: float) -> None:
+    async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
 
-    async def _call[T](self, function: Callable[[], T]) -> T:
+    async def call[T](self, function: Callable[[], T]) -> T:
         return await asyncio.wrap_future(_in_thread(function))
 
     # --- Producing
 
     def watch_producer(self, producer: Producer) -> None:
-        self._producer_fds[producer] = producer._native.fd()
+        self._producer_fds[producer] = producer.native.fd()
         self.loop.add_reader(self._producer_fds[producer], self._on_delivery_reports, producer)
 
     def unwatch_producer(self, producer: Producer) -> None:
@@ -176,7 +176,7 @@ class LoopConnection(Connection):
 
     def track(self, producer: Producer, topic: str | None, sent: Sent) -> None:
         """Lets the caller's loops and the topic's readers wait for this send. A transaction tracks its own records."""
-        if producer is self._created_producer:
+        if producer is self.created_producer:
             if topic is not None:
                 self._sends_by_topic[topic].add(sent)
             for sends in OwnSends.of_caller(self):
@@ -216,7 +216,7 @@ class LoopConnection(Connection):
 
     def _drain_when_writable(self, producer: Producer, deadline: float) -> None:
         """Drains the backlog when there is buffer space, and at the deadline in any case."""
-        writable = self._start(producer._native.notify_writable)
+        writable = self._start(producer.native.notify_writable)
         timer = self.loop.call_at(deadline, writable.cancel)
 
         def drain(_: Any) -> None:
@@ -253,7 +253,7 @@ class LoopConnection(Connection):
             _with_backlog.discard(self)
         self.notify_progress()
 
-    async def _send_all(self, producer: Producer, sending: _native.Sending, waits: bool) -> None:
+    async def send_all(self, producer: Producer, sending: _native.Sending, waits: bool) -> None:
         bulk = _BulkSend()
         self.track(producer, None, bulk)
         try:
@@ -274,9 +274,9 @@ class LoopConnection(Connection):
                     deadline = self.loop.time() + self._max_block_s
                 if not sending.is_offering() or self.loop.time() >= deadline:
                     raise
-                await self._run(producer._native.notify_writable, timeout=deadline - self.loop.time())
+                await self.run(producer.native.notify_writable, timeout=deadline - self.loop.time())
         while waits and not sending.wait(0):
-            if producer._closed:
+            if producer.is_closed:
                 raise ClosedError(
                     ErrorCode.CLOSED, "the producer was closed; some records may have been stored", fatal=True
                 )
@@ -291,7 +291,7 @@ class LoopConnection(Connection):
     def _flush_now(self) -> None:
         self._is_flush_scheduled = False
         for producer in self._producer_fds:
-            producer._native.flush()
+            producer.native.flush()
 
     async def wait_for_backlog(self) -> None:
         """Yields to other tasks, and waits until the backlog is empty."""
@@ -312,25 +312,25 @@ class LoopConnection(Connection):
 
     async def wait_for_sends(self, sends: list[Sent]) -> None:
         for sent in sends:
-            while sent._is_pending():
-                _ = self._client  # raises if it is closed
+            while sent.is_pending():
+                _ = self.native  # raises if it is closed
                 self.flush_soon()
                 await self.wait_for_progress(None)
 
-    async def _flush_topic(self, topic: str) -> None:
+    async def flush_topic(self, topic: str) -> None:
         """A failure may belong to another task, so it is left for the next flush to raise."""
         await self.wait_for_sends(list(self._sends_by_topic.get(topic, ())))
 
-    async def _drains_within(self, timeout: float | None) -> bool:
+    async def drains_within(self, timeout: float | None) -> bool:
         deadline = None if timeout is None or timeout == -1 else self.loop.time() + timeout
         # It waits only for what was sent before. Other tasks may keep sending.
         backlog_end = self._dequeued_count + len(self._backlog)
         generation: int | None = None
         self.flush_soon()
-        while self._created_producer is not None:
+        while self.created_producer is not None:
             if generation is None and self._dequeued_count >= backlog_end:
-                generation = self._created_producer._native.close_generation()
-            if generation is not None and self._created_producer._native.is_complete(generation):
+                generation = self.created_producer.native.close_generation()
+            if generation is not None and self.created_producer.native.is_complete(generation):
                 break
             if deadline is not None and self.loop.time() >= deadline:
                 return False
@@ -338,35 +338,35 @@ class LoopConnection(Connection):
             self.flush_soon()
         return True
 
-    async def _flush(self, timeout: float | None = None) -> None:
-        if not await self._drains_within(timeout):
-            raise timed_out(self._created_producer, "", timeout)
+    async def flush(self, timeout: float | None = None) -> None:
+        if not await self.drains_within(timeout):
+            raise timed_out(self.created_producer, "", timeout)
         try:
-            if self._created_producer is not None:
-                self._created_producer.raise_unseen()
+            if self.created_producer is not None:
+                self.created_producer.raise_unseen()
         except DeliveryError as error:
             for sends in OwnSends.of_caller(self):
                 # A copy keeps no frames alive.
                 sends.on_flush_error(DeliveryError(error.code, error.message, may_be_stored=error.may_be_stored))
             raise
 
-    def flush(self, timeout: float | None = None) -> None:
+    def flush_blocking(self, timeout: float | None = None) -> None:
         """Sends the backlog when the interpreter exits. The event loop has ended by then."""
         self._send_backlog_blocking()
-        super().flush(timeout)
+        super().flush_blocking(timeout)
 
     def close(self, timeout: float | None = None) -> None:
         """Called at interpreter exit. Consumers and queues cannot wait without the event loop."""
-        for member in self._own_members():
-            member._abandon()
+        for member in self.members():
+            member.abandon()
         super().close(timeout)
 
-    def _flush_at_exit(self, timeout: float | None) -> None:
+    def flush_at_exit(self, timeout: float | None) -> None:
         if timeout is None and not self.loop.is_running():
             self._send_backlog_blocking()
         elif self._backlog:  # it belongs to the thread of the event loop
             _log.error("the process is exiting with %d unsent records; they may not be stored", len(self._backlog))
-        super()._flush_at_exit(timeout)
+        super().flush_at_exit(timeout)
 
     def _send_backlog_blocking(self) -> None:
         deadline = monotonic() + self._max_block_s
@@ -382,7 +382,7 @@ class LoopConnection(Connection):
                 _log.error("%s", error)
             self._backlog.popleft()
 
-    def _release(self) -> None:
+    def release(self) -> None:
         _with_backlog.discard(self)
         self._sends_by_topic.clear()
         if not self.loop.is_closed():
@@ -393,35 +393,106 @@ class LoopConnection(Connection):
                 if not future.done():
                     future.set_exception(ClosedError(ErrorCode.CLOSED, "the connection was closed", fatal=True))
                     future.exception()  # marks it as retrieved, because some are never awaited
-        super()._release()
+        super().release()
 
 
-class LoopTransactionalProducer(TransactionalProducer):
-    _connection: LoopConnection
+class LoopConnection(BaseConnection):
+    """What an `ottla.aio.Connection` wraps."""
 
-    def _create_producer(self, connection: BaseConnection) -> Producer:
-        assert isinstance(connection, LoopConnection)
-        producer = _QuietLoopProducer(connection._client, connection._block_ms, self._id)
-        connection.watch_producer(producer)
+    def __init__(self, settings: list[tuple[str, str]]) -> None:
+        self.client = LoopClient(settings)
+        super().__init__(self.client)
+
+
+class LoopDelivery:
+    """The state of a record that an event loop sends. The record may wait in the backlog before it has a report."""
+
+    __slots__ = ("_callbacks", "_client", "_producer", "_report", "has_callback", "topic")
+
+    def __init__(self, client: LoopClient, producer: Producer, topic: str) -> None:
+        self._client = client
+        self._producer = producer
+        self.topic = topic
+        self._report: Report | None = None
+        self._callbacks: tuple[Callable[[], Any], ...] = ()
+        self.has_callback = False  # if the program has added one, it handles a failure
+
+    def on_sent(self, delivery: Delivery | None, error: Error | None) -> None:
+        self._report = delivery if error is None else Unsent(self.topic, error)
+        if error is not None and not self._callbacks:
+            self._report_failure()
+        callbacks, self._callbacks = self._callbacks, ()
+        for callback in callbacks:
+            self.when_done(callback)
+            self._client.flush_soon()
+
+    def is_pending(self) -> bool:
+        return self._report is None or is_pending(self._report)
+
+    def unchecked_failure(self) -> Report | None:
+        report = self._report
+        return report if report is not None and has_failed_unseen(report) and not self.has_callback else None
+
+    def _report_failure(self) -> None:
+        """Logs a failure that nobody awaits. The next flush raises it, unless it is checked by then."""
+        if (failure := self.unchecked_failure()) is not None:
+            self._producer.report_failure(failure)
+
+    def done(self) -> bool:
+        return self._report is not None and self._report.done()
+
+    @property
+    def loop(self) -> asyncio.AbstractEventLoop:
+        return self._client.loop
+
+    async def wait(self, timeout: float | None) -> Report:
+        if not self.done():
+            completed = self._client.loop.create_future()
+            self.when_done(lambda: None if completed.done() else completed.set_result(None))
+            self._client.flush_soon()
+            try:
+                await asyncio.wait({completed}, timeout=timeout)
+                if not completed.done():
+                    raise timed_out(self._producer, self.topic, timeout)
+            except BaseException:
+                completed.cancel()
+                self.when_done(self._report_failure)
+                raise
+        assert self._report is not None
+        return self._report
+
+    def when_done(self, callback: Callable[[], Any]) -> None:
+        if self._report is None:
+            self._callbacks += (callback,)
+        else:
+            self._report.add_done_callback(lambda _: callback())
+
+
+class LoopTransactionManager(TransactionManager):
+    client: LoopClient
+
+    def _create_producer(self) -> Producer:
+        producer = _QuietLoopProducer(self.client.native, self.client.block_ms, self.id)
+        self.client.watch_producer(producer)
         return producer
 
     async def _wait_for_result(self, producer: Producer, wait_ms: int) -> int | None:
-        loop = self._connection.loop
+        loop = self.client.loop
         deadline = None if wait_ms < 0 else loop.time() + wait_ms / 1000
         while True:
-            code = producer._native.wait_for_result(0)
+            code = producer.native.wait_for_result(0)
             if code is not None or (deadline is not None and loop.time() >= deadline):
                 return code
-            if producer._closed:
-                raise ClosedError(ErrorCode.CLOSED, f"the producer {self._id} was closed", fatal=True)
-            await self._connection.wait_for_progress(deadline)
+            if producer.is_closed:
+                raise ClosedError(ErrorCode.CLOSED, f"the producer {self.id} was closed", fatal=True)
+            await self.client.wait_for_progress(deadline)
 
     async def _end(self, commit: bool, has_offsets: bool = False) -> tuple[int, BaseException | None]:
         """Records in the backlog belong to this transaction, so they must be sent before it ends."""
         producer = self._open_producer()
         assert isinstance(producer, LoopProducer)
         try:
-            await self._connection.wait_for_backlog_of(producer)
+            await self.client.wait_for_backlog_of(producer)
         except BaseException as interruption:
             self.close()  # this aborts
             return ErrorCode.CLOSED, interruption
@@ -432,6 +503,6 @@ class LoopTransactionalProducer(TransactionalProducer):
 
     def close(self) -> None:
         if self._producer is not None:
-            self._connection.unwatch_producer(self._producer)
+            self.client.unwatch_producer(self._producer)
         super().close()
-        self._connection.notify_progress()
+        self.client.notify_progress()

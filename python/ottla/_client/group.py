@@ -6,7 +6,7 @@ import time
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from ottla._client.base_connection import BaseConnection
+from ottla._client.client import Client
 from ottla._client.range import Position, timestamp_of
 from ottla._client.settings import SettingValue, changes_of
 from ottla._client.summaries import group_page, lag_of
@@ -98,6 +98,16 @@ def _offset_spec(to: Position) -> str:
     return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(timestamp_of(to, "to") // 1000))
 
 
+async def _positions(client: Client, group: str) -> dict[tuple[str, int], Any]:
+    """The group's position in each partition: an offset and, for a share group, a lag."""
+    offsets = await client.admin("group_offsets", group=group)
+    return {(position["topic"], position["partition"]): position for position in offsets}
+
+
+async def committed_offsets(client: Client, group: str) -> dict[tuple[str, int], int]:
+    return {partition: position["offset"] for partition, position in (await _positions(client, group)).items()}
+
+
 class Group(Displayable):
     """A consumer group, share group or streams group, whichever client its members use. See `Connection.group`.
 
@@ -116,9 +126,9 @@ class Group(Displayable):
     ({('orders', 0): 2}, 0)
     """
 
-    def __init__(self, connection: BaseConnection, name: str) -> None:
+    def __init__(self, client: Client, name: str) -> None:
         check_name("group", name)
-        self._connection = connection
+        self._client = client
         self.name = name
 
     @blocking
@@ -131,13 +141,13 @@ class Group(Displayable):
                 member["clientHost"],
                 [(assigned["topic"], assigned["partition"]) for assigned in member["partitions"]],
             )
-            for member in await self._connection._admin("group_members", group=self.name)
+            for member in await self._client.admin("group_members", group=self.name)
         )
 
     @blocking
     async def offsets(self) -> dict[tuple[str, int], int]:
         """Returns the committed offsets by topic and partition. For a share group, all earlier records are finished."""
-        return await self._committed()
+        return await committed_offsets(self._client, self.name)
 
     @blocking
     async def lag(self, topic: TopicOrName | None = None) -> int:
@@ -145,13 +155,13 @@ class Group(Displayable):
 
         The lag of a share group is the number of records that it has not finished.
         """
-        return await self._lag(await self._positions(), topic)
+        return await self._lag(await _positions(self._client, self.name), topic)
 
     @blocking
     async def progress(self) -> list[GroupProgress]:
         """Returns the offset and lag for each partition of the topics that the group reads. The group must exist."""
         fields = ("topic", "partition", "offset", "logEndOffset", "lag", "unfinished", "dead", "deadLetterProblem")
-        rows = await self._connection._admin("describe_group", group=self.name)
+        rows = await self._client.admin("describe_group", group=self.name)
         return [GroupProgress._make(map(row.get, fields)) for row in rows if row["topic"] is not None]
 
     @blocking
@@ -160,10 +170,10 @@ class Group(Displayable):
 
         This depends on the members' commits, and most clients commit only every five seconds.
         """
-        await self._connection._flush()
+        await self._client.flush()
         deadline = monotonic() + timeout
         while True:
-            positions = await self._positions()
+            positions = await _positions(self._client, self.name)
             lag = await self._lag(positions, topic) if topic is not None or positions else None
             if lag == 0:
                 return
@@ -174,7 +184,7 @@ class Group(Displayable):
                     f"group {self.name} did not catch up within {timeout} s: {reason}",
                     retriable=True,
                 )
-            await self._connection._sleep(0.01)
+            await self._client.sleep(0.01)
 
     @blocking
     async def reset(
@@ -195,8 +205,8 @@ class Group(Displayable):
         """
         topic = None if topic is None else topic_name(topic)
         check_int("partition", partition, 0)
-        await self._connection._flush()
-        resets = await self._connection._admin(
+        await self._client.flush()
+        resets = await self._client.admin(
             "reset_offsets", group=self.name, topic=topic, partition=partition, to=_offset_spec(to), share=bool(share)
         )
         return {(change["topic"], change["partition"]): change["offset"] for change in resets}
@@ -235,7 +245,7 @@ class Group(Displayable):
         """
         check_int("limit", limit, 1)
         topic = None if dead_letters is None else topic_name(dead_letters, "dead_letters")
-        counts = await self._connection._admin(
+        counts = await self._client.admin(
             "revive_jobs",
             timeout,
             group=self.name,
@@ -249,12 +259,12 @@ class Group(Displayable):
     @blocking
     async def delete(self, *, missing_ok: bool = False) -> None:
         """Deletes a group that has no members, along with its offsets. Its settings remain."""
-        await self._connection._admin("delete_group", group=self.name, missingOk=bool(missing_ok))
+        await self._client.admin("delete_group", group=self.name, missingOk=bool(missing_ok))
 
     @blocking
     async def settings(self) -> dict[str, str | None]:
         """Returns all settings of the group, including those at their default values."""
-        found = await self._connection._admin("describe_settings", kind="group", name=self.name)
+        found = await self._client.admin("describe_settings", kind="group", name=self.name)
         return {setting["name"]: setting["value"] for setting in found}
 
     @blocking
@@ -265,25 +275,17 @@ class Group(Displayable):
         >>> kafka.group("workers").settings()["share.delivery.count.limit"]
         '3'
         """
-        await self._connection._admin("change_settings", kind="group", name=self.name, settings=changes_of(settings))
-
-    async def _positions(self) -> dict[tuple[str, int], Any]:
-        """The group's position in each partition: an offset and, for a share group, a lag."""
-        offsets = await self._connection._admin("group_offsets", group=self.name)
-        return {(position["topic"], position["partition"]): position for position in offsets}
-
-    async def _committed(self) -> dict[tuple[str, int], int]:
-        return {partition: position["offset"] for partition, position in (await self._positions()).items()}
+        await self._client.admin("change_settings", kind="group", name=self.name, settings=changes_of(settings))
 
     async def _lag(self, positions: Mapping[tuple[str, int], Any], topic: TopicOrName | None) -> int:
         lag = 0
         for name in {name for name, _ in positions} if topic is None else {topic_name(topic)}:
-            _, starts, ends = await self._connection._offset_bounds(name)
+            _, starts, ends = await self._client.offset_bounds(name)
             lag += sum(lag_of(positions.get((name, index), {}), starts[index], end) for index, end in ends.items())
         return lag
 
     def _page(self) -> Page:
-        return run_blocking(group_page(self._connection, self.name, run_blocking(self._positions())))
+        return run_blocking(group_page(self._client, self.name, run_blocking(_positions(self._client, self.name))))
 
     def __repr__(self) -> str:
         return f"<ottla.Group {self.name}>"

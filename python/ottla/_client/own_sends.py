@@ -21,16 +21,16 @@ _marks: contextvars.ContextVar[tuple[weakref.ref[OwnSends], ...]] = contextvars.
 
 
 class Sent(Protocol):
-    def _is_pending(self) -> bool: ...
-    def _unchecked_failure(self) -> Report | None: ...
+    def is_pending(self) -> bool: ...
+    def unchecked_failure(self) -> Report | None: ...
 
 
-class _Connection(Protocol):
+class _Client(Protocol):
     loop: asyncio.AbstractEventLoop
-    _created_producer: Producer
+    created_producer: Producer
 
-    async def _flush(self) -> None: ...
-    def _flush_failure(self) -> Error | None: ...
+    async def flush(self) -> None: ...
+    def flush_failure(self) -> Error | None: ...
     async def wait_for_sends(self, sends: list[Sent]) -> None: ...
     async def wait_for_progress(self, deadline: float | None) -> None: ...
     def notify_progress(self) -> None: ...
@@ -54,28 +54,28 @@ class Sends:
         return iter(self._sent)
 
     def _keeps(self, sent: Sent) -> bool:
-        return sent._is_pending()
+        return sent.is_pending()
 
 
 class OwnSends(Sends):
     """The records sent by one consumer or queue loop. A failure is kept until the program has checked it."""
 
-    def __init__(self, connection: _Connection, *, is_flushed: bool = True) -> None:
+    def __init__(self, client: _Client, *, is_flushed: bool = True) -> None:
         super().__init__()
         self._is_flushed = is_flushed  # otherwise its failures would pile up
-        self._connection = connection
+        self.client = client
         self._mark = weakref.ref(self)
         self._task: asyncio.Task[Any] | None = None  # that has asked for the current record
         self._failure: Error | None = None
         self._is_untraceable = False
-        self._earlier_failure = connection._flush_failure()  # of the connection, at the last flush
+        self._earlier_failure = client.flush_failure()  # of the connection, at the last flush
         self.flush_count = 0  # in progress
 
     @staticmethod
-    def of_caller(connection: _Connection) -> Iterator[OwnSends]:
+    def of_caller(client: _Client) -> Iterator[OwnSends]:
         """Returns the `OwnSends` of the loops that the caller is running in."""
         for mark in _marks.get():
-            if (sends := mark()) is not None and sends._connection is connection:
+            if (sends := mark()) is not None and sends.client is client:
                 yield sends
 
     def has_caller(self) -> bool:
@@ -91,7 +91,7 @@ class OwnSends(Sends):
     def on_next(self) -> None:
         """Called when the caller asks for the next record."""
         self._step += 1
-        task = asyncio.current_task(self._connection.loop)
+        task = asyncio.current_task(self.client.loop)
         if task is not self._task:
             self.on_handled()
             self._task = task
@@ -106,40 +106,40 @@ class OwnSends(Sends):
 
     async def wait_for_flushes(self) -> None:
         while self.flush_count:
-            await self._connection.wait_for_progress(None)
+            await self.client.wait_for_progress(None)
 
     def on_flush_error(self, error: Error) -> None:
         """Called when the handler's own flush raises. That covers the current record's failures, not earlier ones."""
         self._failure = error
-        self._sent = {sent: step for sent, step in self._sent.items() if step < self._step or sent._is_pending()}
+        self._sent = {sent: step for sent, step in self._sent.items() if step < self._step or sent.is_pending()}
 
     def _keeps(self, sent: Sent) -> bool:
-        return self._is_flushed and (sent._is_pending() or sent._unchecked_failure() is not None)
+        return self._is_flushed and (sent.is_pending() or sent.unchecked_failure() is not None)
 
-    # --- As the methods of a connection
+    # --- As the methods of a client
 
-    def _is_sending(self) -> bool:
-        return any(sent._is_pending() for sent in reversed(self._sent))
+    def is_sending(self) -> bool:
+        return any(sent.is_pending() for sent in reversed(self._sent))
 
-    def _flush_failure(self) -> Error | None:
+    def flush_failure(self) -> Error | None:
         return self._failure
 
-    async def _flush(self) -> None:
+    async def flush(self) -> None:
         awaited = list(self._sent)
         self.flush_count += 1
         try:
             if self._is_untraceable:
-                await self._connection._flush()
-            await self._connection.wait_for_sends(awaited)
+                await self.client.flush()
+            await self.client.wait_for_sends(awaited)
         finally:
             self.flush_count -= 1
-            self._connection.notify_progress()
-        failed = [report for sent in awaited if (report := sent._unchecked_failure()) is not None]
+            self.client.notify_progress()
+        failed = [report for sent in awaited if (report := sent.unchecked_failure()) is not None]
         for sent in awaited:
             self._sent.pop(sent, None)
-        if failed and self._connection._created_producer is not None:
-            self._connection._created_producer.mark_raised(failed)
-        earlier, self._earlier_failure = self._earlier_failure, self._connection._flush_failure()
+        if failed and self.client.created_producer is not None:
+            self.client.created_producer.mark_raised(failed)
+        earlier, self._earlier_failure = self._earlier_failure, self.client.flush_failure()
         if failed:
             self._failure = delivery_error(failed)
             raise delivery_error(failed)

@@ -42,7 +42,7 @@ def timed_out(producer: Producer | None, topic: str, timeout: float | None) -> T
         text = f"the record was not acknowledged within {timeout} s; it may still be stored"
     else:
         text = f"not all records were acknowledged within {timeout} s; they may still be stored"
-    reason = None if producer is None or producer._closed else producer._native.last_error(topic)
+    reason = None if producer is None or producer.is_closed else producer.native.last_error(topic)
     error = TimedOutError(ErrorCode.TIMED_OUT, with_reason(text, reason), retriable=True)
     error.may_be_stored = True
     return error
@@ -154,7 +154,7 @@ class Delivery(_native.Delivery, AttributeHints):
 
         self.add_done_callback(complete)
         if not future.done():
-            self._producer._native.flush()
+            self._producer.native.flush()
         return future
 
     def _on_complete(self) -> None:
@@ -162,7 +162,7 @@ class Delivery(_native.Delivery, AttributeHints):
         callbacks, self._callbacks = self._callbacks, None
         if self._code and not self._seen and not callbacks:
             self._producer.report_failure(self)
-        self._producer._unreported.discard(self)
+        self._producer.on_reported(self)
         for callback in callbacks or ():
             try:
                 callback(self)
@@ -202,6 +202,42 @@ class Unsent:
 
 Report = Delivery | Unsent
 
+# The extension keeps the state of a record in its `Delivery`, because a second object would slow down every send. Only
+# the functions from here to `Producer` use that state from outside.
+# ruff: disable[SLF001]
+
+
+def is_pending(report: Report) -> bool:
+    return report._code is None
+
+
+def has_failed_unseen(report: Report) -> bool:
+    """Whether it has failed, and the program has not asked for its result."""
+    return bool(report._code) and not report._seen
+
+
+def step_of(report: Report) -> int:
+    """The latest step of any loop when the record was sent, or 0 if its producer notes none."""
+    return getattr(report, "_step", 0)
+
+
+def _noting_steps(native_send: Callable[..., Delivery]) -> Callable[..., Delivery]:
+    def send(*record: Any) -> Delivery:
+        delivery = native_send(*record)
+        delivery._step = latest_step[0]
+        return delivery
+
+    return send
+
+
+def _set_raised(failure: Report) -> None:
+    failure._is_raised = True
+
+
+def _log_failure(failure: Report) -> None:
+    why = with_reason(ErrorCode(failure._code or 0).name, failure._reason)
+    _log.error("a record for topic %s %s: %s", failure.topic, outcome_text(failure._may_be_stored), why)
+
 
 def _is_unchecked(failure: Report) -> bool:
     return not failure._seen and not getattr(failure, "_is_raised", False)
@@ -215,42 +251,38 @@ def delivery_error(failed: list[Report]) -> DeliveryError:
     return DeliveryError(code, f"{len(failed)} records {outcome}; {first}", may_be_stored=in_doubt > 0)
 
 
+# ruff: enable[SLF001]
+
+
 class Producer:
     """Sends records, and completes their deliveries."""
 
     def __init__(self, client: _native.Client, block_ms: int, transactional_id: str = "") -> None:
-        self._native = _native.Producer(client, Delivery, block_ms, transactional_id)
-        self.send: Callable[..., Delivery] = self._native.send
-        self.poll = self._native.poll
+        self.native = _native.Producer(client, Delivery, block_ms, transactional_id)
+        self.send: Callable[..., Delivery] = self.native.send
+        self.poll = self.native.poll
         self._failed: collections.deque[Report] = collections.deque(maxlen=1000)
         self._unreported: set[Report] = set()  # the extension adds failures here before it calls _on_complete()
         self._failed_lock = threading.RLock()
         self.flush_failure: Error | None = None  # the last one that a flush has raised, on any thread
-        self._closed = False
+        self.is_closed = False
         self._eager = threading.Event()  # set once callbacks wait for results, or the producer is closed
         self._poller = self._start_poller()
 
     def note_steps(self) -> None:
         """Makes deliveries record the latest step. This has a cost, so only connections with loops enable it."""
-        native_send = self._native.send
-
-        def send(*record: Any) -> Delivery:
-            delivery: Delivery = native_send(*record)
-            delivery._step = latest_step[0]
-            return delivery
-
-        self.send = send
+        self.send = _noting_steps(self.native.send)
 
     def is_busy(self) -> bool:
         self.poll(0)
-        return not self._native.is_complete(self._native.close_generation())
+        return not self.native.is_complete(self.native.close_generation())
 
     def drains_within(self, seconds: float) -> bool:
-        return self._native.wait(None, milliseconds(seconds))
+        return self.native.wait(None, milliseconds(seconds))
 
     def wait(self, delivery: Delivery | None, timeout: float | None) -> None:
         """Sends everything at once, and waits for one delivery, or for all."""
-        if not self._native.wait(delivery, -1 if timeout is None else milliseconds(timeout)):
+        if not self.native.wait(delivery, -1 if timeout is None else milliseconds(timeout)):
             raise timed_out(self, "" if delivery is None else delivery.topic, timeout)
 
     def flush(self, timeout: float | None, on_error: Callable[[list[Report]], None]) -> None:
@@ -272,7 +304,7 @@ class Producer:
         """No flush raises these again. They are still unchecked for the loops that depend on them."""
         self.flush_failure = delivery_error(failed)
         for delivery in failed:
-            delivery._is_raised = True
+            _set_raised(delivery)
 
     def flush_at_exit(self, timeout: float | None) -> None:
         """Waits for all records, because the process is exiting. Nobody could catch an error, so it is logged."""
@@ -281,15 +313,17 @@ class Producer:
                 _log.error("the process is terminating with unacknowledged records; they may not be stored")
                 return
             warn_of_slow_close()
-            self._native.wait(None, -1)
+            self.native.wait(None, -1)
 
     def report_failure(self, delivery: Report) -> None:
         with self._failed_lock:
             if len(self._failed) == self._failed.maxlen and _is_unchecked(self._failed[0]):
                 del self._failed[1]  # the oldest stays, because the program may check all later ones
             self._failed.append(delivery)
-        why = with_reason(ErrorCode(delivery._code or 0).name, delivery._reason)
-        _log.error("a record for topic %s %s: %s", delivery.topic, outcome_text(delivery._may_be_stored), why)
+        _log_failure(delivery)
+
+    def on_reported(self, delivery: Delivery) -> None:
+        self._unreported.discard(delivery)
 
     def _start_poller(self) -> threading.Thread | None:
         """Failures must be logged and callbacks called, even if no thread waits for results."""
@@ -304,7 +338,7 @@ class Producer:
         self._eager.set()
 
     def close(self) -> None:
-        self._closed = True
+        self.is_closed = True
         self._eager.set()
         if self._poller is not None and self._poller is not threading.current_thread():
             self._poller.join()
@@ -314,7 +348,7 @@ def _poll_loop(reference: weakref.ref[Producer], eager: threading.Event) -> None
     while True:
         is_eager = eager.wait(1)
         producer = reference()
-        if producer is None or producer._closed:
+        if producer is None or producer.is_closed:
             return
         producer.poll(50 if is_eager else 0)
         del producer

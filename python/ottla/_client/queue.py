@@ -14,8 +14,8 @@ from collections.abc import Iterator
 from typing import Any, NamedTuple, Self
 
 from ottla import _native
-from ottla._client.base_connection import BaseConnection, Flushable
-from ottla._client.consumer import BaseConsumer
+from ottla._client.client import Client, Flushable
+from ottla._client.member import BaseConsumer, Member
 from ottla._client.record import Record, TopicSerdes
 from ottla._common.clock import monotonic
 from ottla._common.error_codes import ErrorCode
@@ -67,9 +67,9 @@ class QueueOptions(NamedTuple):
                 f"dead_letters: expects a topic other than {topic}; otherwise a failed job would be redelivered forever"
             )
 
-    async def apply(self, connection: BaseConnection, topic: str) -> None:
-        await connection._admin("find_or_create_topic", topic=topic)
-        await connection._admin(
+    async def apply(self, client: Client, topic: str) -> None:
+        await client.admin("find_or_create_topic", topic=topic)
+        await client.admin(
             "configure_queue",
             group=self.group,
             attempts=self.attempts,
@@ -77,7 +77,7 @@ class QueueOptions(NamedTuple):
             deadLetters=self.dead_letters,
         )
         if not self.follow:
-            await connection._flush_topic(topic)  # so the loop includes what this connection has sent
+            await client.flush_topic(topic)  # so the loop includes what this connection has sent
 
 
 def _reason_text(reason: str | BaseException) -> str:
@@ -92,55 +92,70 @@ def _reason_text(reason: str | BaseException) -> str:
     return text.replace("\0", "\\x00").encode(errors="backslashreplace").decode()
 
 
+class Attempt:
+    """The state of one delivery of a job. The job and its worker share it."""
+
+    __slots__ = ("__weakref__", "earlier_failures", "offset", "outcome", "partition", "worker")
+
+    def __init__(self, job: BaseJob[Any, Any], worker: QueueWorker, earlier_failures: tuple[Error | None, ...]) -> None:
+        self.partition = job.partition
+        self.offset = job.offset
+        self.outcome: Outcome | None = None
+        # The reference is weak, so that a queue that nobody uses releases its jobs.
+        self.worker = weakref.ref(worker)
+        # These are the last failed flushes of the connection and of the loop, when the job was delivered.
+        self.earlier_failures = earlier_failures
+        job._attempt = self  # noqa: SLF001
+
+
+def _position(topic: str, partition: int, offset: int) -> str:
+    return f"the job {topic}/{partition}@{offset}"
+
+
 class BaseJob[K, V](Record[K, V], AttributeHints):
     """What the jobs of the blocking client and of `ottla.aio` share."""
 
-    __slots__ = ("__weakref__", "_earlier_failures", "_outcome", "_queue", "attempt")
+    __slots__ = ("__weakref__", "_attempt", "attempt")
     _own_hints = {
         **dict.fromkeys(("ack", "nack", "accept", "release"), "finish a job with done(), retry() or reject()"),
         "get": "the job's content is in `value`",
     }
     attempt: int
-    _earlier_failures: tuple[Error | None, ...]  # of the connection and of the loop, when the job was delivered
-    _outcome: Outcome | None
-    _queue: weakref.ref[Queue[Any, Any]] | None  # weak, so that a queue that nobody uses releases its jobs
+    _attempt: Attempt | None  # None in a pickled copy
 
     async def _finish(self, outcome: Outcome, reason: str | BaseException = "") -> None:
         text = _reason_text(reason)
-        if self._queue is None:
+        if (attempt := self._attempt) is None:
             raise Error(
                 ErrorCode.INVALID_STATE, f"{self._position()} is a copy; finish the job that the queue gave you"
             )
-        if self._outcome is outcome:
+        if attempt.outcome is outcome:
             return
-        if self._outcome is not None:
-            raise Error(ErrorCode.INVALID_STATE, f"{self._position()} is already {self._outcome.name.lower()}")
-        queue = self._queue()
-        if queue is None or queue._closed:
+        if attempt.outcome is not None:
+            raise Error(ErrorCode.INVALID_STATE, f"{self._position()} is already {attempt.outcome.name.lower()}")
+        worker = attempt.worker()
+        if worker is None or worker.is_closed:
             raise ClosedError(
                 ErrorCode.CLOSED, f"{self._position()} will be redelivered: its queue was closed", fatal=True
             )
-        await queue._finish([self], outcome, self._sends_of(queue), text)
-
-    def _sends_of(self, queue: Queue[Any, Any]) -> Flushable:
-        """The sends to wait for. They include everything that the caller has sent for this job."""
-        return queue._sends
+        await worker.finish([attempt], outcome, worker.sends_of_caller(), text)
 
     async def _end_block(self, error: BaseException | None) -> None:
-        if self._outcome is None and error is None:
+        outcome = None if self._attempt is None else self._attempt.outcome
+        if outcome is None and error is None:
             await self._finish(Outcome.DONE)
-        elif self._outcome is None and error is not None:
+        elif outcome is None and error is not None:
             with contextlib.suppress(ClosedError):  # it must not hide the error that ends the block
                 await self._finish(Outcome.RETRIED, error)
-        elif self._outcome is Outcome.DONE and error is not None:  # a pool of threads would hide an exception
+        elif outcome is Outcome.DONE and error is not None:  # a pool of threads would hide an exception
             hint = "without auto_ack=False, the loop accepts a job when it asks for the next"
             _log.warning("%s failed with %r, but is already done; %s", self._position(), error, hint)
 
     def _position(self) -> str:
-        return f"the job {self.topic}/{self.partition}@{self.offset}"
+        return _position(self.topic, self.partition, self.offset)
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return *super().__reduce__(), (None, {"attempt": self.attempt, "_outcome": None, "_queue": None})
+        return *super().__reduce__(), (None, {"attempt": self.attempt, "_attempt": None})
 
     def __repr__(self) -> str:
         return f"{super().__repr__().replace('Record', 'Job', 1)[:-1]} attempt={self.attempt}>"
@@ -195,6 +210,192 @@ class Job[K, V](BaseJob[K, V]):
         run_blocking(self._end_block(error))
 
 
+class QueueWorker(Member):
+    """The member behind a `Queue`. It acquires jobs, and decides when one is done."""
+
+    _factory = "queue()"
+    native: _native.Worker
+
+    def __init__(
+        self,
+        client: Client,
+        topic: TopicSerdes,
+        options: QueueOptions,
+        job_type: type[BaseJob[Any, Any]],
+        sends: Flushable | None = None,
+    ) -> None:
+        super().__init__(client, options.group, sends)
+        self._topic = topic
+        self._options = options
+        self._job_type = job_type
+        self._pid = os.getpid()
+        self._buffered: collections.deque[Any] = collections.deque()  # acquired, and not yet delivered
+        self._delivered: list[Attempt] = []  # the loop's current job or batch, with auto_ack
+        self._processed: list[Attempt] = []  # they are done after the next flush
+        self._flush_by = 0.0
+        # Without auto_ack, a job may come again while an attempt that has lost its lock is still running.
+        self._newest: weakref.WeakValueDictionary[tuple[int, int], Attempt] = weakref.WeakValueDictionary()
+        self._loop_count = 0
+        self._is_waiting = False
+        self._lacks_schemas = False  # the buffered jobs may name schemas that are not fetched yet
+        self._open(_native.Worker(client.native, options.group, topic.name, bool(options.follow)))
+
+    async def commit(self, timeout: float) -> None:
+        seconds = milliseconds(timeout) / 1000
+        self.check_usable()
+        await self._accept_processed()
+        await self.client.result(self.native.commit, timeout=seconds)
+
+    def end_block(self, error: BaseException | None) -> None:
+        """The exception that ends the `with` block is why the loop's current jobs have failed."""
+        if error is not None and not self.is_closed:
+            with contextlib.suppress(Error):  # it must not hide that exception
+                self._report(self._delivered, Outcome.RETRIED, _reason_text(error))
+
+    def restart_loop(self) -> int:
+        """Returns the number of the new loop. The jobs that the previous loop stopped at count as failed."""
+        self._check_loop(self._loop_count)
+        self._report(self._delivered, Outcome.RETRIED, "its worker left the loop without finishing it")
+        self._delivered = []
+        self._loop_count += 1
+        return self._loop_count
+
+    def _check_loop(self, loop: int) -> None:
+        """Rejects a second loop, which would accept a job that the first one is still working on."""
+        self.check_usable()
+        if self._is_waiting or loop != self._loop_count:
+            text = "another loop is taking these jobs; each loop needs its own queue()"
+            raise Error(ErrorCode.INVALID_STATE, f"{self.name}: {text}")
+
+    async def next_batch(self, loop: int, size: int, timeout: float) -> list[Any]:
+        """Returns the next jobs, or none at the end and after stop(). The loop must have processed its current jobs."""
+        self._check_loop(loop)
+        self._processed += self._delivered
+        self._delivered = []
+        jobs: list[Any] = []
+        try:
+            self._is_waiting = True
+            if self.is_stopped or monotonic() >= self._flush_by or not self.sends.is_sending():
+                await self._accept_processed()
+            while not jobs and await self._fill_buffer(size, timeout):
+                jobs = self._deliver(size)
+        finally:
+            self._is_waiting = False
+        return jobs
+
+    def _deliver(self, size: int) -> list[Any]:
+        if size > 1 and self._buffered[-1].attempt > self._buffered[0].attempt:  # a last attempt goes first
+            self._buffered = collections.deque(sorted(self._buffered, key=lambda job: -job.attempt))
+        jobs: list[Any] = []
+        attempts: list[Attempt] = []
+        number = self._buffered[0].attempt
+        while self._buffered and len(jobs) < size and self._buffered[0].attempt == number:
+            job = self._buffered.popleft()
+            # Otherwise another worker may have it by now.
+            if self.native.holds(self._topic.name, job.partition, job.offset):
+                attempts.append(Attempt(job, self, (self.client.flush_failure(), self.sends.flush_failure())))
+                jobs.append(job)
+        if self._options.auto_ack:
+            self._delivered = attempts
+        else:
+            self._newest.update({(attempt.partition, attempt.offset): attempt for attempt in attempts})
+        return jobs
+
+    async def _fill_buffer(self, size: int, timeout: float) -> bool:
+        """Returns whether there are jobs to deliver."""
+        if len(self._buffered) < size:
+            await self._accept_processed()
+            self._lacks_schemas = bool(self._topic.typed)
+            await self._acquire(size, timeout)
+        if self._lacks_schemas:
+            await self.client.load_schemas(self._topic, self._buffered)  # if this raises, the next call tries again
+            self._lacks_schemas = False
+        return bool(self._buffered) and not self.is_stopped
+
+    async def _acquire(self, size: int, timeout: float) -> None:
+        """Waits for `size` jobs, but only `timeout` seconds after the first."""
+        take = functools.partial(self.native.take, self._job_type, self._topic)
+        take_more = functools.partial(take, max(size, self._options.prefetch), self._buffered)
+        deadline, count = math.inf, None
+        try:
+            while len(self._buffered) < size:
+                if self._buffered:
+                    deadline = min(deadline, monotonic() + timeout)
+                    if monotonic() >= deadline or any(job.attempt > 1 for job in self._buffered):
+                        break
+                count = len(self._buffered)
+                if not await self.poll_until(take_more, deadline):
+                    break
+        finally:
+            if count == len(self._buffered) and not self.is_closed:  # the library is still asking for jobs
+                take(0, self._buffered, 0)
+
+    async def _accept_processed(self) -> None:
+        if self._processed:
+            await self.finish(self._processed[:], Outcome.DONE, self.sends)
+            self._processed = [attempt for attempt in self._processed if attempt.outcome is None]
+            self._flush_by = monotonic() + _FLUSH_INTERVAL_S
+
+    def sends_of_caller(self) -> Flushable:
+        """The sends to wait for. They include everything that the caller has sent for its job."""
+        return self.sends
+
+    async def finish(self, attempts: list[Attempt], outcome: Outcome, sends: Flushable, reason: str = "") -> None:
+        try:
+            if outcome is not Outcome.RETRIED:
+                await sends.flush()
+                self._check_stored(attempts, sends.flush_failure())
+        except Error as error:
+            self._report(attempts, Outcome.RETRIED, _reason_text(error))
+            raise
+        self._report(attempts, outcome, reason)
+
+    def _check_stored(self, attempts: list[Attempt], failure: Error | None) -> None:
+        """A record that was not stored may belong to any job that was running at the time."""
+        for attempt in attempts:
+            if attempt.outcome is None and self.client.is_closed:
+                text = f"{self._position(attempt)} will be redelivered: its connection was closed"
+                raise ClosedError(ErrorCode.CLOSED, text, fatal=True)
+            if attempt.outcome is None and failure is not None and failure not in attempt.earlier_failures:
+                text = f"{self._position(attempt)} will be redelivered: {failure}"
+                raise DeliveryError(failure.code, text, may_be_stored=failure.may_be_stored)
+
+    def _position(self, attempt: Attempt) -> str:
+        return _position(self._topic.name, attempt.partition, attempt.offset)
+
+    def _report(self, attempts: list[Attempt], outcome: Outcome, reason: str = "") -> None:
+        for attempt in attempts:
+            if attempt.outcome is None:
+                if self._options.auto_ack or self._newest.get((attempt.partition, attempt.offset)) is attempt:
+                    if reason:
+                        finish = self.native.reject if outcome is Outcome.REJECTED else self.native.retry
+                        finish(self._topic.name, attempt.partition, attempt.offset, reason)
+                    else:
+                        self.native.finish(self._topic.name, attempt.partition, attempt.offset, outcome)
+                attempt.outcome = outcome
+
+    def _release_unstarted(self) -> None:
+        while self._buffered:
+            job = self._buffered.popleft()
+            self.native.finish(self._topic.name, job.partition, job.offset, Outcome.UNSTARTED)
+
+    def __del__(self) -> None:
+        # An object without _buffered never joined. In a forked child, the jobs are the parent's.
+        if hasattr(self, "_buffered") and not self.is_closed and self._pid == os.getpid():
+            self._release_unstarted()
+
+    def abandon(self) -> None:
+        self._release_unstarted()
+        super().abandon()
+
+    async def _prepare_close(self) -> None:
+        self._release_unstarted()
+        await self._accept_processed()
+
+    def __repr__(self) -> str:
+        return f"<ottla.Queue of {self._topic.name} for group {self.group}{', closed' if self.is_closed else ''}>"
+
+
 class Queue[K, V](BaseConsumer):
     """An iterable over the jobs of one worker in a share group, created by `Topic.queue`.
 
@@ -222,35 +423,14 @@ class Queue[K, V](BaseConsumer):
     ['notes.txt']
     """
 
-    _factory = "queue()"
-    _native: _native.Worker
+    _member: QueueWorker
 
-    def __init__(
-        self,
-        connection: BaseConnection,
-        topic: TopicSerdes,
-        options: QueueOptions,
-        job_type: type[BaseJob[Any, Any]] = Job,
-    ) -> None:
-        super().__init__(connection, options.group)
-        self._topic = topic
-        self._options = options
-        self._job_type = job_type
-        self._pid = os.getpid()
-        self._buffered: collections.deque[Any] = collections.deque()  # acquired, and not yet delivered
-        self._delivered: list[Any] = []  # the loop's current job or batch, with auto_ack
-        self._processed: list[Any] = []  # they are done after the next flush
-        self._flush_by = 0.0
-        # Without auto_ack, a job may come again while an attempt that has lost its lock is still running.
-        self._newest: weakref.WeakValueDictionary[tuple[int, int], Any] = weakref.WeakValueDictionary()
-        self._loop_count = 0
-        self._is_waiting = False
-        self._lacks_schemas = False  # the buffered jobs may name schemas that are not fetched yet
-        self._open(_native.Worker(connection._client, options.group, topic.name, bool(options.follow)))
+    def __init__(self, worker: QueueWorker) -> None:
+        self._member = worker
 
     def stop(self) -> None:
         """Ends the loop before its next job."""
-        self._stopped = True
+        self._member.is_stopped = True
 
     @blocking
     async def commit(self, timeout: float = 30) -> None:
@@ -259,29 +439,20 @@ class Queue[K, V](BaseConsumer):
         Raises an Error if a job was lost since the last commit. The current job has no outcome until you call its
         `done()`.
         """
-        seconds = milliseconds(timeout) / 1000
-        self._check_usable()
-        await self._accept_processed()
-        await self._connection._result(self._native.commit, timeout=seconds)
+        await self._member.commit(timeout)
 
     @blocking
     async def close(self) -> None:
         """Sends the outcomes, releases unfinished jobs, and leaves the group."""
-        await self._close()
+        await self._member.close()
 
     def __exit__(self, kind: object, error: BaseException | None, trace: object) -> None:
-        self._end_block(error)
+        self._member.end_block(error)
         super().__exit__(kind, error, trace)
 
-    def _end_block(self, error: BaseException | None) -> None:
-        """The exception that ends the `with` block is why the loop's current jobs have failed."""
-        if error is not None and not self._closed:
-            with contextlib.suppress(Error):  # it must not hide that exception
-                self._report(self._delivered, Outcome.RETRIED, _reason_text(error))
-
     def __iter__(self) -> Iterator[Job[K, V]]:
-        loop = self._restart_loop()
-        while jobs := run_blocking(self._next_batch(loop, 1, 0)):
+        loop = self._member.restart_loop()
+        while jobs := run_blocking(self._member.next_batch(loop, 1, 0)):
             yield jobs[0]
 
     def batches(self, size: int, timeout: float = 1) -> Iterator[list[Job[K, V]]]:
@@ -299,142 +470,9 @@ class Queue[K, V](BaseConsumer):
         [[0, 1], [2, 3]]
         """
         check_int("size", size, 1)
-        loop = self._restart_loop()
-        while jobs := run_blocking(self._next_batch(loop, size, timeout)):
+        loop = self._member.restart_loop()
+        while jobs := run_blocking(self._member.next_batch(loop, size, timeout)):
             yield jobs
 
-    def _restart_loop(self) -> int:
-        """Returns the number of the new loop. The jobs that the previous loop stopped at count as failed."""
-        self._check_loop(self._loop_count)
-        self._report(self._delivered, Outcome.RETRIED, "its worker left the loop without finishing it")
-        self._delivered = []
-        self._loop_count += 1
-        return self._loop_count
-
-    def _check_loop(self, loop: int) -> None:
-        """Rejects a second loop, which would accept a job that the first one is still working on."""
-        self._check_usable()
-        if self._is_waiting or loop != self._loop_count:
-            text = "another loop is taking these jobs; each loop needs its own queue()"
-            raise Error(ErrorCode.INVALID_STATE, f"{self._name}: {text}")
-
-    async def _next_batch(self, loop: int, size: int, timeout: float) -> list[Any]:
-        """Returns the next jobs, or none at the end and after stop(). The loop must have processed its current jobs."""
-        self._check_loop(loop)
-        self._processed += self._delivered
-        self._delivered = []
-        jobs: list[Any] = []
-        try:
-            self._is_waiting = True
-            if self._stopped or monotonic() >= self._flush_by or not self._sends._is_sending():
-                await self._accept_processed()
-            while not jobs and await self._fill_buffer(size, timeout):
-                jobs = self._deliver(size)
-        finally:
-            self._is_waiting = False
-        return jobs
-
-    def _deliver(self, size: int) -> list[Any]:
-        if size > 1 and self._buffered[-1].attempt > self._buffered[0].attempt:  # a last attempt goes first
-            self._buffered = collections.deque(sorted(self._buffered, key=lambda job: -job.attempt))
-        jobs: list[Any] = []
-        attempt = self._buffered[0].attempt
-        while self._buffered and len(jobs) < size and self._buffered[0].attempt == attempt:
-            job = self._buffered.popleft()
-            # Otherwise another worker may have it by now.
-            if self._native.holds(self._topic.name, job.partition, job.offset):
-                job._outcome, job._queue = None, weakref.ref(self)
-                job._earlier_failures = self._connection._flush_failure(), self._sends._flush_failure()
-                jobs.append(job)
-        if self._options.auto_ack:
-            self._delivered = jobs[:]
-        else:
-            self._newest.update({(job.partition, job.offset): job for job in jobs})
-        return jobs
-
-    async def _fill_buffer(self, size: int, timeout: float) -> bool:
-        """Returns whether there are jobs to deliver."""
-        if len(self._buffered) < size:
-            await self._accept_processed()
-            self._lacks_schemas = bool(self._topic._typed)
-            await self._acquire(size, timeout)
-        if self._lacks_schemas:
-            await self._connection._load_schemas(self._buffered)  # if this raises, the next call tries again
-            self._lacks_schemas = False
-        return bool(self._buffered) and not self._stopped
-
-    async def _acquire(self, size: int, timeout: float) -> None:
-        """Waits for `size` jobs, but only `timeout` seconds after the first."""
-        take = functools.partial(self._native.take, self._job_type, self._topic)
-        take_more = functools.partial(take, max(size, self._options.prefetch), self._buffered)
-        deadline, count = math.inf, None
-        try:
-            while len(self._buffered) < size:
-                if self._buffered:
-                    deadline = min(deadline, monotonic() + timeout)
-                    if monotonic() >= deadline or any(job.attempt > 1 for job in self._buffered):
-                        break
-                count = len(self._buffered)
-                if not await self._poll(take_more, deadline):
-                    break
-        finally:
-            if count == len(self._buffered) and not self._closed:  # the library is still asking for jobs
-                take(0, self._buffered, 0)
-
-    async def _accept_processed(self) -> None:
-        if self._processed:
-            await self._finish(self._processed[:], Outcome.DONE, self._sends)
-            self._processed = [job for job in self._processed if job._outcome is None]
-            self._flush_by = monotonic() + _FLUSH_INTERVAL_S
-
-    async def _finish(self, jobs: list[Any], outcome: Outcome, sends: Flushable, reason: str = "") -> None:
-        try:
-            if outcome is not Outcome.RETRIED:
-                await sends._flush()
-                self._check_stored(jobs, sends._flush_failure())
-        except Error as error:
-            self._report(jobs, Outcome.RETRIED, _reason_text(error))
-            raise
-        self._report(jobs, outcome, reason)
-
-    def _check_stored(self, jobs: list[Any], failure: Error | None) -> None:
-        """A record that was not stored may belong to any job that was running at the time."""
-        for job in jobs:
-            if job._outcome is None and self._connection._closed:
-                text = f"{job._position()} will be redelivered: its connection was closed"
-                raise ClosedError(ErrorCode.CLOSED, text, fatal=True)
-            if job._outcome is None and failure is not None and failure not in job._earlier_failures:
-                text = f"{job._position()} will be redelivered: {failure}"
-                raise DeliveryError(failure.code, text, may_be_stored=failure.may_be_stored)
-
-    def _report(self, jobs: list[Any], outcome: Outcome, reason: str = "") -> None:
-        for job in jobs:
-            if job._outcome is None:
-                if self._options.auto_ack or self._newest.get((job.partition, job.offset)) is job:
-                    if reason:
-                        finish = self._native.reject if outcome is Outcome.REJECTED else self._native.retry
-                        finish(self._topic.name, job.partition, job.offset, reason)
-                    else:
-                        self._native.finish(self._topic.name, job.partition, job.offset, outcome)
-                job._outcome = outcome
-
-    def _release_unstarted(self) -> None:
-        while self._buffered:
-            job = self._buffered.popleft()
-            self._native.finish(self._topic.name, job.partition, job.offset, Outcome.UNSTARTED)
-
-    def __del__(self) -> None:
-        # An object without _buffered never joined. In a forked child, the jobs are the parent's.
-        if hasattr(self, "_buffered") and not self._closed and self._pid == os.getpid():
-            self._release_unstarted()
-
-    def _abandon(self) -> None:
-        self._release_unstarted()
-        super()._abandon()
-
-    async def _prepare_close(self) -> None:
-        self._release_unstarted()
-        await self._accept_processed()
-
     def __repr__(self) -> str:
-        return f"<ottla.Queue of {self._topic.name} for group {self._group}{', closed' if self._closed else ''}>"
+        return repr(self._member)

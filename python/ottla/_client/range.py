@@ -5,7 +5,6 @@ from __future__ import annotations
 import datetime
 import functools
 import heapq
-import importlib
 import itertools
 import re
 import warnings
@@ -13,10 +12,11 @@ from collections.abc import Awaitable, Callable, Iterator
 from typing import Any, overload
 
 from ottla import _native
-from ottla._client.base_connection import BaseConnection, Disconnected, no_response
+from ottla._client.client import Client, Disconnected, no_response
 from ottla._client.record import Record, TopicSerdes
 from ottla._client.summaries import TIMEOUT_SECONDS
 from ottla._common.clock import monotonic
+from ottla._common.extras import library
 from ottla._common.hints import AttributeHints
 from ottla._common.sync import run_blocking
 from ottla._display.render import CELL_MAX, Displayable, Grid, Page, count, printable
@@ -63,17 +63,10 @@ def timestamp_of(time: Position, what: str) -> int:
     raise TypeError(f"{what}: expects {forms}, not {type(time).__name__}")
 
 
-def _library(name: str, method: str) -> Any:
-    try:
-        return importlib.import_module(name)
-    except ModuleNotFoundError as error:
-        raise ModuleNotFoundError(f"{method}() needs {name}: pip install {name}", name=name) from error
-
-
 def pandas_frame(table: Any) -> Any:
-    _library("pandas", "to_pandas")
+    library("pandas", "to_pandas")
     # By default, integers beside a null would become floats, and lose digits.
-    return _library("pyarrow", "to_pandas").table(table).to_pandas(integer_object_nulls=True)
+    return library("pyarrow", "to_pandas").table(table).to_pandas(integer_object_nulls=True)
 
 
 def record_grid(records: list[Record[Any, Any]], cell_max: int) -> Grid:
@@ -85,6 +78,216 @@ def record_grid(records: list[Record[Any, Any]], cell_max: int) -> Grid:
 
     rows = [(record.partition, record.offset, shown(record, "key"), shown(record, "value")) for record in records]
     return Grid(("partition", "offset", "key", "value"), rows)
+
+
+class RangeReader[K, V]:
+    """Fetches the records of a `Range`, for both clients."""
+
+    def __init__(
+        self,
+        client: Client,
+        topic: TopicSerdes,
+        starts: dict[int, int],
+        ends: dict[int, int],
+        last: int | None,
+        follow: bool,
+        bad_as_null: bool,
+    ) -> None:
+        self.client = client
+        self._topic = topic
+        self.starts = starts
+        self.ends = ends
+        self._last = last
+        self._follow = follow
+        self._bad_as_null = bad_as_null
+        self._decoders: list[_native.Decoder | None] = []  # for tables; all of them have the same columns
+        self._kept: list[Record[K, V]] | None = None
+
+    def __iter__(self) -> Iterator[Record[K, V]]:
+        return itertools.chain.from_iterable(self._loop()) if self._last is None else iter(self.all())
+
+    def _loop(self) -> Iterator[list[Record[K, V]]]:
+        """`list()` may ask for the length after it has the iterator, and must not fetch the records twice."""
+        yield from self.read(self.starts, self._follow) if self._kept is None else [self._kept]
+
+    def all(self) -> list[Record[K, V]]:
+        self.check_has_end()
+        if self._kept is None and self._last is not None:
+            poll = functools.partial(self.client.poll_reader, blocks=True)
+            self._kept = self._with_schemas(run_blocking(self._newest(self._last, poll)))
+        elif self._kept is None:
+            self._kept = list(itertools.chain.from_iterable(self.read(self.starts)))
+        return self._kept
+
+    def check_has_end(self) -> None:
+        if self._follow:
+            raise TypeError(f"{self!r} has no end, so it can only be iterated; read(count=3) waits for three records")
+
+    def export(self, starts: dict[int, int]) -> Any:
+        topic = self._topic
+        are_text = (serde.is_text for serde in (topic.key, topic.value))
+        if not self._decoders:
+            self._decoders = [
+                typed.table_decoder() if typed else None for typed in (topic.typed_key, topic.typed_value)
+            ]
+        reader = self._open_reader(starts, False)
+        return reader.export(*are_text, *self._decoders, self._bad_as_null, self.client.max_block_ms)
+
+    def _with_schemas(self, records: list[Record[K, V]]) -> list[Record[K, V]]:
+        for loader in self._topic.schema_loaders(records):
+            loader()
+        return records
+
+    def table_starts(self) -> dict[int, int]:
+        if self._follow:
+            raise ValueError(f"{self!r} has no end, so it cannot be used as a table")
+        if self._last is None:
+            return self.starts
+        newest = list(self)
+        starts = {
+            partition: min(
+                (record.offset for record in newest if record.partition == partition), default=self.ends[partition]
+            )
+            for partition in self.starts
+        }
+        if sum(map(len, self.read(starts))) != len(newest):
+            raise ValueError(
+                f"timestamps are out of order in topic {self._topic.name}, so its last {self._last} records are not "
+                "contiguous; pass a start instead"
+            )
+        return starts
+
+    def _open_reader(self, starts: dict[int, int], follow: bool) -> Any:
+        reader = _native.Reader(self.client.native, follow)
+        for partition, start in starts.items():
+            reader.add(self._topic.name, partition, start, -1 if follow else self.ends[partition])
+        return reader
+
+    def read(self, starts: dict[int, int], follow: bool = False) -> Iterator[list[Record[K, V]]]:
+        reader = self._open_reader(starts, follow)
+        while records := run_blocking(self.client.poll_reader(reader, self._topic, blocks=True)):
+            yield self._with_schemas(records)
+
+    async def _newest(
+        self, count: int, poll: Callable[..., Awaitable[list[Record[K, V]] | None]]
+    ) -> list[Record[K, V]]:
+        """Starts near the end, and goes further back if too many offsets there have no record (markers, compaction)."""
+        window = count
+        while True:
+            starts = {partition: max(start, self.ends[partition] - window) for partition, start in self.starts.items()}
+            found: list[Record[K, V]] = []
+            reader = self._open_reader(starts, False)
+            while (records := await poll(reader, self._topic)) is not None:
+                found = heapq.nlargest(
+                    count, [*found, *records], key=lambda record: (record.timestamp_ms, record.partition, record.offset)
+                )
+            if len(found) == count or starts == self.starts:
+                return found[::-1]
+            window *= 8
+
+    def batch_fetcher(self) -> Callable[[], Awaitable[list[Record[K, V]] | None]]:
+        """Starts a pass for an event loop. Each call returns the next records, or None at the end.
+
+        A call that is cancelled loses no records.
+        """
+        reader: Any = None
+        is_at_end = False
+        fetched: list[Record[K, V]] | None = None
+
+        async def fetch() -> list[Record[K, V]] | None:
+            nonlocal reader, is_at_end
+            if is_at_end:
+                return None
+            if reader is None and self._kept is not None:
+                is_at_end = True
+                return self._kept
+            if self._last is None:
+                reader = reader or self._open_reader(self.starts, self._follow)
+                return await self.client.poll_reader(reader, self._topic)
+            newest = await self._newest(self._last, self.client.poll_reader)
+            is_at_end = True
+            return newest
+
+        async def fetch_with_schemas() -> list[Record[K, V]] | None:
+            nonlocal fetched
+            if fetched is None:
+                fetched = await fetch()
+            if fetched is not None:
+                await self.client.load_schemas(self._topic, fetched)
+            records, fetched = fetched, None
+            return records
+
+        return fetch_with_schemas
+
+    async def keep_first(self, count: int, lowest: int, deadline: float) -> list[Record[K, V]]:
+        """Narrows this range to its first `count` records from offset `lowest`, and waits for any that are missing.
+
+        The deadline limits only that wait, so records that already exist are always included.
+        """
+        found: list[Record[K, V]] = []
+        reader = self._open_reader(self.starts, False)
+        while len(found) < count and (records := await self.client.poll_reader(reader, self._topic)) is not None:
+            found += records
+        if len(found) < count:
+            reader = self._open_reader(self.ends, True)
+        poll = functools.partial(reader.poll, Record, self._topic)
+        while len(found) < count and (left := deadline - monotonic()) > 0:
+            _ = self.client.native  # raises if it is closed
+            arrived = await self.client.poll_once(reader, poll, left)
+            found += (record for record in arrived if record.offset >= lowest)
+        self._kept = found[:count]
+        self.starts = {**self.starts, **{record.partition: record.offset for record in reversed(self._kept)}}
+        self.ends = {**self.starts, **{record.partition: record.offset + 1 for record in self._kept}}
+        await self.client.load_schemas(self._topic, self._kept)
+        return self._kept
+
+    async def _first(self, count: int) -> list[Record[K, V]]:
+        """Fetches a preview. It caches nothing, waits for no new records, and gives up quickly without a response."""
+        deadline = monotonic() + TIMEOUT_SECONDS
+
+        async def poll(reader: Any, topic: TopicSerdes) -> list[Record[K, V]] | None:
+            if reader.at_end():
+                return None
+            if (left := deadline - monotonic()) <= 0:
+                raise error_with(*no_response(TIMEOUT_SECONDS))
+            fetch: Callable[[int], list[Record[K, V]]] = functools.partial(reader.poll, Record, topic)
+            return await Client.poll_once(self.client, reader, fetch, left)
+
+        if self._kept is not None:
+            return self._kept[:count]
+        if self._last is not None:
+            return (await self._newest(self._last, poll))[:count]
+        found: list[Record[K, V]] = []
+        reader = self._open_reader(self.starts, False)
+        while len(found) < count and (records := await poll(reader, self._topic)) is not None:
+            found += records
+        return found[:count]
+
+    def page(self) -> Page:
+        found = run_blocking(self._first(_SHOWN_MAX + 1))
+        rows = self._with_schemas(found[:_SHOWN_MAX])
+        title = f"{'The first ' if len(found) > len(rows) else ''}{count(len(rows), 'record')} of {self._topic.name}"
+        if self._follow:
+            title += "; a loop waits for more"
+        return Page(title, [record_grid(rows, CELL_MAX)] if rows else [])
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return RangeReader, (
+            Disconnected(),
+            self._topic,
+            self.starts,
+            self.ends,
+            self._last,
+            self._follow,
+            self._bad_as_null,
+        )
+
+    def __repr__(self) -> str:
+        offsets = ", ".join(
+            f"{partition}: {start} to {'...' if self._follow else self.ends[partition]}"
+            for partition, start in self.starts.items()
+        )
+        return f"<ottla.Range of {self._topic.name}, offsets {offsets}>"
 
 
 class Range[K, V](AttributeHints, Displayable):
@@ -112,51 +315,17 @@ class Range[K, V](AttributeHints, Displayable):
     (2, 2)
     """
 
-    def __init__(
-        self,
-        connection: BaseConnection,
-        topic: TopicSerdes,
-        starts: dict[int, int],
-        ends: dict[int, int],
-        last: int | None,
-        follow: bool,
-        bad_as_null: bool,
-    ) -> None:
-        self._connection = connection
-        self._topic = topic
-        self._starts = starts
-        self._ends = ends
-        self._last = last
-        self._follow = follow
-        self._bad_as_null = bad_as_null
-        self._decoders: list[_native.Decoder | None] = []  # for tables; all of them have the same columns
-        self._kept: list[Record[K, V]] | None = None
+    def __init__(self, reader: RangeReader[K, V]) -> None:
+        self._reader = reader
 
     def __iter__(self) -> Iterator[Record[K, V]]:
-        return itertools.chain.from_iterable(self._loop()) if self._last is None else iter(self._all())
-
-    def _loop(self) -> Iterator[list[Record[K, V]]]:
-        """`list()` may ask for the length after it has the iterator, and must not fetch the records twice."""
-        yield from self._read(self._starts, self._follow) if self._kept is None else [self._kept]
-
-    def _all(self) -> list[Record[K, V]]:
-        self._check_has_end()
-        if self._kept is None and self._last is not None:
-            poll = functools.partial(self._connection._poll_reader, blocks=True)
-            self._kept = self._with_schemas(run_blocking(self._newest(self._last, poll)))
-        elif self._kept is None:
-            self._kept = list(itertools.chain.from_iterable(self._read(self._starts)))
-        return self._kept
-
-    def _check_has_end(self) -> None:
-        if self._follow:
-            raise TypeError(f"{self!r} has no end, so it can only be iterated; read(count=3) waits for three records")
+        return iter(self._reader)
 
     def __len__(self) -> int:
-        return len(self._all())
+        return len(self._reader.all())
 
     def __bool__(self) -> bool:
-        self._check_has_end()
+        self._reader.check_has_end()
         return next(iter(self), None) is not None
 
     @overload
@@ -165,19 +334,19 @@ class Range[K, V](AttributeHints, Displayable):
     def __getitem__(self, index: slice) -> list[Record[K, V]]: ...
     def __getitem__(self, index: int | slice) -> Record[K, V] | list[Record[K, V]]:
         try:
-            return self._all()[index]
+            return self._reader.all()[index]
         except IndexError:
             raise IndexError(f"{self!r} has no record at index {index}; it has {len(self)}") from None
 
     def __eq__(self, other: object) -> bool:
         """Compares like a list. Otherwise `read() != []` would always be true."""
-        return self._all() == other if isinstance(other, list) else NotImplemented
+        return self._reader.all() == other if isinstance(other, list) else NotImplemented
 
     __hash__ = object.__hash__
 
     def to_arrow(self) -> Any:
         """Fetches the records as a `pyarrow.Table`."""
-        return _library("pyarrow", "to_arrow").table(self)
+        return library("pyarrow", "to_arrow").table(self)
 
     def to_pandas(self) -> Any:
         """Fetches the records as a `pandas.DataFrame`. This also requires pyarrow."""
@@ -192,142 +361,19 @@ class Range[K, V](AttributeHints, Displayable):
         >>> orders.read().to_polars().select("offset", "value").rows()
         [(0, 'tea'), (1, 'milk')]
         """
-        return _library("polars", "to_polars").DataFrame(self)
+        return library("polars", "to_polars").DataFrame(self)
 
     def __arrow_c_stream__(self, requested_schema: Any = None) -> Any:
-        return self._export(self._table_starts())
+        return self._reader.export(self._reader.table_starts())
 
     def __arrow_c_schema__(self) -> Any:
-        return _native.schema_of_stream(self._export({}))
-
-    def _export(self, starts: dict[int, int]) -> Any:
-        topic = self._topic
-        are_text = (serde.is_text for serde in (topic._key, topic._value))
-        if not self._decoders:
-            self._decoders = [
-                typed.table_decoder() if typed else None for typed in (topic._typed_key, topic._typed_value)
-            ]
-        reader = self._open_reader(starts, False)
-        return reader.export(*are_text, *self._decoders, self._bad_as_null, self._connection._registry_wait_ms)
-
-    def _with_schemas(self, records: list[Record[K, V]]) -> list[Record[K, V]]:
-        for loader in self._topic._schema_loaders(records):
-            loader()
-        return records
-
-    def _table_starts(self) -> dict[int, int]:
-        if self._follow:
-            raise ValueError(f"{self!r} has no end, so it cannot be used as a table")
-        if self._last is None:
-            return self._starts
-        newest = list(self)
-        starts = {
-            partition: min(
-                (record.offset for record in newest if record.partition == partition), default=self._ends[partition]
-            )
-            for partition in self._starts
-        }
-        if sum(map(len, self._read(starts))) != len(newest):
-            raise ValueError(
-                f"timestamps are out of order in topic {self._topic.name}, so its last {self._last} records are not "
-                "contiguous; pass a start instead"
-            )
-        return starts
-
-    def _open_reader(self, starts: dict[int, int], follow: bool) -> Any:
-        reader = _native.Reader(self._connection._client, follow)
-        for partition, start in starts.items():
-            reader.add(self._topic.name, partition, start, -1 if follow else self._ends[partition])
-        return reader
-
-    def _read(self, starts: dict[int, int], follow: bool = False) -> Iterator[list[Record[K, V]]]:
-        reader = self._open_reader(starts, follow)
-        while records := run_blocking(self._connection._poll_reader(reader, self._topic, blocks=True)):
-            yield self._with_schemas(records)
-
-    async def _newest(
-        self, count: int, poll: Callable[..., Awaitable[list[Record[K, V]] | None]]
-    ) -> list[Record[K, V]]:
-        """Starts near the end, and goes further back if too many offsets there have no record (markers, compaction)."""
-        window = count
-        while True:
-            starts = {
-                partition: max(start, self._ends[partition] - window) for partition, start in self._starts.items()
-            }
-            found: list[Record[K, V]] = []
-            reader = self._open_reader(starts, False)
-            while (records := await poll(reader, self._topic)) is not None:
-                found = heapq.nlargest(
-                    count, [*found, *records], key=lambda record: (record.timestamp_ms, record.partition, record.offset)
-                )
-            if len(found) == count or starts == self._starts:
-                return found[::-1]
-            window *= 8
-
-    async def _keep_first(self, count: int, lowest: int, deadline: float) -> list[Record[K, V]]:
-        """Narrows this range to its first `count` records from offset `lowest`, and waits for any that are missing.
-
-        The deadline limits only that wait, so records that already exist are always included.
-        """
-        found: list[Record[K, V]] = []
-        reader = self._open_reader(self._starts, False)
-        while len(found) < count and (records := await self._connection._poll_reader(reader, self._topic)) is not None:
-            found += records
-        if len(found) < count:
-            reader = self._open_reader(self._ends, True)
-        poll = functools.partial(reader.poll, Record, self._topic)
-        while len(found) < count and (left := deadline - monotonic()) > 0:
-            _ = self._connection._client  # raises if it is closed
-            arrived = await self._connection._poll_once(reader, poll, left)
-            found += (record for record in arrived if record.offset >= lowest)
-        self._kept = found[:count]
-        self._starts = {**self._starts, **{record.partition: record.offset for record in reversed(self._kept)}}
-        self._ends = {**self._starts, **{record.partition: record.offset + 1 for record in self._kept}}
-        await self._connection._load_schemas(self._kept)
-        return self._kept
-
-    async def _first(self, count: int) -> list[Record[K, V]]:
-        """Fetches a preview. It caches nothing, waits for no new records, and gives up quickly without a response."""
-        deadline = monotonic() + TIMEOUT_SECONDS
-
-        async def poll(reader: Any, topic: TopicSerdes) -> list[Record[K, V]] | None:
-            if reader.at_end():
-                return None
-            if (left := deadline - monotonic()) <= 0:
-                raise error_with(*no_response(TIMEOUT_SECONDS))
-            fetch: Callable[[int], list[Record[K, V]]] = functools.partial(reader.poll, Record, topic)
-            return await BaseConnection._poll_once(self._connection, reader, fetch, left)
-
-        if self._kept is not None:
-            return self._kept[:count]
-        if self._last is not None:
-            return (await self._newest(self._last, poll))[:count]
-        found: list[Record[K, V]] = []
-        reader = self._open_reader(self._starts, False)
-        while len(found) < count and (records := await poll(reader, self._topic)) is not None:
-            found += records
-        return found[:count]
+        return _native.schema_of_stream(self._reader.export({}))
 
     def _page(self) -> Page:
-        found = run_blocking(self._first(_SHOWN_MAX + 1))
-        rows = self._with_schemas(found[:_SHOWN_MAX])
-        title = f"{'The first ' * (len(found) > len(rows))}{count(len(rows), 'record')} of {self._topic.name}"
-        return Page(title + "; a loop waits for more" * self._follow, [record_grid(rows, CELL_MAX)] if rows else [])
+        return self._reader.page()
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return Range, (
-            Disconnected(),
-            self._topic,
-            self._starts,
-            self._ends,
-            self._last,
-            self._follow,
-            self._bad_as_null,
-        )
+        return Range, (self._reader,)
 
     def __repr__(self) -> str:
-        offsets = ", ".join(
-            f"{partition}: {start} to {'...' if self._follow else self._ends[partition]}"
-            for partition, start in self._starts.items()
-        )
-        return f"<ottla.Range of {self._topic.name}, offsets {offsets}>"
+        return repr(self._reader)

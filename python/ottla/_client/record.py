@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING, Any
 
 from ottla import _native
 from ottla._common.error_codes import ErrorCode
-from ottla._common.validation import NamedTopic, check_name
+from ottla._common.validation import check_name
+from ottla._serialization.registry import RegistryOwner
 from ottla._serialization.serdes import Serde, SerdeSpec, is_typed, serde_of
 from ottla.errors import DecodeError
 
@@ -20,12 +21,13 @@ if TYPE_CHECKING:
 _EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.UTC)
 
 
-def _serdes_of(topic: str, what: str, spec: SerdeSpec, connection: Any) -> tuple[Serde, TypedSerde | None]:
+def _serdes_of(topic: str, what: str, spec: SerdeSpec, client: RegistryOwner | None) -> tuple[Serde, TypedSerde | None]:
     if not is_typed(spec):
         return serde_of(spec, what), None
     from ottla._serialization.typed import TypedSerde  # imported late, because few programs need it
 
-    typed = TypedSerde(topic, what, spec, connection)
+    assert client is not None
+    typed = TypedSerde(topic, what, spec, client)
     return typed.serde, typed
 
 
@@ -35,37 +37,37 @@ def _replay(value: Any, failure: str | None, _: bytes) -> Any:
     return value
 
 
-class TopicSerdes(NamedTopic):
+class TopicSerdes:
     """The name of a topic, with the serdes of its keys and values. All records of the topic share one."""
 
-    def __init__(self, name: str, key: SerdeSpec, value: SerdeSpec, connection: Any = None) -> None:
+    def __init__(self, name: str, key: SerdeSpec, value: SerdeSpec, client: RegistryOwner | None = None) -> None:
         check_name("topic", name)
         self.name = name
-        self._key, self._typed_key = _serdes_of(name, "key", key, connection)
-        self._value, self._typed_value = _serdes_of(name, "value", value, connection)
-        self._typed = [typed for typed in (self._typed_key, self._typed_value) if typed is not None]
-        self._specs = (key, value)
+        self.key, self.typed_key = _serdes_of(name, "key", key, client)
+        self.value, self.typed_value = _serdes_of(name, "value", value, client)
+        self.typed = [typed for typed in (self.typed_key, self.typed_value) if typed is not None]
+        self.specs = (key, value)
 
-    def _schema_loaders(self, records: Collection[Record[Any, Any]]) -> list[Callable[[], None]]:
+    def schema_loaders(self, records: Collection[Record[Any, Any]]) -> list[Callable[[], None]]:
         """Returns functions that fetch any unknown schemas that these records refer to."""
         loaders = []
-        for typed in self._typed:
-            part = "key_bytes" if typed is self._typed_key else "value_bytes"
+        for typed in self.typed:
+            part = "key_bytes" if typed is self.typed_key else "value_bytes"
             found = ((getattr(record, part), record.headers) for record in records)
             loaders.append(
                 typed.loader((data, typed.header_in(headers)) for data, headers in found if data is not None)
             )
         return [loader for loader in loaders if loader is not None]
 
-    def _has_schemas(self, record: Record[Any, Any]) -> bool:
-        """A quick check for one record. If it fails, `_schema_loaders` may still have nothing to do."""
-        headers, key, value = record.headers, self._typed_key, self._typed_value
+    def has_schemas(self, record: Record[Any, Any]) -> bool:
+        """A quick check for one record. If it fails, `schema_loaders` may still have nothing to do."""
+        headers, key, value = record.headers, self.typed_key, self.typed_value
         return (key is None or key.is_loaded(record.key_bytes, headers)) and (
             value is None or value.is_loaded(record.value_bytes, headers)
         )
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return TopicSerdes, (self.name, *self._specs)
+        return TopicSerdes, (self.name, *self.specs)
 
 
 class Record[K, V](_native.Record):
@@ -112,18 +114,18 @@ class Record[K, V](_native.Record):
         if self.value_bytes is None:
             return None
         try:
-            if (typed := self._topic._typed_value) is not None:
+            if (typed := self._topic.typed_value) is not None:
                 return typed.decode(self.value_bytes, typed.header_in(self.headers))  # type: ignore[no-any-return]
-            return self._topic._value.decode(self.value_bytes)  # type: ignore[no-any-return]
-        except self._topic._value.failures as error:
+            return self._topic.value.decode(self.value_bytes)  # type: ignore[no-any-return]
+        except self._topic.value.failures as error:
             raise self._decode_error("value", error) from error
 
     def _decode_key(self, data: bytes) -> Any:
         try:
-            if (typed := self._topic._typed_key) is not None:
+            if (typed := self._topic.typed_key) is not None:
                 return typed.decode(data, typed.header_in(self.headers))
-            return self._topic._key.decode(data)
-        except self._topic._key.failures as error:
+            return self._topic.key.decode(data)
+        except self._topic.key.failures as error:
             raise self._decode_error("key", error) from error
 
     def _decode_error(self, what: str, error: Exception) -> DecodeError:
@@ -139,9 +141,9 @@ class Record[K, V](_native.Record):
 
     def __reduce__(self) -> tuple[Any, ...]:
         topic = self._topic
-        if topic._typed:
-            key = topic._specs[0] if topic._typed_key is None else self._decoded_now("key")
-            value = topic._specs[1] if topic._typed_value is None else self._decoded_now("value")
+        if topic.typed:
+            key = topic.specs[0] if topic.typed_key is None else self._decoded_now("key")
+            value = topic.specs[1] if topic.typed_value is None else self._decoded_now("value")
             topic = TopicSerdes(topic.name, key, value)
         position = (topic, self.partition, self.offset, self.timestamp_ms)
         return _native.make_record, (type(self), *position, self.key_bytes, self.value_bytes, self.headers)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from ottla._client.base_connection import BaseConnection
+from ottla._client.client import Client
 from ottla._common.sync import blocking
 from ottla._common.validation import check_int, check_name
 from ottla._serialization.registry import Imports, subject_path
@@ -45,18 +45,16 @@ class Subject:
     ([1, 2], '"long"')
     """
 
-    def __init__(self, connection: BaseConnection, name: str) -> None:
+    def __init__(self, client: Client, name: str) -> None:
         check_name("subject", name)
-        self._connection = connection
+        self._client = client
         self.name = name
         self._path = subject_path(name)
         self._config = self._path.replace("/subjects", "/config", 1)
 
     async def _request(self, method: str, target: str, body: Any = None) -> Any:
-        registry = self._connection._registry
-        return await self._connection._call(
-            lambda: registry.request(method, target, body, about=f"subject {self.name}")
-        )
+        registry = self._client.registry
+        return await self._client.call(lambda: registry.request(method, target, body, about=f"subject {self.name}"))
 
     @blocking
     async def versions(self) -> list[int]:
@@ -67,14 +65,14 @@ class Subject:
     async def schema(self, version: int | None = None) -> Schema:
         """Returns one version, by default the latest. Pass it as a topic's `value` to read and write that version."""
         check_int("version", version, 1)
-        registry = self._connection._registry
-        return await self._connection._call(lambda: registry.version(self.name, version))
+        registry = self._client.registry
+        return await self._client.call(lambda: registry.version(self.name, version))
 
     @blocking
     async def register(self, schema: SchemaSpec) -> Schema:
         """Adds a version, unless the subject already has this schema. Returns the schema with its id and version."""
-        registry, parts = self._connection._registry, _schema_of(schema)
-        registered = await self._connection._call(lambda: registry.register(self.name, *parts))
+        registry, parts = self._client.registry, _schema_of(schema)
+        registered = await self._client.call(lambda: registry.register(self.name, *parts))
         registered.message = parts[0].message
         return registered
 
@@ -84,8 +82,8 @@ class Subject:
 
         It does not register anything, so any files that a Protobuf class imports must already be registered.
         """
-        registry, parts = self._connection._registry, _schema_of(schema)
-        return await self._connection._call(lambda: registry.incompatibilities(self.name, *parts))
+        registry, parts = self._client.registry, _schema_of(schema)
+        return await self._client.call(lambda: registry.incompatibilities(self.name, *parts))
 
     @blocking
     async def compatibility(self) -> str:
@@ -110,7 +108,7 @@ class Subject:
         except RegistryError as error:
             if not permanent or error.error_code not in (_SUBJECT_IS_SOFT_DELETED, _VERSION_IS_SOFT_DELETED):
                 raise
-        self._connection._registry.writers.clear()
+        self._client.registry.writers.clear()
         if permanent:
             deleted = await self._request("DELETE", f"{target}?permanent=true")
         return sorted(deleted) if version is None else [deleted]

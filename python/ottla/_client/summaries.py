@@ -6,19 +6,19 @@ from collections import Counter
 from collections.abc import Mapping
 from typing import Any
 
-from ottla._client.base_connection import BaseConnection
+from ottla._client.client import Client
 from ottla._display.render import ROWS_MAX, Cell, Grid, Page, bar, count, heights
 
 TIMEOUT_SECONDS = 3  # a summary is not worth a longer wait
 
 
-async def cluster_page(connection: BaseConnection, title: str, states: Mapping[int, str] | None = None) -> Page:
+async def cluster_page(client: Client, title: str, states: Mapping[int, str] | None = None) -> Page:
     """`states` has the state of each node, if the cluster is in this process."""
     running = [node for node, state in (states or {}).items() if state == "running"]
     asked = {"node": running[0], "leaders": running} if running else {}
-    metadata = await connection._admin("metadata", TIMEOUT_SECONDS, node=asked.get("node"))
+    metadata = await client.admin("metadata", TIMEOUT_SECONDS, node=asked.get("node"))
     shown = [topic for topic in metadata["topics"] if not topic["internal"]]
-    bounds = await _bounds(connection, [topic["topic"] for topic in shown], **asked)
+    bounds = await _bounds(client, [topic["topic"] for topic in shown], **asked)
     # The metadata lag behind.
     down = {node for node, state in (states or {}).items() if state in ("stopped", "killed")}
     partitions = [partition for topic in shown for partition in topic["partitions"]]
@@ -48,9 +48,9 @@ async def cluster_page(connection: BaseConnection, title: str, states: Mapping[i
     return Page(title, grids)
 
 
-async def topic_page(connection: BaseConnection, name: str) -> Page:
-    topic = await connection._describe_topic(name, TIMEOUT_SECONDS)
-    bounds = (await _bounds(connection, [name])).get(name, {})
+async def topic_page(client: Client, name: str) -> Page:
+    topic = await client.describe_topic(name, TIMEOUT_SECONDS)
+    bounds = (await _bounds(client, [name])).get(name, {})
     largest = max((end - start for start, end in bounds.values()), default=0)
     rows: list[list[Cell]] = []
     for partition in topic["partitions"]:
@@ -72,10 +72,10 @@ def lag_of(position: Mapping[str, int], start: int, end: int) -> int:
     return position.get("lag", max(0, end - position.get("offset", start)))
 
 
-async def group_page(connection: BaseConnection, name: str, positions: Mapping[tuple[str, int], Any]) -> Page:
+async def group_page(client: Client, name: str, positions: Mapping[tuple[str, int], Any]) -> Page:
     rows: list[list[Cell]] = []
     lag = 0
-    for topic, bounds in (await _bounds(connection, sorted({topic for topic, _ in positions}))).items():
+    for topic, bounds in (await _bounds(client, sorted({topic for topic, _ in positions}))).items():
         for index, (start, end) in bounds.items():
             position = positions.get((topic, index), {})
             behind = lag_of(position, start, end)
@@ -105,11 +105,11 @@ def _numbers(nodes: Any) -> str:
     return " ".join(str(node) for node in sorted(nodes))
 
 
-async def _bounds(connection: BaseConnection, topics: list[str], **asked: Any) -> dict[str, dict[int, tuple[int, int]]]:
+async def _bounds(client: Client, topics: list[str], **asked: Any) -> dict[str, dict[int, tuple[int, int]]]:
     """By topic, the start and end offsets of each partition whose leader responds."""
     if not topics:
         return {}
-    found = await connection._admin(
+    found = await client.admin(
         "list_offsets", TIMEOUT_SECONDS, topics=topics, timestamps=["earliest", "latest"], required="none", **asked
     )
     return {

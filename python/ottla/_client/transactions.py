@@ -7,14 +7,16 @@ import logging
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any
 
-from ottla._client.base_connection import BaseConnection
-from ottla._client.consumer import Consumption, TopicPartition, checked_offsets
+from ottla._client.client import Client
+from ottla._client.consumer import TopicPartition, checked_offsets
+from ottla._client.consumption import Consumption, GroupReader, reader_of
 from ottla._client.producer import Delivery, Producer, Report, with_reason
+from ottla._client.record import TopicSerdes
 from ottla._client.topic import Topic
+from ottla._client.topic_client import BaseTopic, TopicClient, specs_of, topic_client_of
 from ottla._common.error_codes import ErrorCode
 from ottla._common.sync import run_blocking
-from ottla._common.validation import check_name
-from ottla._serialization.registry import Registry
+from ottla._common.validation import TopicOrName, check_name, topic_name
 from ottla.errors import ClosedError, Error, FencedError, TimedOutError, error_with
 
 _log = logging.getLogger("ottla")
@@ -27,17 +29,22 @@ class QuietProducer(Producer):
         """Does nothing, because the transaction's commit reports the failure."""
 
 
-class _SendOnlyConnection:
-    """The part of a connection that a topic needs in order to send."""
+class TransactionalTopics(dict[TopicOrName, Topic[Any, Any]]):
+    """The topics of one transaction, which send with its producer."""
 
-    def __init__(self, producer: Producer, connection: BaseConnection) -> None:
-        self._cached_producer = self._producer = producer
-        self.whole = connection
-        self._send_all, self._call = connection._send_all, connection._call
+    def __init__(self, client: Client, producer: Producer) -> None:
+        super().__init__()
+        self._client = client
+        self.producer = producer
 
-    @property
-    def _registry(self) -> Registry:
-        return self.whole._registry
+    def __missing__(self, topic: TopicOrName) -> Topic[Any, Any]:
+        if isinstance(topic, BaseTopic) and (given := topic_client_of(topic)).client is self._client:
+            serdes = given.serdes
+        else:
+            # Another connection may have another registry.
+            serdes = TopicSerdes(topic_name(topic), *specs_of(topic), self._client)
+        self[topic] = Topic(None, TopicClient(self._client, serdes, self.producer))
+        return self[topic]
 
 
 class Transaction:
@@ -51,22 +58,12 @@ class Transaction:
     []
     """
 
-    def __init__(self, producer: Producer, connection: BaseConnection) -> None:
-        self._connection = _SendOnlyConnection(producer, connection)
-        self._topics: dict[Any, Topic[Any, Any]] = {}
-
-    def _topic(self, topic: str | Topic[Any, Any]) -> Topic[Any, Any]:
-        found = self._topics.get(topic)
-        if found is None and not isinstance(topic, str) and topic.connection is self._connection.whole:
-            found = self._topics[topic] = topic._sending_with(self._connection)
-        elif found is None:  # another connection may have another registry
-            name, specs = (topic, ("str", "bytes")) if isinstance(topic, str) else (topic.name, topic._specs)
-            found = self._topics[topic] = Topic(self._connection, name, *specs)
-        return found
+    def __init__(self, topics: TransactionalTopics) -> None:
+        self._topics = topics
 
     def send(self, topic: str | Topic[Any, Any], value: Any, **options: Any) -> Delivery:
         """Sends a record like `Topic.send`. `topic` is a `Topic`, or a topic name if the values are bytes."""
-        return self._topic(topic).send(value, **options)
+        return self._topics[topic].send(value, **options)
 
     def send_many(
         self,
@@ -77,7 +74,7 @@ class Transaction:
         timestamp: str | None = None,
     ) -> int:
         """Sends all values as `Topic.send_many` does."""
-        return self._topic(topic).send_many(values, key=key, timestamp=timestamp)
+        return self._topics[topic].send_many(values, key=key, timestamp=timestamp)
 
     def send_arrow(self, topic: str | Topic[Any, Any], table: Any) -> int:
         """Sends a table like `Topic.send_arrow`, but leaves it to the commit to wait until the records are stored.
@@ -87,7 +84,7 @@ class Transaction:
         In a transaction, batches never exceed batch.size. For large tables, increase it up to the topics'
         max.message.bytes: `ottla.connect(..., batch_size=512 * 1024)`.
         """
-        return run_blocking(self._topic(topic)._send_arrow(table, False))
+        return run_blocking(topic_client_of(self._topics[topic]).send_arrow(table, waits=False))
 
     def send_offsets(self, group: str, offsets: Mapping[TopicPartition, int]) -> None:
         """Adds these next offsets, from any topics, to the transaction. The group must have no members.
@@ -109,7 +106,7 @@ class Transaction:
         """
         check_name("group", group)
         for topic, partition, offset in checked_offsets("offsets", offsets):
-            self._connection._producer._native.send_group_offset_to_transaction(group, topic, partition, offset)
+            self._topics.producer.native.send_group_offset_to_transaction(group, topic, partition, offset)
 
 
 RawRecord = tuple[bytes | None, bytes | None, list[tuple[str, bytes]], int | None, int]
@@ -118,10 +115,145 @@ RawRecord = tuple[bytes | None, bytes | None, list[tuple[str, bytes]], int | Non
 
 def send_raw(out: Transaction, topic: str, records: Iterable[RawRecord]) -> None:
     """For Ottla's own connectors. Validating the options, as `send` does, would cost more than sending the record."""
-    producer, encoding = out._connection._producer, (topic, bytes, bytes, True)
+    producer, encoding = out._topics.producer, (topic, bytes, bytes, True)  # noqa: SLF001
     send = producer.send
     for value, key, headers, partition, timestamp in records:
         send(producer, encoding, value, key, headers, partition, timestamp)
+
+
+class TransactionManager:
+    """Begins and ends the transactions of one transactional id, for the producers of both clients."""
+
+    def __init__(self, client: Client, transactional_id: str) -> None:
+        self.id = transactional_id
+        self.client = client
+        self._producer: Producer | None = self._create_producer()
+        client.transactional_producers.add(self)
+
+    @property
+    def is_closed(self) -> bool:
+        return self._producer is None
+
+    def close(self) -> None:
+        if self._producer is not None:
+            self._producer.close()
+            self._producer = None
+
+    # --- `ottla.aio` overrides these two (see _common/sync.py).
+
+    def _create_producer(self) -> Producer:
+        return QuietProducer(self.client.native, self.client.block_ms, self.id)
+
+    async def _wait_for_result(self, producer: Producer, wait_ms: int) -> int | None:
+        """The error code of the initialization, commit or abort in progress; None after `wait_ms`."""
+        return producer.native.wait_for_result(wait_ms)
+
+    # --- Transactions
+
+    async def init_transactions(self) -> None:
+        """Waits until older producers with this id are fenced. Closes the producer if that fails."""
+        try:
+            await self._wait_for_fencing(self.client.max_block_ms)
+        except BaseException:
+            self.close()
+            raise
+
+    async def _wait_for_fencing(self, wait_ms: int) -> None:
+        producer = self._open_producer()
+        code = await self._wait_for_result(producer, wait_ms)
+        if code is None:
+            text = f"the coordinator of {self.id} did not respond within max.block.ms"
+            raise TimedOutError(ErrorCode.TIMED_OUT, text, retriable=True)
+        if code:
+            raise error_with(code, with_reason(f"transactional id {self.id}", producer.native.result_reason()))
+
+    async def _end(self, commit: bool, has_offsets: bool = False) -> tuple[int, BaseException | None]:
+        """Ends the transaction. Returns the error code, and any exception that a signal handler raised.
+
+        Such an exception does not end the wait, since the transaction ends anyway. Ctrl-C does, and closes the
+        producer. A commit with offsets needs a second Ctrl-C: a member that left now could overwrite the transaction's
+        offsets with older ones.
+        """
+        producer = self._open_producer()
+        producer.native.end_transaction(commit)
+        interruption: BaseException | None = None
+        wait_ms = -1
+        while True:
+            try:
+                code = await self._wait_for_result(producer, wait_ms)
+            except ClosedError:
+                raise
+            except BaseException as error:
+                if isinstance(error, KeyboardInterrupt):
+                    if has_offsets and not isinstance(interruption, KeyboardInterrupt):
+                        _log.warning(
+                            "the transaction of %s is being committed; press Ctrl-C again to stop waiting", self.id
+                        )
+                    else:
+                        wait_ms = _GRACE_MS
+                interruption = error
+            else:
+                if code is not None:
+                    return code, interruption
+                if wait_ms >= 0:
+                    self.close()
+                    return ErrorCode.CLOSED, interruption
+
+    async def begin(self, records: GroupReader[Any, Any] | None) -> TransactionalTopics:
+        producer = self._open_producer()
+        if records is not None:
+            await records.begin_transaction()
+        try:
+            producer.native.begin_transaction()
+        except BaseException:
+            if records is not None:
+                records.end_transaction(is_committed=False)
+            raise
+        return TransactionalTopics(self.client, producer)
+
+    async def commit(self, records: GroupReader[Any, Any] | None) -> None:
+        try:
+            if records is not None:
+                await records.send_offsets_to_transaction(self._open_producer())
+            code, interruption = await self._end(True, has_offsets=records is not None)
+            if code:
+                raise interruption or self._commit_error(code)
+        except BaseException as error:
+            await self.abort(records, error)
+            raise
+        if records is not None:
+            records.end_transaction(is_committed=True)
+        if interruption is not None:
+            raise interruption
+
+    def _commit_error(self, code: int) -> Error:
+        native = self._open_producer().native
+        is_in_doubt = native.result_may_be_stored()
+        # The library's text says so if the outcome is unknown.
+        text = f"transactional id {self.id}" if is_in_doubt else f"the transaction of {self.id} was not committed"
+        error = error_with(code, with_reason(text, native.result_reason()))
+        error.may_be_stored = is_in_doubt
+        return error
+
+    async def abort(self, records: GroupReader[Any, Any] | None, cause: BaseException) -> None:
+        try:
+            code, interruption = await self._end(False)
+        except ClosedError:
+            code, interruption = int(ErrorCode.CLOSED), None
+        if code and not isinstance(cause, (FencedError, ClosedError)):
+            _log.error("the transaction of %s could not be aborted: %s", self.id, ErrorCode(code).name)
+        if records is not None and code:
+            # Only the committed offsets show how the transaction has ended. The next member starts from them.
+            await records.close()
+        elif records is not None:
+            records.end_transaction(is_committed=False)
+        if interruption is not None:
+            raise interruption
+
+    def _open_producer(self) -> Producer:
+        if self._producer is None:
+            raise ClosedError(ErrorCode.CLOSED, f"the producer {self.id} was closed", fatal=True)
+        return self._producer
 
 
 class TransactionalProducer:
@@ -136,11 +268,8 @@ class TransactionalProducer:
     []
     """
 
-    def __init__(self, connection: BaseConnection, transactional_id: str) -> None:
-        self._id = transactional_id
-        self._connection = connection
-        self._producer: Producer | None = self._create_producer(connection)
-        connection._transactional_producers.add(self)
+    def __init__(self, manager: TransactionManager) -> None:
+        self._manager = manager
 
     @contextlib.contextmanager
     def transaction(self, records: Consumption[Any, Any] | None = None) -> Iterator[Transaction]:
@@ -159,130 +288,18 @@ class TransactionalProducer:
         >>> kafka.group("billing").offsets()
         {('orders', 0): 2}
         """
-        out = run_blocking(self._begin(records))
+        reader = reader_of(records)
+        out = Transaction(run_blocking(self._manager.begin(reader)))
         try:
             yield out
         except BaseException as error:
-            run_blocking(self._abort(records, error))
+            run_blocking(self._manager.abort(reader, error))
             raise
-        run_blocking(self._commit(records))
+        run_blocking(self._manager.commit(reader))
 
     def close(self) -> None:
         """Closes the producer, and aborts any open transaction."""
-        if self._producer is not None:
-            self._producer.close()
-            self._producer = None
-
-    # --- `ottla.aio` overrides these two (see _common/sync.py).
-
-    def _create_producer(self, connection: BaseConnection) -> Producer:
-        return QuietProducer(connection._client, connection._block_ms, self._id)
-
-    async def _wait_for_result(self, producer: Producer, wait_ms: int) -> int | None:
-        """The error code of the initialization, commit or abort in progress; None after `wait_ms`."""
-        return producer._native.wait_for_result(wait_ms)
-
-    # --- Internals
-
-    async def _init_transactions(self, wait_ms: int) -> None:
-        """Waits until older producers with this id are fenced."""
-        producer = self._open_producer()
-        code = await self._wait_for_result(producer, wait_ms)
-        if code is None:
-            text = f"the coordinator of {self._id} did not respond within max.block.ms"
-            raise TimedOutError(ErrorCode.TIMED_OUT, text, retriable=True)
-        if code:
-            raise error_with(code, with_reason(f"transactional id {self._id}", producer._native.result_reason()))
-
-    async def _end(self, commit: bool, has_offsets: bool = False) -> tuple[int, BaseException | None]:
-        """Ends the transaction. Returns the error code, and any exception that a signal handler raised.
-
-        Such an exception does not end the wait, since the transaction ends anyway. Ctrl-C does, and closes the
-        producer. A commit with offsets needs a second Ctrl-C: a member that left now could overwrite the transaction's
-        offsets with older ones.
-        """
-        producer = self._open_producer()
-        producer._native.end_transaction(commit)
-        interruption: BaseException | None = None
-        wait_ms = -1
-        while True:
-            try:
-                code = await self._wait_for_result(producer, wait_ms)
-            except ClosedError:
-                raise
-            except BaseException as error:
-                if isinstance(error, KeyboardInterrupt):
-                    if has_offsets and not isinstance(interruption, KeyboardInterrupt):
-                        _log.warning(
-                            "the transaction of %s is being committed; press Ctrl-C again to stop waiting", self._id
-                        )
-                    else:
-                        wait_ms = _GRACE_MS
-                interruption = error
-            else:
-                if code is not None:
-                    return code, interruption
-                if wait_ms >= 0:
-                    self.close()
-                    return ErrorCode.CLOSED, interruption
-
-    async def _begin(self, records: Consumption[Any, Any] | None) -> Transaction:
-        producer = self._open_producer()
-        if records is not None:
-            if not isinstance(records, Consumption):
-                raise TypeError(f"records: expects the result of Topic.consume, not {type(records).__name__}")
-            await records._begin_transaction()
-        try:
-            producer._native.begin_transaction()
-        except BaseException:
-            if records is not None:
-                records._end_transaction(is_committed=False)
-            raise
-        return Transaction(producer, self._connection)
-
-    async def _commit(self, records: Consumption[Any, Any] | None) -> None:
-        try:
-            if records is not None:
-                await records._send_offsets_to_transaction(self._open_producer())
-            code, interruption = await self._end(True, has_offsets=records is not None)
-            if code:
-                raise interruption or self._commit_error(code)
-        except BaseException as error:
-            await self._abort(records, error)
-            raise
-        if records is not None:
-            records._end_transaction(is_committed=True)
-        if interruption is not None:
-            raise interruption
-
-    def _commit_error(self, code: int) -> Error:
-        native = self._open_producer()._native
-        is_in_doubt = native.result_may_be_stored()
-        # The library's text says so if the outcome is unknown.
-        text = f"transactional id {self._id}" if is_in_doubt else f"the transaction of {self._id} was not committed"
-        error = error_with(code, with_reason(text, native.result_reason()))
-        error.may_be_stored = is_in_doubt
-        return error
-
-    async def _abort(self, records: Consumption[Any, Any] | None, cause: BaseException) -> None:
-        try:
-            code, interruption = await self._end(False)
-        except ClosedError:
-            code, interruption = int(ErrorCode.CLOSED), None
-        if code and not isinstance(cause, (FencedError, ClosedError)):
-            _log.error("the transaction of %s could not be aborted: %s", self._id, ErrorCode(code).name)
-        if records is not None and code:
-            # Only the committed offsets show how the transaction has ended. The next member starts from them.
-            await records._close()
-        elif records is not None:
-            records._end_transaction(is_committed=False)
-        if interruption is not None:
-            raise interruption
-
-    def _open_producer(self) -> Producer:
-        if self._producer is None:
-            raise ClosedError(ErrorCode.CLOSED, f"the producer {self._id} was closed", fatal=True)
-        return self._producer
+        self._manager.close()
 
     def __enter__(self) -> TransactionalProducer:
         return self
@@ -291,4 +308,5 @@ class TransactionalProducer:
         self.close()
 
     def __repr__(self) -> str:
-        return f"<ottla.{type(self).__name__} {self._id}{', closed' if self._producer is None else ''}>"
+        manager = self._manager
+        return f"<ottla.{type(self).__name__} {manager.id}{', closed' if manager.is_closed else ''}>"

@@ -14,11 +14,11 @@ import threading
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from ottla._client.api import ClientApi, client_of
 from ottla._client.range import timestamp_of
-from ottla._commands import program
+from ottla._common.c_library import PROGRAM
 from ottla._common.error_codes import ErrorCode
 from ottla._common.validation import NamedTopic, check_int
-from ottla.connection import ClientApi
 from ottla.errors import Error, TimedOutError, error_with
 
 _log = logging.getLogger("ottla")
@@ -36,9 +36,9 @@ _WARNINGS_MAX = 1000
 def _properties(cluster: _Cluster, what: str) -> bytes:
     if not isinstance(cluster, (str, ClientApi)):
         raise TypeError(f'{what}: expects a Cluster, a Connection or "host:port", not {type(cluster).__name__}')
-    settings = {"bootstrap.servers": cluster} if isinstance(cluster, str) else dict(cluster._connect()._settings)
+    settings = {"bootstrap.servers": cluster} if isinstance(cluster, str) else dict(client_of(cluster).settings)
     if not isinstance(cluster, str):
-        cluster._connect().flush()  # a copy has the records that were sent before it
+        client_of(cluster).flush_blocking()  # a copy has the records that were sent before it
 
     def escaped(value: str) -> str:
         value = value.replace("${env:", "$${env:").replace("${file:", "$${file:")
@@ -92,20 +92,11 @@ def _factor(replication_factor: int | None) -> list[str]:
     return [] if replication_factor is None else [f"--replication-factor={replication_factor}"]
 
 
-class Copier:
-    """A process that runs a mirror or continuous backups, returned by `Mirror.start` and `Archive.follow`.
-
-    It stops on `close()`, at the end of its `with` block, or when this process exits. Its warnings go to the "ottla"
-    logger.
-
-    >>> import tempfile
-    >>> with tempfile.TemporaryDirectory() as folder, ottla.Archive(folder).follow(kafka) as copier:
-    ...     copier.running
-    True
-    """
+class _Process:
+    """One run of the program. A thread reads its results and logs its warnings."""
 
     def __init__(self, words: list[str], clusters: Mapping[str, bytes], *, keeps_results: bool = False) -> None:
-        self._results: list[Any] = []
+        self.results: list[Any] = []
         self._warnings: list[str] = []
         self._code = int(ErrorCode.INVALID_STATE)
         self._has_started = False
@@ -119,22 +110,23 @@ class Copier:
                 file.seek(0)
                 descriptors.append(file.fileno())
                 words = [*words, f"--{option}=/dev/fd/{file.fileno()}"]
-            self._process = subprocess.Popen(
-                [program.PATH, *words, "--json", "--as-child"],
+            self._child = subprocess.Popen(
+                [PROGRAM, *words, "--json", "--as-child"],
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 stderr=subprocess.STDOUT,
                 pass_fds=descriptors,
                 start_new_session=True,  # Ctrl-C in a notebook is for the cell that runs
             )
+        self.pid = self._child.pid
         self._reader = threading.Thread(target=self._read, args=(keeps_results,), name="ottla-copier", daemon=True)
         self._reader.start()
 
     def _read(self, keeps_results: bool) -> None:
-        assert self._process.stdin and self._process.stdout
+        assert self._child.stdin and self._child.stdout
         has_failed = False
-        with self._process.stdin, self._process.stdout:
-            for line in (raw.decode(errors="replace").rstrip("\n") for raw in self._process.stdout):
+        with self._child.stdin, self._child.stdout:
+            for line in (raw.decode(errors="replace").rstrip("\n") for raw in self._child.stdout):
                 result = json.loads(line) if line.startswith("{") else None
                 if result is None:
                     is_warning = line.startswith("ottla: ")
@@ -147,31 +139,27 @@ class Copier:
                     self._has_started = True
                     self._has_started_or_ended.set()
                 elif keeps_results:
-                    self._results.append(result)
-            self._process.wait()
+                    self.results.append(result)
+            self._child.wait()
         self._has_started_or_ended.set()
 
-    def _await_start(self) -> Copier:
+    def is_running(self) -> bool:
+        return self._reader.is_alive()
+
+    def wait_for_start(self) -> None:
         try:
             self._has_started_or_ended.wait()
             if not self._has_started:
                 self.wait()
         except BaseException:
-            self._stop()
+            self.stop()
             raise
-        return self
-
-    @property
-    def running(self) -> bool:
-        """Whether the process is still running. A mirror exits on its own when its topics are promoted."""
-        return self._reader.is_alive()
 
     def wait(self, timeout: float | None = None) -> None:
-        """Waits for the process to exit. Raises an Error if it failed, or a TimedOutError if it is still running."""
         self._reader.join(timeout)
-        if self.running:
+        if self.is_running():
             raise TimedOutError(ErrorCode.TIMED_OUT, f"the copier is still running after {timeout:.3g} s")
-        status = self._process.returncode
+        status = self._child.returncode
         if status == _USAGE_ERROR:
             raise error_with(ErrorCode.INVALID_ARGUMENT, self._warnings[0])
         if status < 0:
@@ -179,16 +167,41 @@ class Copier:
         if status not in (0, _VERIFY_FAILED):
             raise error_with(self._code, self._warnings[-1])
 
+    def stop(self) -> None:
+        assert self._child.stdin
+        with contextlib.suppress(OSError, ValueError):  # it has ended
+            os.write(self._child.stdin.fileno(), b"\n")  # a forked child may keep the pipe open
+        self._reader.join()
+
+
+class Copier:
+    """A process that runs a mirror or continuous backups, returned by `Mirror.start` and `Archive.follow`.
+
+    It stops on `close()`, at the end of its `with` block, or when this process exits. Its warnings go to the "ottla"
+    logger.
+
+    >>> import tempfile
+    >>> with tempfile.TemporaryDirectory() as folder, ottla.Archive(folder).follow(kafka) as copier:
+    ...     copier.running
+    True
+    """
+
+    def __init__(self, process: _Process) -> None:
+        self._process = process
+
+    @property
+    def running(self) -> bool:
+        """Whether the process is still running. A mirror exits on its own when its topics are promoted."""
+        return self._process.is_running()
+
+    def wait(self, timeout: float | None = None) -> None:
+        """Waits for the process to exit. Raises an Error if it failed, or a TimedOutError if it is still running."""
+        self._process.wait(timeout)
+
     def close(self) -> None:
         """Stops the process without losing any data. Raises an Error if it had failed."""
-        self._stop()
+        self._process.stop()
         self.wait()
-
-    def _stop(self) -> None:
-        assert self._process.stdin
-        with contextlib.suppress(OSError, ValueError):  # it has ended
-            os.write(self._process.stdin.fileno(), b"\n")  # a forked child may keep the pipe open
-        self._reader.join()
 
     def __enter__(self) -> Copier:
         return self
@@ -201,12 +214,18 @@ class Copier:
 
 
 def _run(words: list[str], clusters: Mapping[str, bytes]) -> list[dict[str, Any]]:
-    copier = Copier(words, clusters, keeps_results=True)
+    process = _Process(words, clusters, keeps_results=True)
     try:
-        copier.wait()
+        process.wait()
     finally:
-        copier._stop()
-    return copier._results
+        process.stop()
+    return process.results
+
+
+def _start(words: list[str], clusters: Mapping[str, bytes]) -> Copier:
+    process = _Process(words, clusters)
+    process.wait_for_start()
+    return Copier(process)
 
 
 class Mirror:
@@ -261,7 +280,7 @@ class Mirror:
         Raises a TopicExistsError if one of them already exists in the target and the target does not mirror this
         source.
         """
-        return Copier(["mirror", *self._options], self._clusters(with_source=True))._await_start()
+        return _start(["mirror", *self._options], self._clusters(with_source=True))
 
     def status(self) -> list[dict[str, Any]]:
         """Returns the mirror topics with their "state", "lag" and "problem". The source need not be reachable."""
@@ -343,7 +362,7 @@ class Archive:
     def follow(self, cluster: _Cluster, *, interval: _Span | None = None, keep: _Span | None = None) -> Copier:
         """Takes backups in the background, so that the newest is at most `interval` old (one minute by default)."""
         words = ["backup", self._location, "--follow", *_span("interval", interval), *_span("keep", keep)]
-        return Copier(words + self._options, {"command-config": _properties(cluster, "cluster")})._await_start()
+        return _start(words + self._options, {"command-config": _properties(cluster, "cluster")})
 
     def backups(self) -> list[dict[str, Any]]:
         """Returns the backups, oldest first, each with its "time" in milliseconds and its "problems"."""
@@ -372,7 +391,8 @@ class Archive:
         changes nothing.
         """
         words = ["restore", self._location, *_until(until), *_factor(replication_factor), *self._options]
-        words += ["--salvage"] * salvage
+        if salvage:
+            words.append("--salvage")
         return _run(words, {"command-config": _properties(cluster, "cluster")})[0]
 
     def __repr__(self) -> str:

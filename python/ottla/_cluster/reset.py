@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import contextlib
 
+from ottla._client.api import client_of
 from ottla._common.error_codes import ErrorCode
+from ottla._sql import sessions_of
 from ottla.connection import Connection
 from ottla.errors import DeliveryError, Error, RegistryError, error_with
 
@@ -14,7 +16,7 @@ _SCHEMA_IS_REFERENCED = 42206
 
 
 def delete_topics_and_groups(connection: Connection) -> None:
-    connection._close_sql(is_deleted=True)  # its queries would create their topics again
+    sessions_of(connection).close(is_deleted=True)  # its queries would create their topics again
     with contextlib.suppress(DeliveryError):  # it was logged, and all records are about to be deleted
         connection.flush(_FLUSH_SECONDS)
     for transaction in connection.admin.list_transactions()["transactions"]:
@@ -45,11 +47,11 @@ def _reset_group_settings(connection: Connection) -> None:
 
 def delete_subjects(connection: Connection) -> None:
     """A subject can be deleted only after those that refer to it."""
-    left = connection._registry.request("GET", "/subjects?deleted=true", about="subjects")
+    left = client_of(connection).registry.request("GET", "/subjects?deleted=true", about="subjects")
     if left:
         from ottla._serialization.typed import forget_schemas  # imported late, because few programs need it
 
-        forget_schemas(connection)
+        forget_schemas(client_of(connection))
     while left:
         referenced = []
         for subject in left:

@@ -21,6 +21,7 @@ from ottla import _sql
 from ottla._client.settings import read_properties
 from ottla._common.redaction import redacted, secrets_of
 from ottla._display.render import printable
+from ottla._sql import sessions_of
 from ottla.connection import Connection, connect
 from ottla.errors import Error, NotConnectedError
 
@@ -134,8 +135,10 @@ def _read_config(file: str | None) -> dict[str, str]:
 
 def _connect(options: argparse.Namespace, *, read_only: bool) -> Connection:
     """Connects by the same rules as the program's other commands."""
+    from ottla.sql.runtime.feed import refuse_overridden
+
     settings = dict(setting.split("=", 1) for setting in options.set)
-    _sql.module("sql.runtime.feed").refuse_overridden(settings)
+    refuse_overridden(settings)
     servers, config = settings.pop("bootstrap.servers", options.bootstrap_server), options.command_config
     if options.profile is not None or not (servers or config):
         config = _profile_file(options.profile)
@@ -206,10 +209,12 @@ def run(
     logging.basicConfig(format="%(asctime)s " * is_service + "%(message)s", level=logging.WARNING, handlers=[log])
     logging.getLogger("ottla").setLevel(logging.INFO if is_service else logging.WARNING)
     try:
-        metrics = _sql.module("sql.metrics")
+        _sql.require_duckdb()
+        from ottla.sql import metrics
+
         with _connect(options, read_only=read_only) as connection, contextlib.ExitStack() as stack:
             if options.metrics is not None:
-                stack.enter_context(metrics.serving(connection._sql_session().context, options.metrics))
+                stack.enter_context(metrics.serving(sessions_of(connection).get().context, options.metrics))
             return work(connection)
     except BrokenPipeError:  # as after `| head`
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())

@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from ottla import _sql
 from ottla._commands import common
 from ottla._common.extras import install_command
+from ottla._sql import sessions_of
 from ottla.connection import Connection
 
 _DESCRIPTIONS = {
@@ -109,7 +110,9 @@ def main(kind: str, arguments: Sequence[str]) -> int:
         given |= {"source": options.source, "url": options.url, "maintain": options.maintain}
 
     def work(connection: Connection) -> int:
-        command, session = importlib.import_module("ottla.connectors.command"), connection._sql_session()
+        from ottla.connectors import command
+
+        session = sessions_of(connection).get()
         if options.drop:
             print(command.drop(session.context, kind, options.name, given))
         else:

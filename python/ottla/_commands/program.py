@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import os
-import pathlib
 import sys
 
-PATH = pathlib.Path(__file__).parents[1] / "bin" / "ottla"
+from ottla._common.c_library import PROGRAM
 
 
 def main() -> None:
@@ -31,4 +30,4 @@ def main() -> None:
         from ottla._commands import verify
 
         sys.exit(verify.main(sys.argv[2:]))
-    os.execv(PATH, ["ottla", *sys.argv[1:]])
+    os.execv(PROGRAM, ["ottla", *sys.argv[1:]])

@@ -41,6 +41,12 @@ EXAMPLE = (
 )
 
 
+class _Simulation(Simulation):
+    def query(self, line: str) -> Table:
+        """Like `step`, for a line whose result is a table."""
+        return self._lab.query(line)
+
+
 def main(arguments: Sequence[str]) -> int:
     parser = argparse.ArgumentParser(
         prog="ottla sim",
@@ -77,7 +83,7 @@ def main(arguments: Sequence[str]) -> int:
     for number in (signal.SIGPIPE, signal.SIGINT):  # `| head` and Ctrl-C end it at once, and there is nothing to save
         signal.signal(number, signal.SIG_DFL)
     try:
-        sim = Simulation(
+        sim = _Simulation(
             seed=options.seed,
             nodes=options.nodes,
             workload=options.workload,
@@ -99,11 +105,11 @@ def main(arguments: Sequence[str]) -> int:
     return 0
 
 
-def _execute(sim: Simulation, line: str, printed: int, all: bool) -> int:
+def _execute(sim: _Simulation, line: str, printed: int, all: bool) -> int:
     """Executes one line, and prints the events since the last one. Returns the new event count."""
     print(f"> {line}")
     if line.split()[0] in TABLES:
-        print(Table(sim._native.table(line)))
+        print(sim.query(line))
         return printed
     result = sim.step(line)
     printed = _print_events(sim.events(all=all), printed)

@@ -5,13 +5,11 @@ from __future__ import annotations
 import argparse
 import decimal
 import functools
-import importlib
 import json
 import pathlib
 import sys
 from collections.abc import Sequence
 
-from ottla import _sql
 from ottla._commands import common
 from ottla.connection import Connection
 
@@ -64,9 +62,11 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
 
 
 def _serve(connection: Connection, file: str | None) -> None:
-    connections, task = (importlib.import_module(f"ottla.connectors.{name}") for name in ("connections", "task"))
-    make_task = functools.partial(task.ConnectorTask, resolve=connections.Connections(file).endpoint)
-    _sql.module("sql.runtime.worker").Worker(connection, make_task).run()
+    from ottla.connectors.connections import Connections
+    from ottla.connectors.task import ConnectorTask
+    from ottla.sql.runtime.worker import Worker
+
+    Worker(connection, functools.partial(ConnectorTask, resolve=Connections(file).endpoint)).run()
 
 
 def main(arguments: Sequence[str]) -> int:
@@ -80,9 +80,9 @@ def main(arguments: Sequence[str]) -> int:
             return 1
 
     def work(connection: Connection) -> int:
-        shell = _sql.module("_commands.sql_shell").Shell(
-            connection, as_json=options.json, dialect=options.dialect, parameters=dict(options.param)
-        )
+        from ottla._commands.sql_shell import Shell
+
+        shell = Shell(connection, as_json=options.json, dialect=options.dialect, parameters=dict(options.param))
         if options.serve:
             _serve(connection, options.connections)
         elif options.flink is not None:

@@ -13,10 +13,11 @@ import sys
 import unicodedata
 from collections.abc import Iterable, Iterator, Mapping
 
-from ottla import _sql
+from ottla._client.api import client_of
 from ottla._commands.common import complain
 from ottla._common.redaction import secret_spans
 from ottla._display.render import count, printable
+from ottla._sql import sessions_of
 from ottla.connection import Connection
 from ottla.connectors import Connector
 from ottla.errors import Error, SqlError
@@ -60,7 +61,7 @@ class Shell:
     ) -> None:
         self._parameters = parameters or {}
         self._connection = connection
-        self._session: Session = connection._sql_session()
+        self._session: Session = sessions_of(connection).get()
         self._as_json = as_json
         self._has_prompt = False
         if dialect is not None:
@@ -95,7 +96,8 @@ class Shell:
         self.execute("".join(pending), first)
 
     def flink(self, name: str, gateway: str | None) -> None:
-        flink = _sql.module("sql.flink")
+        from ottla.sql import flink
+
         self._session.catalog.refresh()
         definition = self._session.named_query(parser.Statement(""), name)
         if gateway is None:
@@ -203,7 +205,7 @@ class Shell:
         readline.set_completer(complete)
         readline.set_completer_delims(" \t\n()[],;=<>+*/|")
         readline.parse_and_bind("bind ^I rl_complete" if "libedit" in (readline.__doc__ or "") else "tab: complete")
-        self._say(f"SQL on {dict(self._connection._settings)['bootstrap.servers']}. Type help for help.")
+        self._say(f"SQL on {dict(client_of(self._connection).settings)['bootstrap.servers']}. Type help for help.")
         while True:
             try:
                 pending.append(input("  -> " if pending else "sql> "))

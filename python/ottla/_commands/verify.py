@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from ottla._commands import common
 from ottla._common.clock import monotonic
 from ottla._common.extras import install_command
+from ottla._sql import sessions_of
 from ottla.connection import Connection
 
 _STATUSES = {"equal": 0, "undecided": 1, "different": 3}  # as those of `ottla mirror verify`
@@ -54,8 +55,10 @@ def main(arguments: Sequence[str]) -> int:
 
     def work(connection: Connection) -> int:
         given = {name: getattr(options, name) for name in ("sink", "limit", "timeout")}
-        result = connection._sql_session().verify(
-            options.source, options.target, options.tables, on_progress=show, **given
+        result = (
+            sessions_of(connection)
+            .get()
+            .verify(options.source, options.target, options.tables, on_progress=show, **given)
         )
         print(result)
         return _STATUSES[result.verdict]

@@ -1,8 +1,10 @@
-"""Where the package keeps the C library and its headers."""
+"""Where the package keeps the C library, its headers and the program."""
 
 import pathlib
 
 _PACKAGE = pathlib.Path(__file__).parents[1]
+
+PROGRAM = _PACKAGE / "bin" / "ottla"
 
 
 def get_include() -> str:

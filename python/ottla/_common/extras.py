@@ -2,12 +2,22 @@
 
 from __future__ import annotations
 
+import importlib
 import json
 import os
 import re
 import shlex
 import urllib.parse
 from collections.abc import Iterator, Sequence
+from typing import Any
+
+
+def library(name: str, method: str) -> Any:
+    """Imports an optional library that this method needs."""
+    try:
+        return importlib.import_module(name)
+    except ModuleNotFoundError as error:
+        raise ModuleNotFoundError(f"{method}() needs {name}: pip install {name}", name=name) from error
 
 
 def install_command(extra: str) -> str:

@@ -1,9 +1,9 @@
 """Lets the blocking client and the asyncio client share one implementation.
 
-Methods that send requests are coroutines. They wait only through a few methods of their connection, such as `_run`,
-`_poll_once`, `_send_all`, `_sleep`, `_flush` and `_call`. Those of `ottla.Connection` block. So its coroutines never
-suspend, and `blocking` turns them into ordinary methods. The connection of `ottla.aio` yields to its event loop
-instead, and awaits the same coroutines.
+Methods that send requests are coroutines. They wait only through a few methods of their client, such as `run`,
+`poll_once`, `send_all`, `sleep`, `flush` and `call`. Those of `Client` block. So its coroutines never suspend, and
+`blocking` turns them into ordinary methods. The `LoopClient` of `ottla.aio` yields to its event loop instead, and
+awaits the same coroutines.
 """
 
 from __future__ import annotations

@@ -2,19 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 
 class NamedTopic:
-    """What the topics of the blocking client and of `ottla.aio` share."""
+    """A topic of the blocking client or of `ottla.aio`."""
 
     name: str
-    _specs: tuple[Any, Any]  # the serdes of its keys and values, as they were given
 
 
 TopicOrName = str | NamedTopic
 """The name of a topic, or a `Topic`."""
+
+Parameters = Sequence[Any] | Mapping[str, Any]
+"""The values for the parameters of an SQL statement."""
 
 
 def milliseconds(seconds: Any) -> int:

@@ -126,7 +126,7 @@ def _symbol_finder(members: dict[str, Any]) -> Callable[[Any], str | None]:
 
 
 def _attributes_in(metadata: Iterable[Any]) -> dict[str, Any]:
-    return {name: value for one in metadata if isinstance(one, Avro) for name, value in one._attributes.items()}
+    return {name: value for one in metadata if isinstance(one, Avro) for name, value in one._attributes.items()}  # noqa: SLF001
 
 
 def _unwrapped(hint: Any) -> tuple[Any, dict[str, Any]]:

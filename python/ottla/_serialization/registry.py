@@ -1,9 +1,9 @@
-"""A connection's client of the schema registry. Its methods block; `BaseConnection._call` runs them for asyncio."""
+"""A connection's client of the schema registry. Its methods block; `Client.call` runs them for asyncio."""
 
 from __future__ import annotations
 
 import json
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Protocol
 
 from ottla import _native
 from ottla._common.error_codes import ErrorCode
@@ -132,3 +132,10 @@ class Registry:
 def _reference(path: str, registered: Schema) -> SchemaReference:
     assert registered.version is not None
     return SchemaReference(path, path, registered.version)
+
+
+class RegistryOwner(Protocol):
+    """A client, which opens its registry on first use, and again in a forked child."""
+
+    @property
+    def registry(self) -> Registry: ...

@@ -18,7 +18,7 @@ from ottla._common.error_codes import ErrorCode
 from ottla._serialization.columns import Column
 from ottla._serialization.definitions import Definition, definition_of, message_indexes, parse_offline
 from ottla._serialization.plain_json import Converter
-from ottla._serialization.registry import Registry
+from ottla._serialization.registry import RegistryOwner
 from ottla._serialization.schema import Schema
 from ottla._serialization.serdes import Serde
 from ottla.errors import Error
@@ -61,10 +61,10 @@ class _Dumped(NamedTuple):
 
 
 class TypedSerde:
-    def __init__(self, topic: str, what: str, spec: Any, connection: Any) -> None:
-        self._what = what
+    def __init__(self, topic: str, what: str, spec: Any, client: RegistryOwner) -> None:
+        self.what = what
         self._subject = f"{topic}-{what}"
-        self._connection = connection
+        self.client = client
         self.header = f"__{what}_schema_id"
         try:
             self._definition: Definition | None = None if spec == "registry" else definition_of(spec)
@@ -74,7 +74,7 @@ class TypedSerde:
         self._class: Any = None if self._definition is None else self._definition.message_class
         self._shapes = None if self._definition is None else self._definition.shapes
         self._converters: dict[bytes, Converter] = {}  # by the description of a type
-        self._forget_handles()
+        self.forget_handles()
         if self._definition is None:
             name = "registry"
         else:
@@ -86,16 +86,13 @@ class TypedSerde:
             self._own = self._writing_converter(self._reader(), self._definition.schema)
         _all.add(self)
 
-    def _forget_handles(self) -> None:
+    def forget_handles(self) -> None:
         self._writer: tuple[_native.Codec, Converter, bytes] | None = None  # with what precedes a Protobuf payload
         self._decoder: _native.Decoder | None = None
         self._batch_decoder: _native.Decoder | None = None
         self._loaded: set[bytes] = set()  # prefixes
         self._failed: dict[bytes, str] = {}  # prefixes whose last record was bad, perhaps because of its schema
         self._of_class: set[bytes] = set()  # prefixes with message indexes that name the Protobuf class
-
-    def _registry(self) -> Registry:
-        return self._connection._registry  # type: ignore[no-any-return]
 
     def _converter(self, description: bytes) -> Converter:
         if (found := self._converters.get(description)) is None:
@@ -109,14 +106,16 @@ class TypedSerde:
     def _reader(self) -> _native.Codec:
         assert self._definition is not None
         schema = self._definition.schema
-        return self._registry().parse(schema) if schema.references else parse_offline(schema, self._definition.imports)
+        return (
+            self.client.registry.parse(schema) if schema.references else parse_offline(schema, self._definition.imports)
+        )
 
     # --- Writing
 
     def can_write(self) -> bool:
         """Whether `encode` needs no request."""
         if self._writer is None and self._definition is not None:
-            found = self._registry().writers.get((self._subject, self._definition.schema, self._definition.imports))
+            found = self.client.registry.writers.get((self._subject, self._definition.schema, self._definition.imports))
             if found is not None and (found[1] or self._class is None):
                 self._write_with(self._definition.schema, *found)
         return self._writer is not None
@@ -125,7 +124,7 @@ class TypedSerde:
         """Registers the schema or looks it up, or fetches the subject's latest version."""
         if self.can_write():
             return
-        registry = self._registry()
+        registry = self.client.registry
         if self._definition is None:
             latest = registry.version(self._subject, None)
             self._write_with(latest, registry.codec(self._subject, latest), b"")
@@ -172,14 +171,14 @@ class TypedSerde:
             raise self._refusal(error) from None
 
     def _refusal(self, error: Exception) -> Exception:
-        return (TypeError if isinstance(error, TypeError) else ValueError)(f"{self._what}: {error}")
+        return (TypeError if isinstance(error, TypeError) else ValueError)(f"{self.what}: {error}")
 
     def _to_json(self, converter: Converter, value: Any) -> bytes:
         try:
             return converter.to_json(value.parts if isinstance(value, _Dumped) else value)
         except (TypeError, ValueError) as error:
             if self._class is not None and not isinstance(value, dict):
-                raise TypeError(f"{self._what}: expects a {self._message}, not {value!r:.50}") from None
+                raise TypeError(f"{self.what}: expects a {self._message}, not {value!r:.50}") from None
             raise self._refusal(error) from None
 
     def encode(self, value: Any) -> bytes:
@@ -195,7 +194,7 @@ class TypedSerde:
         except Error as error:
             if error.code != ErrorCode.INVALID_RECORD:
                 raise
-            raise ValueError(f"{self._what}: {error.message}") from None
+            raise ValueError(f"{self.what}: {error.message}") from None
 
     # --- Reading
 
@@ -224,13 +223,13 @@ class TypedSerde:
     def _open_decoder(self) -> _native.Decoder:
         if self._decoder is None:
             reader = None if self._definition is None else self._reader()
-            self._decoder = _native.Decoder(self._registry().native, self._subject, reader, self._message)
+            self._decoder = _native.Decoder(self.client.registry.native, self._subject, reader, self._message)
         return self._decoder
 
     def _fetch_and_decode(self, data: bytes, header: bytes | None) -> tuple[str, bytes]:
         prefix = _prefix(data, header)
         try:
-            decoded = self._open_decoder().decode(data, header, self._registry().wait_ms)
+            decoded = self._open_decoder().decode(data, header, self.client.registry.wait_ms)
         except Error as error:
             if error.code != ErrorCode.INVALID_RECORD:
                 raise
@@ -261,7 +260,7 @@ class TypedSerde:
             text, description = self._decode_to_json(data, header)
         except ValueError as error:
             if header is None and data.startswith((b"{", b"[")):
-                raise ValueError(f'{error}. For plain JSON, use {self._what}="json" or ottla.Json(YourClass)') from None
+                raise ValueError(f'{error}. For plain JSON, use {self.what}="json" or ottla.Json(YourClass)') from None
             raise
         value = self._converter(description).from_json(text)
         return value if self._shapes is None else self._shapes.validate(value)
@@ -282,7 +281,7 @@ class TypedSerde:
         """Returns a decoder whose reader schema determines the column's type."""
         if self._definition is not None:
             return self._open_decoder()
-        registry = self._registry()
+        registry = self.client.registry
         latest = registry.codec(self._subject, registry.version(self._subject, None))
         return _native.Decoder(registry.native, self._subject, latest, None)
 
@@ -293,16 +292,16 @@ class TypedSerde:
         return self._batch_decoder
 
 
-def forget_schemas(connection: Any) -> None:
+def forget_schemas(client: RegistryOwner) -> None:
     """Makes the connection's topics register their schemas again, because the registry has lost them."""
     for serde in list(_all):
-        if serde._connection is connection:
-            serde._forget_handles()
+        if serde.client is client:
+            serde.forget_handles()
 
 
 def _after_fork() -> None:
     for serde in _all:
-        serde._forget_handles()
+        serde.forget_handles()
 
 
 os.register_at_fork(after_in_child=_after_fork)

@@ -6,7 +6,7 @@ import functools
 from collections.abc import Callable
 from typing import Any
 
-from ottla._client.base_connection import BaseConnection
+from ottla._client.client import Client
 from ottla.connectors import handle
 from ottla.connectors.session import Session
 from ottla.sql import aio
@@ -16,16 +16,14 @@ from ottla.sql.context import Context
 __all__ = ["Connector"]
 
 
-async def execute(connection: BaseConnection, session: Session, *arguments: Any) -> Any:
+async def execute(client: Client, session: Session, *arguments: Any) -> Any:
     """Like `ottla.sql.aio.execute`, for statements that may also return a connector."""
-    result = await aio.execute(connection, session, *arguments)
-    return Connector(connection, session.context, result) if isinstance(result, handle.Connector) else result
+    result = await aio.execute(client, session, *arguments)
+    return Connector(client, session.context, result) if isinstance(result, handle.Connector) else result
 
 
-async def connector(
-    connection: BaseConnection, session: Session, get: Callable[[Session], handle.Connector]
-) -> Connector:
-    return Connector(connection, session.context, await cancellable(connection, session.context, lambda: get(session)))
+async def connector(client: Client, session: Session, get: Callable[[Session], handle.Connector]) -> Connector:
+    return Connector(client, session.context, await cancellable(client, session.context, lambda: get(session)))
 
 
 class Connector:
@@ -34,9 +32,9 @@ class Connector:
     name   its name
     """
 
-    def __init__(self, connection: BaseConnection, context: Context, inner: handle.Connector) -> None:
+    def __init__(self, client: Client, context: Context, inner: handle.Connector) -> None:
         self._inner = inner
-        self._call = functools.partial(cancellable, connection, context)
+        self._call = functools.partial(cancellable, client, context)
         self.name = inner.name
 
     async def wait(self, timeout: float | None = 60) -> None:

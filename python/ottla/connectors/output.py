@@ -122,7 +122,7 @@ def check_unused(link: Link, catalog: Catalog, topic: str, kind: Kind) -> None:
     instead = f"set a prefix, or delete it: {(statements := deletion(catalog, topic, kind))}"
     if "DROP CONNECTOR" in statements:
         instead += ". Then delete the sinks' copies of it, and create again what you have dropped"
-    _, starts, ends = run_blocking(link._offset_bounds(topic))
+    _, starts, ends = run_blocking(link.client.offset_bounds(topic))
     if starts != ends:
         raise Paused(f"topic {topic} has records that this connector did not write; {instead}")
     policy = topic_settings(link, topic).get("cleanup.policy")
@@ -199,7 +199,7 @@ class Output:
 
     def ends(self) -> dict[int, int]:
         """The high watermarks. They are beyond all committed rows, whereas the last stable offsets may lag."""
-        return run_blocking(self._link._offsets_at(self.topic, "latest", readCommitted=False))
+        return run_blocking(self._link.client.offsets_at(self.topic, "latest", readCommitted=False))
 
     def declare(self, columns: Sequence[Column], key: tuple[str, ...] = ()) -> Relation:
         """Makes the declaration hold these columns. It never loses a column, and no type gets narrower."""

@@ -156,4 +156,4 @@ class Run:
         self.report(answered=request)
 
     def sleep(self, seconds: float) -> None:
-        run_blocking(self.link._sleep(seconds))
+        run_blocking(self.link.client.sleep(seconds))

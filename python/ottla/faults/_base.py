@@ -11,8 +11,10 @@ import warnings
 from typing import Any
 
 from ottla import _native
+from ottla._client.client import Client
 from ottla._client.group import Group
 from ottla._common.error_codes import ErrorCode
+from ottla._common.sync import run_blocking
 from ottla._common.validation import NamedTopic
 from ottla.errors import Error, TimedOutError
 
@@ -74,7 +76,7 @@ class Fault:
     def _update(self, operation: str = "describe") -> dict[str, Any]:
         if self._state["active"]:
             try:
-                self._state = self._cluster._fault(operation, id=self.id)
+                self._state = self._cluster.fault(operation, id=self.id)
             except Error as error:
                 if error.code not in (ErrorCode.CLOSED, ErrorCode.RESOURCE_NOT_FOUND):
                     raise
@@ -138,32 +140,32 @@ class Node:
 
     def kill(self) -> None:
         """Kills the node, like `kill -9`."""
-        self._cluster._fault("kill", node=self.number)
+        self._cluster.fault("kill", node=self.number)
 
     def stop(self) -> None:
         """Shuts the node down cleanly, as SIGTERM does.
 
         It hands its partitions over to other leaders, finishes the requests in progress, and syncs its files.
         """
-        self._cluster._wait_for_earlier_sends()
-        self._cluster._fault("stop", node=self.number)
+        wait_for_earlier_sends(self._cluster)
+        self._cluster.fault("stop", node=self.number)
 
     def restart(self) -> None:
         """Restarts a stopped or killed node, with the same data and port."""
-        self._cluster._fault("restart", node=self.number, timeout=None)
+        self._cluster.fault("restart", node=self.number, timeout=None)
 
     def pause(self) -> None:
         """Pauses the node, like SIGSTOP. It keeps its connections open but does nothing."""
-        self._cluster._fault("pause", node=self.number)
+        self._cluster.fault("pause", node=self.number)
 
     def resume(self) -> None:
         """Resumes a paused node. It does not notice the pause, but the other nodes may have fenced it by then."""
-        self._cluster._fault("resume", node=self.number)
+        self._cluster.fault("resume", node=self.number)
 
     @property
     def state(self) -> str:
         """One of "running", "paused", "stopped" and "killed"."""
-        return str(self._cluster._fault("nodes", node=self.number)[0]["state"])
+        return str(self._cluster.fault("nodes", node=self.number)[0]["state"])
 
     @property
     def alive(self) -> bool:
@@ -181,10 +183,9 @@ class Node:
 
 
 class FaultApi:
-    """The methods of a `Cluster` that list and end faults."""
+    """The methods of a `Cluster` that run, list and end faults."""
 
     _native: _native.Cluster
-    _known_fault_id = 0
 
     @property
     def _node_count(self) -> int:
@@ -193,37 +194,24 @@ class FaultApi:
     def _node_of(self, node_id: int) -> Node:
         return Node(self, node_id if self._node_count > 1 else 1)  # the only node of a cluster may have any id
 
-    def _fault(self, operation: str, /, *, timeout: Seconds | None = 60, **arguments: Any) -> Any:
-        """Runs an operation of docs/reference/faults.md. `client_id` is clientId there, and None is a missing value."""
+    def fault(self, operation: str, /, **arguments: Any) -> Any:
+        """Runs any operation from docs/reference/faults.md by name. That page spells `client_id` as clientId.
+
+        >>> with ottla.Cluster() as cluster:
+        ...     cluster.fault("pause", node=1)["description"]
+        'node 1 is paused'
+        """
+        wait_ms = duration_ms("timeout", arguments.pop("timeout", 60))
         named = {re.sub("_(.)", lambda found: found[1].upper(), name): value for name, value in arguments.items()}
-        wait_ms = duration_ms("timeout", timeout)
         text = json.dumps(named, default=self._plain_argument)
         return json.loads(self._native.fault(operation, text, -1 if wait_ms is None else wait_ms))
 
-    def _drains_within(self, seconds: float) -> bool:
-        """Waits up to `seconds`, and returns whether the client's records are done. It raises no failure."""
+    def _connected_client(self) -> Client | None:
         raise NotImplementedError
-
-    def _await_sends(self, seconds: float = _SEND_SECONDS) -> None:
-        if not self._drains_within(seconds):
-            text = f"previously sent records were not acknowledged within {seconds:g} s, so nothing was done"
-            raise TimedOutError(ErrorCode.TIMED_OUT, text, retriable=True)
-
-    def _wait_for_earlier_sends(self) -> None:
-        """Waits so that a new fault does not hit earlier records. An older fault may hold them back on purpose."""
-        if not self._drains_within(_FAULTY_SEND_SECONDS) and not self._fault("list"):
-            self._await_sends()
-
-    def _is_recording(self) -> bool:
-        try:
-            self._fault("requests", last=1)
-        except Error:
-            return False
-        return True
 
     def _plain_argument(self, value: Any) -> Any:
         if isinstance(value, Node):
-            if value._cluster is not self:
+            if value != Node(self, value.number):
                 raise ValueError(f"{value!r} belongs to another cluster")
             return value.number
         if isinstance(value, (NamedTopic, Group)):
@@ -232,14 +220,9 @@ class FaultApi:
             return operator.index(value)
         raise TypeError(f"a fault expects names, numbers and nodes as its arguments, not {value!r}")
 
-    def _last_fault_id(self) -> int:
-        for fault in self._fault("history", after=self._known_fault_id):
-            self._known_fault_id = fault["id"]
-        return self._known_fault_id
-
     def faults(self) -> list[Fault]:
         """Returns the active faults, oldest first. These include stopped, killed and paused nodes, and cut links."""
-        return [Fault(self, state) for state in self._fault("list")]
+        return [Fault(self, state) for state in self.fault("list")]
 
     def heal(self, timeout: Seconds = 60) -> None:
         """Ends all faults, and waits until all nodes serve clients and all replicas are in sync.
@@ -253,4 +236,34 @@ class FaultApi:
         ...     [node.state for node in cluster.nodes]
         ['running', 'running', 'running']
         """
-        self._fault("heal", timeout=timeout)
+        self.fault("heal", timeout=timeout)
+
+
+def connected_client(cluster: FaultApi) -> Client | None:
+    """Returns the cluster's own client, or None if nothing has used it yet."""
+    return cluster._connected_client()  # noqa: SLF001
+
+
+def _drains_within(cluster: FaultApi, seconds: float) -> bool:
+    client = connected_client(cluster)
+    return client is None or run_blocking(client.drains_within(seconds))
+
+
+def await_sends(cluster: FaultApi, seconds: float = _SEND_SECONDS) -> None:
+    if not _drains_within(cluster, seconds):
+        text = f"previously sent records were not acknowledged within {seconds:g} s, so nothing was done"
+        raise TimedOutError(ErrorCode.TIMED_OUT, text, retriable=True)
+
+
+def wait_for_earlier_sends(cluster: FaultApi) -> None:
+    """Waits so that a new fault does not hit earlier records. An older fault may hold them back on purpose."""
+    if not _drains_within(cluster, _FAULTY_SEND_SECONDS) and not cluster.fault("list"):
+        await_sends(cluster)
+
+
+def is_recording(cluster: FaultApi) -> bool:
+    try:
+        cluster.fault("requests", last=1)
+    except Error:
+        return False
+    return True

@@ -29,7 +29,7 @@ class Chaos(Fault):
     def _report_failure(self) -> None:
         print(how_to_repeat(f"chaos(seed={self.seed})"), file=sys.stderr)
         with contextlib.suppress(Error):  # the block may have closed the cluster
-            print(fault_table(self._cluster._fault("history", after=self.id)).text(), file=sys.stderr)
+            print(fault_table(self._cluster.fault("history", after=self.id)).text(), file=sys.stderr)
 
 
 def how_to_repeat(means: str) -> str:
@@ -56,4 +56,4 @@ class ChaosFaults(FaultApi):
         ...         [numbers.send(number).result().offset for number in range(3)]
         [0, 1, 2]
         """
-        return Chaos(self, self._fault("chaos", seed=seed))
+        return Chaos(self, self.fault("chaos", seed=seed))

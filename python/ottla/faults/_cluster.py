@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ottla.faults._base import Fault, FaultApi, Node, Seconds, duration_ms
+from ottla.faults._base import Fault, FaultApi, Node, Seconds, duration_ms, wait_for_earlier_sends
 
 if TYPE_CHECKING:
     from ottla._client.group import Group
@@ -15,7 +15,7 @@ class ClusterFaults(FaultApi):
     """The methods of a `Cluster` for faults of leaders, coordinators, groups and producers."""
 
     def _move(self, operation: str, **arguments: Any) -> Node:
-        return self._node_of(self._fault(operation, **arguments)["to"])
+        return self._node_of(self.fault(operation, **arguments)["to"])
 
     def move_leader(self, topic: TopicOrName, partition: int = 0, to: Node | int | None = None) -> Node:
         """Makes another in-sync replica the leader and the preferred leader of a partition, and returns its node.
@@ -43,26 +43,26 @@ class ClusterFaults(FaultApi):
         They revoke their partitions and get them assigned again. Only members of a classic group with a cooperative
         assignor keep theirs while they rejoin.
         """
-        self._fault("rebalance", group=group)
+        self.fault("rebalance", group=group)
 
     def evict(self, group: str | Group, member: str | None = None) -> str:
         """Removes a member from its group as if its session had timed out, and returns its member id.
 
         member   its member id, instance id or client id; by default the member with the most partitions
         """
-        return str(self._fault("evict", group=group, member=member)["member"])
+        return str(self.fault("evict", group=group, member=member)["member"])
 
     def fence_producer(self, transactional_id: str) -> None:
         """Fences a producer and aborts its open transaction, as if another one had started with this id."""
-        self._fault("fence_producer", transactional_id=transactional_id)
+        self.fault("fence_producer", transactional_id=transactional_id)
 
     def slow_follower(self, node: Node | int, delay: Seconds) -> Fault:
         """Delays the records that a node replicates. Records in transit are lost if their leader is killed.
 
         Writes with acks=all wait for the node until it leaves the ISR after ottla.replica.stall.timeout.ms (3 s).
         """
-        self._wait_for_earlier_sends()
-        return Fault(self, self._fault("slow_follower", node=node, delay_ms=duration_ms("delay", delay)))
+        wait_for_earlier_sends(self)
+        return Fault(self, self.fault("slow_follower", node=node, delay_ms=duration_ms("delay", delay)))
 
     def unclean_election(self, topic: TopicOrName, partition: int = 0, to: Node | int | None = None) -> int | None:
         """Elects a lagging replica, by default the one with the shortest log. Records that it does not have are lost.
@@ -77,5 +77,5 @@ class ClusterFaults(FaultApi):
         ...         cluster.unclean_election("orders")
         2
         """
-        lost: int | None = self._fault("unclean_election", topic=topic, partition=partition, to=to)["lost"]
+        lost: int | None = self.fault("unclean_election", topic=topic, partition=partition, to=to)["lost"]
         return lost

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from ottla.faults._base import Fault, FaultApi, Node, Seconds, duration_ms
+from ottla.faults._base import Fault, FaultApi, Node, Seconds, duration_ms, wait_for_earlier_sends
 
 
 @dataclass(frozen=True)
@@ -38,8 +38,8 @@ class DiskFaults(FaultApi):
 
         This delays producers and commits on this node, and `acks=all` writes wherever the node is an in-sync follower.
         """
-        self._wait_for_earlier_sends()
-        return Fault(self, self._fault("slow_disk", node=node, delay_ms=duration_ms("delay", delay)))
+        wait_for_earlier_sends(self)
+        return Fault(self, self.fault("slow_disk", node=node, delay_ms=duration_ms("delay", delay)))
 
     def full_disk(self, node: Node | int) -> Fault:
         """Leaves a node with no disk space for produced records. Reads and offset commits continue.
@@ -47,8 +47,8 @@ class DiskFaults(FaultApi):
         Its partitions continue without it if `min.insync.replicas` other replicas have space. The remaining partitions
         reject writes with KAFKA_STORAGE_ERROR.
         """
-        self._wait_for_earlier_sends()
-        return Fault(self, self._fault("full_disk", node=node))
+        wait_for_earlier_sends(self)
+        return Fault(self, self.fault("full_disk", node=node))
 
     def power_cut(self, *nodes: Node | int, restart: bool = True) -> list[LostRecords]:
         """Cuts the power to these nodes, or to all nodes, at the same moment. Records they have not synced are lost.
@@ -60,4 +60,4 @@ class DiskFaults(FaultApi):
         ...     cluster.power_cut()
         [LostRecords(node=1, topic='clicks', partition=0, start=0, end=2)]
         """
-        return [LostRecords(**lost) for lost in self._fault("power_cut", nodes=nodes or None, restart=restart)["lost"]]
+        return [LostRecords(**lost) for lost in self.fault("power_cut", nodes=nodes or None, restart=restart)["lost"]]

@@ -11,9 +11,9 @@ from collections.abc import Iterable
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Literal
 
-from ottla._client.range import _library
+from ottla._common.extras import library
 from ottla._display.render import Displayable, Grid, Page, count, printable
-from ottla.faults._base import Fault, FaultApi, Node, Seconds, duration_ms
+from ottla.faults._base import Fault, FaultApi, Node, Seconds, duration_ms, wait_for_earlier_sends
 
 if TYPE_CHECKING:
     from ottla._client.group import Group
@@ -108,7 +108,7 @@ class RequestLog(Displayable, list[LoggedRequest]):
     def to_pandas(self) -> Any:
         """Returns a DataFrame with a column for each attribute of `LoggedRequest`. Requires pandas."""
         columns = [field.name for field in dataclasses.fields(LoggedRequest)]
-        return _library("pandas", "to_pandas").DataFrame(map(vars, self), columns=columns)
+        return library("pandas", "to_pandas").DataFrame(map(vars, self), columns=columns)
 
     def _page(self) -> Page:
         rows = [
@@ -181,8 +181,8 @@ class RequestFaults(FaultApi):
         0
         1
         """
-        self._wait_for_earlier_sends()
-        state = self._fault(
+        wait_for_earlier_sends(self)
+        state = self.fault(
             "inject",
             api=api,
             error=error,
@@ -212,16 +212,16 @@ class RequestFaults(FaultApi):
         Traceback (most recent call last):
         urllib.error.URLError: <urlopen error ... Connection refused>
         """
-        return Fault(self, self._fault("stop_registry"))
+        return Fault(self, self.fault("stop_registry"))
 
     def pause_registry(self) -> Fault:
         """Makes the schema registry accept connections, but answer nothing until the fault ends. Brokers go on."""
-        return Fault(self, self._fault("pause_registry"))
+        return Fault(self, self.fault("pause_registry"))
 
     def record_requests(self, enabled: bool = True) -> None:
         """Clears the request log, and turns it on or off."""
-        self._wait_for_earlier_sends()
-        self._fault("record_requests", enabled=enabled)
+        wait_for_earlier_sends(self)
+        self.fault("record_requests", enabled=enabled)
 
     def requests(
         self,
@@ -251,7 +251,7 @@ class RequestFaults(FaultApi):
         ...     [(one.topics, one.acks) for one in cluster.requests("Produce", failed=False)]
         [(['orders'], -1)]
         """
-        found = self._fault(
+        found = self.fault(
             "requests",
             api=api,
             node=node,

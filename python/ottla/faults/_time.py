@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import datetime
 
-from ottla.faults._base import FaultApi, Seconds, duration_ms
+from ottla.faults._base import FaultApi, Seconds, await_sends, duration_ms
 
 
 class TimeFaults(FaultApi):
@@ -46,5 +46,5 @@ class TimeFaults(FaultApi):
             raise ValueError(
                 f"advance_time: expects an amount above 0, such as days=8, not {amount.total_seconds():g} s"
             )
-        self._await_sends((duration_ms("timeout", timeout) or 0) / 1000)
-        self._fault("advance_time", by_ms=duration_ms("by", amount), timeout=timeout)
+        await_sends(self, (duration_ms("timeout", timeout) or 0) / 1000)
+        self.fault("advance_time", by_ms=duration_ms("by", amount), timeout=timeout)

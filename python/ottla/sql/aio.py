@@ -10,9 +10,9 @@ import threading
 from collections.abc import AsyncIterator, Callable, Mapping
 from typing import TYPE_CHECKING, Any
 
-from ottla._client.base_connection import BaseConnection
-from ottla._sql import Parameters
-from ottla.aio import _Iterator
+from ottla._client.client import Client
+from ottla._client.loop_members import LoopIterator
+from ottla._common.validation import Parameters
 from ottla.sql import pull, query
 from ottla.sql.context import Context
 from ottla.sql.query import Row, Rows, Status
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 __all__ = ["Changes", "Query"]
 
 
-async def cancellable[T](connection: BaseConnection, context: Context, function: Callable[[], T]) -> T:
+async def cancellable[T](client: Client, context: Context, function: Callable[[], T]) -> T:
     """Calls the function on a separate thread. If the wait is cancelled, its pull queries are interrupted."""
     event = threading.Event()
 
@@ -34,16 +34,16 @@ async def cancellable[T](connection: BaseConnection, context: Context, function:
         pull.cancellation.set(event)
         return function()
 
-    await connection._flush()
+    await client.flush()
     try:
-        return await connection._call(lambda: contextvars.Context().run(call))
+        return await client.call(lambda: contextvars.Context().run(call))
     except asyncio.CancelledError:
         context.puller.cancel(event)
         raise
 
 
 async def execute(
-    connection: BaseConnection,
+    client: Client,
     session: Session,
     text: str,
     parameters: Parameters | None,
@@ -51,11 +51,11 @@ async def execute(
     variables: Mapping[str, Any],
 ) -> Any:
     outcome = await cancellable(
-        connection, session.context, lambda: session.evaluate(text, parameters, run=run, variables=variables)
+        client, session.context, lambda: session.evaluate(text, parameters, run=run, variables=variables)
     )
     if isinstance(outcome, Definition):
-        return Query(connection, session.context, outcome)
-    return Changes(connection, outcome) if isinstance(outcome, query.ChangeReader) else session.handle_for(outcome)
+        return Query(client, session.context, outcome)
+    return Changes(client, outcome) if isinstance(outcome, query.ChangeReader) else session.handle_for(outcome)
 
 
 class Query:
@@ -71,8 +71,8 @@ class Query:
     Row(customer='ann', n=2)
     """
 
-    def __init__(self, connection: BaseConnection, context: Context, definition: Definition) -> None:
-        self._connection = connection
+    def __init__(self, client: Client, context: Context, definition: Definition) -> None:
+        self._client = client
         self._context = context
         self._definition = definition
         self._inner = query.Query(context, definition)
@@ -80,7 +80,7 @@ class Query:
         self.topic = self._inner.topic
 
     async def _call[T](self, method: Callable[..., T], *arguments: Any) -> T:
-        return await cancellable(self._connection, self._context, functools.partial(method, *arguments))
+        return await cancellable(self._client, self._context, functools.partial(method, *arguments))
 
     async def wait(self, timeout: float | None = 60) -> None:
         """Waits until everything that was sent earlier is reflected in the result."""
@@ -150,8 +150,8 @@ class Changes:
     [1, 2]
     """
 
-    def __init__(self, connection: BaseConnection, reader: query.ChangeReader) -> None:
-        self._connection = connection
+    def __init__(self, client: Client, reader: query.ChangeReader) -> None:
+        self._client = client
         self._reader = reader
         self._arrived = arrived = asyncio.Event()
         self.columns = reader.pump.columns
@@ -180,14 +180,14 @@ class Changes:
 
     def batches(self) -> AsyncIterator[Rows]:
         """Yields rows in batches as they arrive, without creating a Python object per row."""
-        return _Iterator(self._next_batch)
+        return LoopIterator(self._next_batch)
 
     async def _next_batch(self) -> Rows:
         return Rows(await self._next(self._reader.poll))
 
     async def close(self) -> None:
         """Ends the query, and any loop over it."""
-        await self._connection._call(self._reader.close)
+        await self._client.call(self._reader.close)
 
     async def __aenter__(self) -> Changes:
         return self

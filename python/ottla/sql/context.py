@@ -8,7 +8,7 @@ import weakref
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from ottla._client.base_connection import BaseConnection
+from ottla._client.client import Client
 from ottla._common.error_codes import ErrorCode
 from ottla._display.render import count
 from ottla.errors import ClosedError, Error
@@ -26,14 +26,14 @@ from ottla.sql.runtime.task import Status, dead_letter_topic
 class Context:
     """Owns a separate connection with the settings that SQL needs, the catalog, the local database and all threads."""
 
-    def __init__(self, connection: BaseConnection, *, flushes: bool, is_locked: bool) -> None:
+    def __init__(self, client: Client, *, flushes: bool, is_locked: bool) -> None:
         self._pid = os.getpid()
-        self._flush: Callable[[], None] = connection.flush if flushes else lambda: None
+        self._flush: Callable[[], None] = client.flush_blocking if flushes else lambda: None
         self._closing = threading.Event()
         # INSERT ... VALUES puts a key where send() puts it. Queries do not, because any worker may run them.
-        has_crc32 = dict(connection._settings).get("partitioner.class", "").strip() == "consistent_random"
+        has_crc32 = dict(client.settings).get("partitioner.class", "").strip() == "consistent_random"
         partitioner = "consistent_random" if has_crc32 else "murmur2_random"
-        self.link = Link(connection, self._closing, auto_offset_reset="earliest", partitioner_class=partitioner)
+        self.link = Link(client, self._closing, auto_offset_reset="earliest", partitioner_class=partitioner)
         self.catalog = Catalog(self.link)
         self.store = Store(is_locked=is_locked)
         self.puller = Puller(self.link, self.store)

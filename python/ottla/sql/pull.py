@@ -14,6 +14,7 @@ from typing import Any
 
 import duckdb
 
+from ottla._client.api import client_of
 from ottla._common.error_codes import ErrorCode
 from ottla._common.sync import run_blocking
 from ottla._display.render import count, printable
@@ -138,7 +139,7 @@ class Puller:
             rows = f"(FROM {table} QUALIFY row_number() OVER (PARTITION BY {_key(relation)} ORDER BY {order}) = 1)"
         else:
             rows = table = self._store.new_name()
-            _, starts, ends = run_blocking(self._connection._offset_bounds(relation.topic))
+            _, starts, ends = run_blocking(client_of(self._connection).offset_bounds(relation.topic))
             if last is not None:
                 starts = {partition: max(start, ends[partition] - last) for partition, start in starts.items()}
             self._create(db, "TEMP", table, relation, columns)
@@ -204,8 +205,8 @@ class Puller:
     def _copy(self, db: database.Connection, relation: Relation, columns: tuple[str, ...]) -> _Copy:
         """Brings the copy of a table up to date."""
         connection, now = self._connection, time.time()
-        _, starts, ends = run_blocking(connection._offset_bounds(relation.topic))
-        topic_id = run_blocking(connection._describe_topic(relation.topic))["topicId"]
+        _, starts, ends = run_blocking(client_of(connection).offset_bounds(relation.topic))
+        topic_id = run_blocking(client_of(connection).describe_topic(relation.topic))["topicId"]
         copied = relation, columns
         copy = self._copies.get(copied)
         if copy is not None and not self._can_continue(copy, relation.topic, topic_id, ends):

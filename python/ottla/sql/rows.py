@@ -15,7 +15,8 @@ from collections.abc import AsyncIterator, Iterable, Iterator, Sequence
 from typing import Any, ClassVar
 
 from ottla import _native
-from ottla._client.range import _library, pandas_frame
+from ottla._client.range import pandas_frame
+from ottla._common.extras import library
 from ottla._display.render import CELL_MAX, ROWS_MAX, Displayable, Grid, Page, count, printable
 from ottla.sql import database
 from ottla.sql.database import literal, quote
@@ -173,7 +174,7 @@ class Rows(Displayable):
 
     def to_arrow(self) -> Any:
         """Returns the rows as a `pyarrow.Table`."""
-        return _library("pyarrow", "to_arrow").table(self)
+        return library("pyarrow", "to_arrow").table(self)
 
     def to_pandas(self) -> Any:
         """Returns the rows as a `pandas.DataFrame`. This also requires pyarrow.
@@ -185,7 +186,7 @@ class Rows(Displayable):
 
     def to_polars(self) -> Any:
         """Returns the rows as a `polars.DataFrame`."""
-        return _library("polars", "to_polars").DataFrame(self)
+        return library("polars", "to_polars").DataFrame(self)
 
     def __arrow_c_stream__(self, requested_schema: Any = None) -> Any:
         return self._table.__arrow_c_stream__()

@@ -13,9 +13,9 @@ from typing import Any
 
 import duckdb
 
-from ottla._client.base_connection import BaseConnection
+from ottla._client.client import Client
 from ottla._common.sync import run_blocking
-from ottla._sql import Parameters
+from ottla._common.validation import Parameters
 from ottla.errors import SqlError
 from ottla.sql import database, insert, read_only, syntax
 from ottla.sql.context import Context
@@ -63,9 +63,9 @@ class Session:
     is_read_only   if True, statements may only read topics
     """
 
-    def __init__(self, connection: BaseConnection, *, flushes: bool = True, is_read_only: bool = False) -> None:
+    def __init__(self, client: Client, *, flushes: bool = True, is_read_only: bool = False) -> None:
         self.is_read_only = is_read_only
-        self.context = context = Context(connection, flushes=flushes, is_locked=is_read_only)
+        self.context = context = Context(client, flushes=flushes, is_locked=is_read_only)
         self.link, self.catalog, self.store = context.link, context.catalog, context.store
         self._settings: dict[str, Any] = {}  # the values given with SET
 
@@ -316,7 +316,7 @@ class Session:
         reason = replacing.obstacle(old.plan(), new.plan(), old.relation.key_format)
         reason = reason or replacing.unreadable(old.relation, new.relation)
         if reason := reason or ("it has a different start" if start != old.options.start else None):
-            bounds = {source.name: run_blocking(self.link._offset_bounds(source.topic)) for source in old.sources}
+            bounds = {source.name: run_blocking(self.link.client.offset_bounds(source.topic)) for source in old.sources}
             lost = " and ".join(name for name, found in bounds.items() if any(found.starts.values()))
             raise SqlError(
                 f"{old.name} cannot continue from its current position, because {reason}. To delete its rows and "
@@ -553,7 +553,7 @@ class Session:
                 **(ANY_TIMESTAMP if new.is_query else {}),
             }
             self.link.create_topic(topic, count, replication_factor=replicas, settings=settings, exist_ok=True)
-        _, starts, ends = run_blocking(self.link._offset_bounds(topic))
+        _, starts, ends = run_blocking(self.link.client.offset_bounds(topic))
         if partitions not in (None, len(ends)):
             raise SqlError(f"topic {topic} exists with {len(ends)} partitions, not {partitions}")
         if not new.is_query or new.is_insert:

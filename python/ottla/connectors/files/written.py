@@ -47,7 +47,7 @@ class Written:
 
     def _read(self, topic: str, partition: str) -> None:
         link = self._run.link
-        ends = run_blocking(link._offsets_at(topic, "latest", readCommitted=False))
+        ends = run_blocking(link.client.offsets_at(topic, "latest", readCommitted=False))
         for consumer, left in output.reading(link, topic, ends):
             for records in consumer.poll_arrow(0.1, ends=left).topics.values():
                 self._db.register("_found", records)
@@ -60,7 +60,7 @@ class Written:
 
     def bounds(self) -> tuple[Place, Place]:
         """The earliest place at which a partition ends, and the one before which retention may have deleted some."""
-        _, starts, _ = run_blocking(self._run.link._offset_bounds(self._topic))
+        _, starts, _ = run_blocking(self._run.link.client.offset_bounds(self._topic))
         found = self._db.execute(
             """SELECT partition, arg_min([file, row], "offset"), arg_max([file, row], "offset") FROM _written
             WHERE partition NOTNULL GROUP BY ALL"""

@@ -15,8 +15,8 @@ import uuid
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from ottla._common.validation import Parameters
 from ottla._display.render import count
-from ottla._sql import Parameters
 from ottla.errors import SqlError
 from ottla.sql.database import literal
 from ottla.sql.dialects import ksql, tokens

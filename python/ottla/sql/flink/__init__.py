@@ -13,6 +13,7 @@ import urllib.request
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
+from ottla._client.api import client_of
 from ottla._common.clock import monotonic
 from ottla._common.error_codes import ErrorCode
 from ottla.errors import Error, NotConnectedError, SqlError, TimedOutError, TopicExistsError
@@ -23,7 +24,7 @@ from ottla.sql.flink.select import PASSED, Field, Input, Translation, within
 from ottla.sql.model import GRACE, SECOND, Column, Relation
 
 if TYPE_CHECKING:
-    from ottla.connection import Connection
+    from ottla._client.api import BaseConnection
     from ottla.sql.runtime.catalog import Definition
 
 _GATEWAY_SECONDS = 300  # for one statement; Flink plans and compiles a query before it responds
@@ -37,7 +38,7 @@ _PUBLIC = re.compile(
 _SHADED = "org.apache.flink.kafka.shaded."  # the connector's copy of Kafka's client
 
 
-def script(connection: Connection, definition: Definition, *, topic: str | None = None) -> str:
+def script(connection: BaseConnection, definition: Definition, *, topic: str | None = None) -> str:
     """Flink SQL that recomputes a query from the same topics. Placeholders stand for the connection's secrets.
 
     It writes `topic`, by default the query's own plus "_flink". Raises SqlError if the query cannot be translated.
@@ -51,7 +52,7 @@ def script(connection: Connection, definition: Definition, *, topic: str | None 
     return "".join(f"-- {note}\n" for note in notes) + "\n".join(f"{statement};" for statement in statements)
 
 
-def submit(connection: Connection, definition: Definition, gateway: str, *, topic: str | None = None) -> Job:
+def submit(connection: BaseConnection, definition: Definition, gateway: str, *, topic: str | None = None) -> Job:
     """Creates the topic, and starts the script as a job. The gateway gets the connection's credentials."""
     settings, topic = _settings(connection), topic or _topic(definition)
     _, statements = translate(definition, settings, topic)
@@ -161,8 +162,12 @@ def _is_secret(key: str) -> bool:
     return key != "bootstrap.servers" and not _PUBLIC.fullmatch(key)
 
 
-def _settings(connection: Connection) -> dict[str, str]:
-    found = {key: value for key, value in connection._settings if key == "bootstrap.servers" or _SECURITY.match(key)}
+def _settings(connection: BaseConnection) -> dict[str, str]:
+    found = {
+        key: value
+        for key, value in client_of(connection).settings
+        if key == "bootstrap.servers" or _SECURITY.match(key)
+    }
     if "sasl.jaas.config" in found:
         found["sasl.jaas.config"] = re.sub(r"^\s*(?=org\.apache\.kafka\.)", _SHADED, found["sasl.jaas.config"])
     return found

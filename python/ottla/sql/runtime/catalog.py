@@ -19,7 +19,9 @@ from typing import TYPE_CHECKING, Any, ClassVar, Literal, Self, cast
 
 import duckdb
 
-from ottla._client.range import Range
+from ottla._client.api import client_of
+from ottla._client.range import RangeReader
+from ottla._client.topic_client import topic_client_of
 from ottla._common.clock import monotonic
 from ottla._common.error_codes import ErrorCode
 from ottla._common.sync import run_blocking
@@ -41,7 +43,7 @@ from ottla.sql.planning.plan import Plan, plan_query
 from ottla.sql.runtime.watermarks import NEVER
 
 if TYPE_CHECKING:
-    from ottla.connection import Connection
+    from ottla._client.api import BaseConnection
 
 TOPIC = "_ottla_sql"
 """Its keys are `definition/NAME`, `connector/NAME`, `status/ID/TASK` and `wait/ID`, and its values are JSON.
@@ -270,7 +272,7 @@ def typed(hint: Any, value: Any) -> Any:
 class Catalog:
     """A local copy of the topic. Only `refresh` and the methods that write send requests. It is thread-safe."""
 
-    def __init__(self, connection: Connection) -> None:
+    def __init__(self, connection: BaseConnection) -> None:
         self._connection = connection
         self._topic = connection.topic(TOPIC)
         self._lock = threading.Lock()
@@ -354,7 +356,8 @@ class Catalog:
             else:
                 values, start = dict(self._values), max(start, self._offset)
             if start < end:
-                records = Range[Any, Any](self._connection, self._topic, {0: start}, {0: end}, None, False, False)
+                topic = topic_client_of(self._topic)
+                records = RangeReader[Any, Any](topic.client, topic.serdes, {0: start}, {0: end}, None, False, False)
                 for key, (offset, value) in {it.key_bytes: (it.offset, it.value_bytes) for it in records}.items():
                     _apply((key or b"").decode(errors="replace"), offset, value, values)
             self._values = values
@@ -363,10 +366,10 @@ class Catalog:
     async def _bounds(self, is_stale: bool) -> tuple[str | None, int, int]:
         """If nothing is new, this takes two requests instead of five. An idle worker does little else."""
         if not is_stale:
-            found = await self._connection._list_offsets(TOPIC, "latest", partition=0)
+            found = await client_of(self._connection).list_offsets(TOPIC, "latest", partition=0)
             if (found["topicId"], found["partitions"][0]["offsets"]) == (self._topic_id, [self._offset]):
                 return self._topic_id, self._offset, self._offset
-        found = await self._connection._list_offsets(TOPIC, "earliest", "latest", partition=0)
+        found = await client_of(self._connection).list_offsets(TOPIC, "earliest", "latest", partition=0)
         start, end = found["partitions"][0]["offsets"]
         return found["topicId"], start, end
 

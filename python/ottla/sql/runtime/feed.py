@@ -12,12 +12,12 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
 from ottla import _native
-from ottla._client import base_connection
-from ottla._client.base_connection import BaseConnection
+from ottla._client.api import BaseConnection, ClientApi, client_of
+from ottla._client.client import Client
+from ottla._client.topic_client import topic_client_of
 from ottla._common.clock import monotonic
 from ottla._common.error_codes import ErrorCode
 from ottla._common.sync import run_blocking
-from ottla.connection import Connection
 from ottla.errors import ClosedError, Error, SettingError, UnknownTopicError
 from ottla.sql.dialects.options import duration
 from ottla.sql.model import Relation
@@ -95,63 +95,76 @@ class Bounds(NamedTuple):
     time: float
 
 
-class Link(Connection):
+class LinkClient(Client):
+    """A client whose waits and retries end with `stopping`."""
+
+    def __init__(self, settings: list[tuple[str, str]], stopping: threading.Event) -> None:
+        super().__init__(settings)
+        self.keep_open_at_exit()
+        self.stopping = stopping
+
+    def check(self) -> None:
+        if self.stopping.is_set():
+            raise ClosedError(ErrorCode.CLOSED, "the query is being stopped")
+
+    async def sleep(self, seconds: float) -> None:
+        self.stopping.wait(seconds)
+        self.check()
+
+    async def run_admin(self, operation: str, arguments: str, timeout_ms: int) -> tuple[int, str]:
+        queue = _native.Queue(1)
+        self.native.admin(operation, arguments, timeout_ms, queue, 0)
+        while not (done := queue.poll(_STOP_CHECK_MS)):
+            self.check()
+        return done[0][1:]
+
+    async def admin(self, operation: str, timeout: float = 30, /, **arguments: Any) -> Any:
+        """A broker may not know yet of a topic that another one has just created."""
+        return await super().admin(operation, timeout, confirmUnknownTopics=True, **arguments)
+
+
+class Link(BaseConnection):
     """Another connection to the same cluster, with the settings that queries need. Its retries end with `stopping`."""
 
     def __init__(
-        self, connection: BaseConnection, stopping: threading.Event | None = None, **settings: str | int
+        self, connection: ClientApi | Client, stopping: threading.Event | None = None, **settings: str | int
     ) -> None:
-        given = {name: value for name, value in connection._settings if not _is_left_out(name)}
+        client = connection if isinstance(connection, Client) else client_of(connection)
+        given = {name: value for name, value in client.settings if not _is_left_out(name)}
         own = {name.replace("_", "."): value for name, value in settings.items()}
-        super().__init__([(name, str(value)) for name, value in {**_DEFAULTS, **given, **_FIXED, **own}.items()])
-        base_connection._open.discard(self)  # its thread may still use it when the interpreter exits
-        self._stopping = stopping or threading.Event()
+        pairs = [(name, str(value)) for name, value in {**_DEFAULTS, **given, **_FIXED, **own}.items()]
+        self.client = LinkClient(pairs, stopping or threading.Event())
+        super().__init__(self.client)
 
     def __enter__(self) -> Link:
         return self
 
     def close(self, timeout: float | None = None) -> None:
         """Closes without flushing, because every record that matters has already been waited for."""
-        self._release()
+        self.client.release()
 
     def stop(self) -> None:
-        self._stopping.set()
+        self.client.stopping.set()
 
     def check(self) -> None:
-        if self._stopping.is_set():
-            raise ClosedError(ErrorCode.CLOSED, "the query is being stopped")
-
-    async def _sleep(self, seconds: float) -> None:
-        self._stopping.wait(seconds)
-        self.check()
-
-    async def _run_admin(self, operation: str, arguments: str, timeout_ms: int) -> tuple[int, str]:
-        queue = _native.Queue(1)
-        self._client.admin(operation, arguments, timeout_ms, queue, 0)
-        while not (done := queue.poll(_STOP_CHECK_MS)):
-            self.check()
-        return done[0][1:]
-
-    async def _admin(self, operation: str, timeout: float = 30, /, **arguments: Any) -> Any:
-        """A broker may not know yet of a topic that another one has just created."""
-        return await super()._admin(operation, timeout, confirmUnknownTopics=True, **arguments)
+        self.client.check()
 
     def describe(self, topic: str) -> TopicInfo:
         """Raises Paused if the topic does not exist."""
         deadline = monotonic() + MISSING_SECONDS
         while True:
             try:
-                found = run_blocking(self._describe_topic(topic))
+                found = run_blocking(self.client.describe_topic(topic))
                 return TopicInfo(found["topicId"], len(found["partitions"]))
             except UnknownTopicError:
                 if monotonic() >= deadline:
                     raise Paused(f"topic {topic} was deleted; drop what uses it, and create that again") from None
-            run_blocking(self._sleep(0.1))
+            run_blocking(self.client.sleep(0.1))
 
     def has_topic(self, topic: str) -> bool:
         """Unlike `describe`, it does not wait for a topic to appear."""
         try:
-            run_blocking(self._describe_topic(topic))
+            run_blocking(self.client.describe_topic(topic))
         except UnknownTopicError:
             return False
         return True
@@ -160,15 +173,15 @@ class Link(Connection):
         """Those that do not exist. They share one wait for the broker's metadata."""
         left, deadline = set(topics), monotonic() + MISSING_SECONDS
         while left and (left := left - self.describe_all(left).keys()) and monotonic() < deadline:
-            run_blocking(self._sleep(0.1))
+            run_blocking(self.client.sleep(0.1))
         return left
 
     def describe_all(self, topics: Iterable[str] = ()) -> dict[str, TopicInfo]:
         """Takes one request for these topics, or by default for all. It omits those that the broker does not know."""
         try:
-            found = run_blocking(self._admin("metadata", topics=list(topics)))["topics"]
+            found = run_blocking(self.client.admin("metadata", topics=list(topics)))["topics"]
         except UnknownTopicError:
-            found = run_blocking(self._admin("metadata"))["topics"]
+            found = run_blocking(self.client.admin("metadata"))["topics"]
         return {it["topic"]: TopicInfo(it["topicId"], len(it["partitions"])) for it in found}
 
     def bounds(self, topics: list[str], *, is_stable: bool = False) -> dict[str, Bounds]:
@@ -180,7 +193,7 @@ class Link(Connection):
             return {}
         now, found = time.time(), {}
         asked = {"timestamps": ["earliest", "latest"], "readCommitted": is_stable, "required": "none"}
-        for topic in run_blocking(self._admin("list_offsets", topics=topics, **asked))["topics"]:
+        for topic in run_blocking(self.client.admin("list_offsets", topics=topics, **asked))["topics"]:
             offsets = {it["partition"]: it.get("offsets") or [None] for it in topic["partitions"]}
             if offsets and not any(None in pair for pair in offsets.values()):
                 starts, ends = ({at: pair[side] for at, pair in offsets.items()} for side in (0, 1))
@@ -189,10 +202,10 @@ class Link(Connection):
 
     def ends(self, topic: str) -> dict[int, int]:
         """The last stable offsets."""
-        return run_blocking(self._offsets_at(topic, "latest", requestTimeoutMs=1000 * _CHECK_SECONDS))
+        return run_blocking(self.client.offsets_at(topic, "latest", requestTimeoutMs=1000 * _CHECK_SECONDS))
 
 
-def topic_settings(link: Connection, topic: str) -> dict[str, str]:
+def topic_settings(link: BaseConnection, topic: str) -> dict[str, str]:
     """Returns the topic's settings, or nothing if the user may not see them or the broker does not know the topic."""
     try:
         return {
@@ -205,7 +218,7 @@ def topic_settings(link: Connection, topic: str) -> dict[str, str]:
         return {}
 
 
-def identity_of(connection: Connection, topic: str, topic_id: str) -> str:
+def identity_of(connection: BaseConnection, topic: str, topic_id: str) -> str:
     """An identity that a topic shares with its mirrors and restored copies, whose offsets have the same meaning."""
     return topic_settings(connection, topic).get("ottla.origin.id") or topic_id
 
@@ -217,7 +230,7 @@ def first_offsets(
     return {
         (source.name, partition): starts.get(source.name, {}).get(partition, start)
         for source in sources
-        for partition, start in run_blocking(connection._offset_bounds(source.topic)).starts.items()
+        for partition, start in run_blocking(client_of(connection).offset_bounds(source.topic)).starts.items()
     }
 
 
@@ -231,7 +244,9 @@ def start_offsets(link: Link, topic: str, start: str) -> dict[int, int]:
         position = position.replace(tzinfo=position.tzinfo or datetime.UTC)
 
     async def offsets() -> dict[int, int]:
-        return await link.topic(topic)._offsets(position, await link._offset_bounds(topic), "start")
+        return await topic_client_of(link.topic(topic)).offsets(
+            position, await link.client.offset_bounds(topic), "start"
+        )
 
     return run_blocking(offsets())
 
@@ -483,7 +498,7 @@ class Feed:
     def _check_positions(self) -> None:
         self.check_topics()
         for name, topic in self.topics.items():
-            _, starts, ends = run_blocking(self._link._offset_bounds(topic))
+            _, starts, ends = run_blocking(self._link.client.offset_bounds(topic))
             for (source, at), position in self.positions.items():
                 if source == name and not starts[at] <= position <= ends[at]:
                     raise Paused(

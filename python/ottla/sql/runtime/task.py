@@ -328,7 +328,7 @@ class QueryTask(Task):
         def wait(reason: str) -> None:
             if reason != self.status.reason:
                 self._set(state="starting", reason=reason)
-            run_blocking(link._sleep(min(_REPORT_SECONDS, (monotonic() - started) / 10)))
+            run_blocking(link.client.sleep(min(_REPORT_SECONDS, (monotonic() - started) / 10)))
 
         return wait
 
@@ -712,7 +712,9 @@ class _Attempt:
         if not self._has_newer_output_watermark(status):
             return status.written
         topic = self._definition.relation.topic
-        found = run_blocking(self._link._list_offsets(topic, "earliest", "latest", readCommitted=False))["partitions"]
+        found = run_blocking(self._link.client.list_offsets(topic, "earliest", "latest", readCommitted=False))[
+            "partitions"
+        ]
         starts, ends = zip(*(partition["offsets"] for partition in found))
         kept = [entry for entry in status.written if any(end > start for start, end in zip(starts, entry[1:]))]
         size_max = min(_WRITTEN_MAX, _WRITTEN_OFFSETS_MAX // len(ends))

@@ -21,11 +21,10 @@ import zlib
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from ottla._client.base_connection import BaseConnection
+from ottla._client.api import BaseConnection, client_of
 from ottla._common.clock import monotonic
 from ottla._common.error_codes import ErrorCode
 from ottla._common.sync import run_blocking
-from ottla.connection import Connection
 from ottla.errors import ClosedError, Error, SqlError, TimedOutError, UnknownTopicError
 from ottla.sql.database import quote_if_needed
 from ottla.sql.model import SECOND, Relation
@@ -369,7 +368,7 @@ class Worker(_Supervisor):
         if self._consumer is None:
             stack.close()  # the member that has failed leaves
             with contextlib.suppress(UnknownTopicError):
-                self._slot_count = len(run_blocking(self._link._describe_topic(WORKERS))["partitions"])
+                self._slot_count = len(run_blocking(self._link.client.describe_topic(WORKERS))["partitions"])
             self._link.create_topic(WORKERS, self._slot_count, exist_ok=True)
             link = Link(self._link, client_id=self._client_id, auto_offset_reset="latest", fetch_max_wait_ms=5000)
             self._consumer = stack.enter_context(stack.enter_context(link).consumer(WORKERS, auto_ack=False))
@@ -404,7 +403,7 @@ class Worker(_Supervisor):
 # --- What statements do besides changing the catalog. Call these outside of `Catalog.change`.
 
 
-def prepare(connection: Connection, definition: Definition) -> None:
+def prepare(connection: BaseConnection, definition: Definition) -> None:
     """Makes a query ready to run. Call it when its topic exists, before the catalog gets it; `forget` undoes it."""
     plan, tasks = definition.plan(), definition.options.tasks
     sources = [source.relation for source in plan.sources]
@@ -430,13 +429,13 @@ def prepare(connection: Connection, definition: Definition) -> None:
         snapshot.create(link, definition, origins)
 
 
-def fence(connection: Connection, definition: Job) -> None:
+def fence(connection: BaseConnection, definition: Job) -> None:
     """Fences the running tasks, so that none of them can commit another step."""
     for index in range(definition.options.tasks):
         connection.transactional(snapshot.transactional_id(definition, index)).close()
 
 
-def forget(connection: Connection, definition: Job, *, keeps_group: bool = False) -> None:
+def forget(connection: BaseConnection, definition: Job, *, keeps_group: bool = False) -> None:
     """Fences the tasks, and deletes the state topic and the group. The query must be dropped or paused.
 
     `keeps_group` is for a query that has never run: the group may be that of another query of its name.
@@ -447,7 +446,7 @@ def forget(connection: Connection, definition: Job, *, keeps_group: bool = False
         connection.admin.run("delete_group", {"group": snapshot.group_of(definition), "missingOk": True})
 
 
-def pause(connection: Connection, catalog: Catalog, definition: Job, local: LocalWorker | None = None) -> None:
+def pause(connection: BaseConnection, catalog: Catalog, definition: Job, local: LocalWorker | None = None) -> None:
     """PAUSE. When this returns, the query writes nothing more. RESUME only has to change the catalog."""
     catalog.set_paused(definition, True)
     if local is not None:
@@ -493,7 +492,7 @@ def status(connection: Link, catalog: Catalog, definition: Job, local: LocalWork
         lag = _lag_of_topics(connection, definition, tasks)
     for source in () if is_many else definition.sources:
         with contextlib.suppress(UnknownTopicError):  # the reason says so
-            _, starts, ends = run_blocking(connection._offset_bounds(source.topic))
+            _, starts, ends = run_blocking(client_of(connection).offset_bounds(source.topic))
             starts.update(definition.starts.get(source.name, {}))
             lag += sum(max(0, end - offsets.get((source.name, at), starts[at])) for at, end in ends.items())
     watermarks = [task.watermark for task in tasks if task.watermark is not None]
@@ -519,7 +518,7 @@ def status(connection: Link, catalog: Catalog, definition: Job, local: LocalWork
     )
 
 
-def topics_read(connection: Connection, sink: Connector, tasks: list[Status]) -> list[str]:
+def topics_read(connection: BaseConnection, sink: Connector, tasks: list[Status]) -> list[str]:
     """The topics that a sink of many topics copies or will copy: all that it selects, unless it has left them out."""
     left_out = {table[3] for task in tasks for table in task.tables if table[1] == "left_out"}
     topics = [topic for topic in connection.topics() if sink.reads(topic) and topic not in left_out]
@@ -633,9 +632,9 @@ def _wait_for(
     ids: dict[str, set[str]] = {}  # by which a task may know each topic
     for source in query.sources:
         try:
-            topic_id = run_blocking(connection._describe_topic(source.topic))["topicId"]
+            topic_id = run_blocking(client_of(connection).describe_topic(source.topic))["topicId"]
             ids[source.topic] = {topic_id, identity_of(connection, source.topic, topic_id)}
-            ends = run_blocking(connection._offset_bounds(source.topic)).ends
+            ends = run_blocking(client_of(connection).offset_bounds(source.topic)).ends
             goal.update({(source.name, at): end for at, end in ends.items()})
         except UnknownTopicError:
             ids[source.topic] = set()  # the query will pause, and say so
@@ -694,14 +693,16 @@ def check_not_paused(job: Job, tasks: list[Status]) -> None:
         raise Error(ErrorCode.INVALID_STATE, f"{job.noun} {job.name} is paused{advice}")
 
 
-def _latest_offsets(connection: Connection, topics: list[str], *, is_committed: bool) -> dict[tuple[str, int], int]:
-    listing = connection._admin("list_offsets", topics=topics, timestamps=["latest"], readCommitted=is_committed)
+def _latest_offsets(connection: BaseConnection, topics: list[str], *, is_committed: bool) -> dict[tuple[str, int], int]:
+    listing = client_of(connection).admin(
+        "list_offsets", topics=topics, timestamps=["latest"], readCommitted=is_committed
+    )
     found = run_blocking(listing)["topics"]
     return {(it["topic"], listed["partition"]): listed["offsets"][0] for it in found for listed in it["partitions"]}
 
 
 def wait_until_stable(
-    connection: Connection, topics: list[str], deadline: float, on_wait: Callable[[], None] | None = None
+    connection: BaseConnection, topics: list[str], deadline: float, on_wait: Callable[[], None] | None = None
 ) -> None:
     """A commit returns before its markers are written. This waits until readers see all that the topics have now."""
     high_watermarks = _latest_offsets(connection, topics, is_committed=False)

@@ -14,7 +14,9 @@ from typing import Any
 
 import duckdb
 
+from ottla._client.topic_client import topic_client_of
 from ottla._common.error_codes import ErrorCode
+from ottla._common.sync import run_blocking
 from ottla._serialization.schema import Schema
 from ottla.errors import Error, SqlError
 from ottla.sql.database import concrete, quote
@@ -173,12 +175,12 @@ def _cleanup_policy(connection: Any, topic: str) -> str:
 
 
 def _sample(connection: Any, topic: str) -> _Sample:
-    records = connection.topic(topic, key="bytes").read()
-    starts, ends = records._starts, records._ends
+    records = run_blocking(topic_client_of(connection.topic(topic, key="bytes")).read())
+    starts, ends = records.starts, records.ends
 
     def some(starts: dict[int, int]) -> Iterator[tuple[bytes, Any]]:
         count = size = 0
-        for record in itertools.islice(itertools.chain.from_iterable(records._read(starts)), _TOMBSTONES_MAX):
+        for record in itertools.islice(itertools.chain.from_iterable(records.read(starts)), _TOMBSTONES_MAX):
             if (value := record.value) is not None:
                 yield value, record
                 count, size = count + 1, size + len(value)
@@ -232,15 +234,15 @@ def _key_columns(connection: Any, topic: str, schema: Schema) -> list[Column]:
 
 def _pairs(connection: Any, topic: str, value_format: Format, sample: _Sample) -> Iterator[tuple[Any, Any]]:
     """The decoded keys and values of some records whose keys have a schema."""
-    typed = connection.topic(topic, key="registry", value="registry")
+    serdes = topic_client_of(connection.topic(topic, key="registry", value="registry")).serdes
 
     def decode(serde: Any, data: bytes, record: Any) -> Any:
         return serde.decode(data, serde.header_in(record.headers))
 
     for value, record in sample[:_PAIRS_MAX]:
         with contextlib.suppress(ValueError):  # a query reports it as bad
-            key = decode(typed._typed_key, record.key or b"", record)
-            yield key, _parsed(value) if value_format == "json" else decode(typed._typed_value, value, record)
+            key = decode(serdes.typed_key, record.key or b"", record)
+            yield key, _parsed(value) if value_format == "json" else decode(serdes.typed_value, value, record)
 
 
 def _from_registry(connection: Any, topic: str, kind: Kind, wanted: Kind | None, sample: _Sample) -> Relation | None:

@@ -8,7 +8,9 @@ import json
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
+from ottla._client.api import client_of
 from ottla._common.error_codes import ErrorCode
+from ottla._serialization.registry import Registry
 from ottla._serialization.schema import Schema
 from ottla._serialization.typed import TypedSerde
 from ottla.errors import Error, SqlError
@@ -370,12 +372,14 @@ class Codec:
             elif _is_own(found):
                 try:
                     wanted = _own_schema(relation, what, found)
-                    is_widened = may_widen and what == "value" and needs_new_group(subject, found, wanted)
+                    is_widened = (
+                        may_widen and what == "value" and needs_new_group(self._registry, subject, found, wanted)
+                    )
                     reasons = [] if is_widened else subject.check(wanted)
                 except SqlError as error:
                     reasons = [error.reason]
             elif format != "json_sr" and not is_bare(relation, what):  # which may allow any field
-                described = json.loads(self._connection._registry.codec(subject.name, found).describe(None))[0]
+                described = json.loads(self._registry.codec(subject.name, found).describe(None))[0]
                 fields = {child.get("name") for child in described.get("children", ())}
                 names = [field_name(relation, name) for name, _ in written(relation, what)]
                 if format == "protobuf":  # it also takes the JSON name myId for my_id
@@ -403,9 +407,13 @@ class Codec:
         """Registers the schema, and returns the function that turns the JSON of a value into its bytes."""
         if not is_typed(self._relation, "value"):
             return bytes
-        serde = TypedSerde(self._relation.topic, "value", self._writer_serde("value"), self._connection)
+        serde = TypedSerde(self._relation.topic, "value", self._writer_serde("value"), client_of(self._connection))
         codec, message = serde.table_encoder()
         return functools.partial(codec.encode, message)
+
+    @property
+    def _registry(self) -> Registry:
+        return client_of(self._connection).registry
 
     def _writer_serde(self, what: str) -> Schema | str:
         """A subject that someone else created keeps its schema. Any other gets the schema of the columns."""
@@ -414,7 +422,8 @@ class Codec:
             found = latest_schema(self._connection, subject.name)
             if found is None or _is_own(found):
                 wanted = _own_schema(self._relation, what, found)
-                if found is not None and what == "value" and needs_new_group(subject, found, wanted):
-                    register_in_new_group(subject, found, wanted)  # `check_subjects` has allowed these columns
+                if found is not None and what == "value" and needs_new_group(self._registry, subject, found, wanted):
+                    # `check_subjects` has allowed these columns.
+                    register_in_new_group(self._registry, subject, found, wanted)
                 return wanted
         return self._serdes[what]

@@ -1,0 +1,1 @@
+"""What the pytest plugin and `ottla.testcontainers` are built on."""
