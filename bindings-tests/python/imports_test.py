@@ -1,70 +1,62 @@
-"""The package has a few public modules, and no import cycle."""
+"""The package has a few public modules, and its imports follow the layers in pyproject.toml."""
 
 import ast
-import graphlib
 import pathlib
+import shutil
+import subprocess
+import sys
 
 import ottla
 import pytest
+from helpers import ROOT
 
 PACKAGE = pathlib.Path(ottla.__file__).parent
 
 
-def import_graph(package):
-    """The modules that each module imports: also inside functions, for type checkers only, and in stubs."""
-    files = {
-        ".".join(("ottla", *file.relative_to(package).with_suffix("").parts)).removesuffix(".__init__"): file
-        for file in package.rglob("*.py*")
-        if file.suffix in (".py", ".pyi")
-    }
-    graph = {}
-    for module, file in files.items():
-        names = []
-        for node in ast.walk(ast.parse(file.read_text(encoding="utf-8"))):
-            if isinstance(node, ast.Import):
-                names += [alias.name for alias in node.names]
-            elif isinstance(node, ast.ImportFrom):
-                folder = ["ottla", *file.relative_to(package).parts][: -node.level]  # empty for an absolute import
-                names += [".".join(filter(None, [*folder, node.module, alias.name])) for alias in node.names]
-        graph[module] = {
-            max((known for known in files if f"{name}.".startswith(f"{known}.")), key=len)
-            for name in names
-            if name.partition(".")[0] == "ottla"
-        }
-    return graph
+def lint_imports(folder):
+    """Runs Import Linter on the package `ottla` in this folder."""
+    program = "from importlinter.cli import lint_imports_command; lint_imports_command()"
+    command = [sys.executable, "-c", program, "--no-cache", "--config", ROOT / "pyproject.toml"]
+    return subprocess.run(command, cwd=folder, capture_output=True, text=True, timeout=120)
 
 
-def test_there_is_no_import_cycle():
-    graph = import_graph(PACKAGE)
-    assert "ottla.connection" in graph["ottla.cluster"] and "ottla.sql.query" in graph["ottla.sql.session"]
-    graphlib.TopologicalSorter(graph).prepare()  # its CycleError lists the cycle
+def test_no_import_runs_upwards_or_in_a_cycle():
+    done = lint_imports(ROOT / "python")
+    assert done.returncode == 0, done.stdout + done.stderr
 
 
-def test_connectors_depend_on_sql_and_sql_not_on_them():
-    def imported_by(package):
-        found = (names for module, names in import_graph(PACKAGE).items() if module.startswith(package))
-        return {".".join(name.split(".")[:2]) for names in found for name in names}
-
-    assert "ottla.sql" in imported_by("ottla.connectors") and "ottla.connectors" not in imported_by("ottla.sql")
-
-
+@pytest.mark.thorough
 @pytest.mark.parametrize(
-    "text",
+    "file, text, complaint",
     [
-        "import ottla.first",
-        "from ottla import first",
-        "from .first import Name",
-        "from ottla import Name",
-        "def late():\n    from ottla.first import Name",
-        "if TYPE_CHECKING:\n    from ottla.first import Name",
+        ("_client/admin.py", "import ottla.cluster", "ottla._client is not allowed to import ottla.cluster"),
+        ("sql/rows.py", "def late():\n    import ottla.aio", "ottla.sql is not allowed to import ottla.aio"),
+        ("errors.py", "if TYPE_CHECKING:\n    from ottla import plot", "errors is not allowed to import ottla.plot"),
+        ("_common/sync.py", "from ottla._common import hints", "No modules or folders import each other BROKEN"),
+        ("_without_layer.py", "", "ottla._without_layer"),
     ],
 )
-def test_a_cycle_is_found_however_it_is_written(tmp_path, text):
-    (tmp_path / "__init__.py").write_text("from ottla.first import Name")
-    (tmp_path / "first.py").write_text("from ottla import second")
-    (tmp_path / "second.py").write_text(text)
-    with pytest.raises(graphlib.CycleError):
-        graphlib.TopologicalSorter(import_graph(tmp_path)).prepare()
+def test_a_wrong_import_is_found_however_it_is_written(tmp_path, file, text, complaint):
+    shutil.copytree(ROOT / "python/ottla", tmp_path / "ottla", symlinks=True)
+    with (tmp_path / "ottla" / file).open("a") as source:
+        print(text, file=source)
+    done = lint_imports(tmp_path)
+    assert done.returncode == 1 and complaint in done.stdout, done.stdout + done.stderr
+
+
+def test_no_module_imports_the_names_that_a_package_around_it_exports():
+    """Import Linter finds no cycle through an enclosing `__init__.py`, as in `from ottla import Cluster`."""
+    exporting = {file.parent for file in PACKAGE.rglob("__init__.py") if "from ottla" in file.read_text("utf-8")}
+    for file in PACKAGE.rglob("*.py"):
+        around = {".".join(it.relative_to(PACKAGE.parent).parts): it for it in exporting if it in file.parents}
+        assert "ottla" in around
+        for node in ast.walk(ast.parse(file.read_text(encoding="utf-8"))):
+            if isinstance(node, ast.Import):
+                assert not any(alias.name in around for alias in node.names), file
+            elif isinstance(node, ast.ImportFrom):
+                assert node.level == 0, file
+                if folder := around.get(node.module):
+                    assert {alias.name for alias in node.names} <= {path.stem for path in folder.iterdir()}, file
 
 
 def test_only_these_modules_are_public():

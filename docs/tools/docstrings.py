@@ -68,7 +68,7 @@ def as_at_run_time(member):
 
 
 def own_members(owner):
-    """Gives a class copies of its public members, in the order of the page: its own, inherited ones, `flush`, `close`."""
+    """Gives a class copies of its public members, in the page's order: its own, inherited ones, `flush`, `close`."""
     members = {}
     for base in [owner, *owner.mro()] if owner.module.name != "errors" else [owner]:
         for name, member in base.members.items():
