@@ -276,9 +276,9 @@ def test_every_route_of_the_registry(target):
             paths += [f"{path_of(pattern, 'j1')}?{query}" for query in queries]
         has_body = method in ("POST", "PUT")
         for path in paths:
-            target.probe(f"{method} {path:.80}", target.registry, method, path, json.dumps(usual) * has_body)
+            target.probe(f"{method} {path:.80}", target.registry, method, path, json.dumps(usual) if has_body else "")
         cases = [("deep references", json.dumps(deep)), ("many references", json.dumps(many)), *bodies(usual, members)]
-        for kind, body in cases * has_body:
+        for kind, body in cases if has_body else ():
             target.probe(f"{method} {pattern}, {kind}", target.registry, method, path_of(pattern, "j29"), body)
 
 

@@ -254,7 +254,7 @@ def test_a_node_has_its_console_on_loopback_and_only_dev_has_faults(tmp_path):
         (tmp_path / name).mkdir()
         listeners = f"listeners=PLAINTEXT://127.0.0.1:{(port := reserved_port(4))},CONTROLLER://127.0.0.1:{port + 1}"
         with running(
-            *node_words(tmp_path / name, *words, *["--set", listeners] * (name == "threads")), folder=tmp_path
+            *node_words(tmp_path / name, *words, *(["--set", listeners] if name == "threads" else [])), folder=tmp_path
         ) as process:
             api = Api(process.url)
             assert api.url.hostname == "127.0.0.1" and api.view_cluster()["health"] in ("healthy", "degraded")

@@ -77,7 +77,7 @@ def parse_options(text, place):
                 f"{place}: '{option}' is no option; there are {', '.join(FLAGS)}, 'on alpha', 'from PATH' and "
                 "'not run, because ...'"
             )
-    return options + [f"not run, because {reason}"] * bool(reason)
+    return [*options, f"not run, because {reason}"] if reason else options
 
 
 class Page:

@@ -104,7 +104,9 @@ def render():
 
     page = [INTRODUCTION, "## Conventions"]
     for number, title, text in re.findall(r"^ \* (\d+)\. ([A-Z ]+\b)(.*?)\n \*/?$", head, re.M | re.S):
-        page.append(f"{number}. **{title.strip().capitalize()}**{' ' * title.endswith(' ')}{prose(text, names)}")
+        page.append(
+            f"{number}. **{title.strip().capitalize()}**{' ' if title.endswith(' ') else ''}{prose(text, names)}"
+        )
     for part in ordered(parts):
         comment = re.sub(r"\s*(?:\* )?\(since ([\d.]+)\)", r" *Since \1.*", part.get("comment") or "")
         comment = re.sub(r"\s*(?:\* )?\(provisional\)", " **Provisional.**", comment)

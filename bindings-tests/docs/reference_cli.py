@@ -117,7 +117,8 @@ def link(name):
 def section(described, level):
     connects = any(line.startswith(f"* `{CONNECTION[-1]}") for line in described.arguments)
     lines = [line for line in described.arguments if not (connects and line[3:].startswith(CONNECTION))]
-    lines += ["* The [connection options](#connection-options)."] * connects
+    if connects:
+        lines.append("* The [connection options](#connection-options).")
     if described.inherited:
         lines.append(f"* From {link(described.name.rpartition(' ')[0])}: {codes(described.inherited)}.")
     yield from (

@@ -172,7 +172,7 @@ class Machine:
 
     def enter(self, *namespaces):
         """The beginning of a command that runs in these namespaces of the machine."""
-        user = ["--user", "--preserve-credentials"] * (os.geteuid() != 0)
+        user = ["--user", "--preserve-credentials"] if os.geteuid() != 0 else []
         return ["nsenter", f"--target={self.shell.process.pid}", *user, *namespaces]
 
     def new_file(self, text):

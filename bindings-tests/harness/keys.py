@@ -77,7 +77,11 @@ class TokenKey:
         return {"kid": self.id, "kty": "RSA", "n": base64url(bytes.fromhex(modulus)), "e": "AQAB"}
 
     def sign(self, data):
-        pss = ("-sigopt", "rsa_padding_mode:pss", "-sigopt", "rsa_pss_saltlen:digest") * (self.algorithm == "PS256")
+        pss = (
+            ("-sigopt", "rsa_padding_mode:pss", "-sigopt", "rsa_pss_saltlen:digest")
+            if self.algorithm == "PS256"
+            else ()
+        )
         signature = openssl("dgst", "-sha256", "-sign", self.file, *pss, stdin=data)
         if self.algorithm != "ES256":
             return signature

@@ -115,7 +115,7 @@ class Machine(Namespaces):
 
     def cut(self, other, is_one_way=False):
         """What the machines send to each other, or only what this one sends, gets lost until the end of the block."""
-        return contextlib.closing(Cut([(self, other)] + [(other, self)] * (not is_one_way)))
+        return contextlib.closing(Cut([(self, other)] if is_one_way else [(self, other), (other, self)]))
 
 
 class Cut:

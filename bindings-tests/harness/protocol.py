@@ -112,7 +112,7 @@ def encode(api, version, body):
         if field.is_array:
             return size(value, 4) + b"".join(one(field.kind, item) for item in value or ())
         has_marker = field.is_nullable and isinstance(value, dict)
-        return b"\1" * has_marker + one(field.kind, value)
+        return (b"\1" if has_marker else b"") + one(field.kind, value)
 
     def one(kind, value):
         if isinstance(kind, list):
@@ -128,7 +128,7 @@ def encode(api, version, body):
             ]
             return (
                 plain
-                + varint(len(tags)) * flexible
+                + (varint(len(tags)) if flexible else b"")
                 + b"".join(varint(tag) + varint(len(data)) + data for tag, data in tags)
             )
         if kind in FIXED:
@@ -136,7 +136,9 @@ def encode(api, version, body):
         value = value.encode() if isinstance(value, str) else value
         return size(value, 2 if kind == "String" else 4) + (value or b"")
 
-    frame = struct.pack(">hhih4s", SERVED[api], version, 1, 4, b"test") + b"\0" * flexible + one(fields, body)
+    frame = (
+        struct.pack(">hhih4s", SERVED[api], version, 1, 4, b"test") + (b"\0" if flexible else b"") + one(fields, body)
+    )
     return struct.pack(">i", len(frame)) + frame
 
 

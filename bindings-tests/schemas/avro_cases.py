@@ -87,7 +87,7 @@ class Case:
         return f"{prefix}{self.count}"
 
     def decorated(self, node, doc=True):
-        for key in ["doc"] * doc + ["zone", "connect.name", "Alpha"]:
+        for key in (["doc"] if doc else []) + ["zone", "connect.name", "Alpha"]:
             if self.chance(0.15):
                 node[key] = self.random.choice(TEXTS if key == "doc" else PROPERTIES)
         return dict(self.random.sample(list(node.items()), len(node)))
@@ -120,7 +120,7 @@ class Case:
         """`around` names the open records. They recur only where a value can end."""
         kinds = ["primitive"] * 5 + ["enum", "fixed", "name"] + ["logical"] * 2 * self.logical
         if depth < 4:
-            kinds += ["record", "array", "map"] + ["union", "union", "recursion"] * (not in_union)
+            kinds += ["record", "array", "map"] + ([] if in_union else ["union", "union", "recursion"])
         kind = self.random.choice(kinds)
         names = [name for name in (around if kind == "recursion" else self.named) if "." in name or not space]
         if kind in ("name", "recursion") and names:

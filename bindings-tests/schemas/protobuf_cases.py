@@ -59,7 +59,8 @@ class RandomFile:
         self.method_types = [".shared.Note"]
         parts = [f'import "google/protobuf/{name}.proto";' for name in ["timestamp", "duration", "wrappers", "struct"]]
         parts += [f'import {random.choice(["", "public"])} "shared.proto";']
-        parts += [f"package {self.package};"] * bool(self.package)
+        if self.package:
+            parts.append(f"package {self.package};")
         parts += self.some('option java_package = "a.b";', "option optimize_for = CODE_SIZE;")
         parts += self.some(f"option (.shared.file_note) = {random.choice(NOTES)};")
         scope = "." + self.package if self.package else ""

@@ -339,7 +339,8 @@ SCALARS = [
 
 @st.composite
 def types(draw, names, depth):
-    kind = draw(st.sampled_from(["scalar"] * 3 + ["optional", "list", "dict", "model", "generic"] * (depth > 0)))
+    nested = ["optional", "list", "dict", "model", "generic"] if depth > 0 else []
+    kind = draw(st.sampled_from(["scalar"] * 3 + nested))
     if kind == "scalar":
         return draw(st.sampled_from(SCALARS))
     if kind == "model":

@@ -187,7 +187,7 @@ def describe_machine(folder):
     model = re.search(r"model name\s*: (.*)", cpu)
     memory = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES")
     return (
-        f"{len(os.sched_getaffinity(0))} {'virtual ' * ('hypervisor' in cpu)}cores of "
+        f"{len(os.sched_getaffinity(0))} {'virtual ' if 'hypervisor' in cpu else ''}cores of "
         f"{model[1] if model else platform.machine()}, {memory / 2**30:.0f} GiB, "
         f"{output_of('findmnt', '-no', 'FSTYPE', '--target', folder)}, Linux {platform.release().split('-')[0]}"
     )

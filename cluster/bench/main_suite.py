@@ -154,7 +154,9 @@ def throughput(bench, size, peers, brokers):
         bench.measure(f"{name}-{size}", section, f"{title}, {NODES[size]}", description, metrics, among, window)
 
     batches = "Nine connections each keep one request in flight: records of 1,000 bytes, acks=all, no idempotence."
-    among = peers + [Floor(report.FLOOR_OF_LEADERS, bench.folder / "floor", size, all_lead=True)] * (size > 1)
+    among = list(peers)
+    if size > 1:
+        among.append(Floor(report.FLOOR_OF_LEADERS, bench.folder / "floor", size, all_lead=True))
     for kib in (256, 16):
         scenario(f"produce-{kib}k", f"Produce, {kib} KiB batches", batches, "produce", among, batch_size=kib << 10)
     synced = f"{batches} Every replica syncs a batch to its disk before it counts."
@@ -391,7 +393,7 @@ def latency(bench, size, peers):
 
 def many_partitions(bench, partitions, is_slow):
     """What the default durability costs. Each peer keeps its node and its topic for all windows."""
-    name, rate, value = f"partitions-{partitions}{'-slow' * is_slow}", 2000, b"x" * 1000
+    name, rate, value = f"partitions-{partitions}{'-slow' if is_slow else ''}", 2000, b"x" * 1000
     if not bench.only.search(name):
         return
     library = bench.folder / "slow_sync.so"
@@ -402,7 +404,7 @@ def many_partitions(bench, partitions, is_slow):
     @contextlib.contextmanager
     def writing_to(peer):
         node = peer.cluster(1)
-        node.before = ["env", f"LD_PRELOAD={library}"] * is_slow
+        node.before = ["env", f"LD_PRELOAD={library}"] if is_slow else []
         with node, node.topic(partitions, persisted=peer.name != report.REPLICATED) as topic:
             settings = {"bootstrap.servers": node.address, "acks": "all", "linger.ms": 5, "log_level": 0}
             producer = confluent_kafka.Producer(settings)
@@ -436,7 +438,9 @@ def many_partitions(bench, partitions, is_slow):
         f"One librdkafka producer with acks=all and linger.ms=5 sends {rate:,} records of {len(value):,} bytes a "
         "second to one node, round robin. The time counts from when a record was due to be sent until it is "
         "acknowledged. A topic that is `replicated` waits for no sync, so the difference is what `persisted` costs."
-    ) + " Each sync takes 2 ms longer, as on a network volume." * is_slow
+    )
+    if is_slow:
+        description += " Each sync takes 2 ms longer, as on a network volume."
     among = [peer for peer in bench.brokers if peer.name != "Apache Kafka"]
     among.append(dataclasses.replace(among[0], name=report.REPLICATED))
     with contextlib.ExitStack() as stack:

@@ -122,7 +122,8 @@ class Usage:
         for id, (name, running, waited) in threads(self.pids).items():
             _, ran_before, waited_before = self.threads.get(id, (name, 0, 0))
             waiting += waited - waited_before
-            compiling += (running - ran_before) * is_compiler(name)
+            if is_compiler(name):
+                compiling += running - ran_before
         return {
             "processes": len(self.pids),
             "cpu_seconds": cpu,
@@ -171,7 +172,7 @@ class SlowCores:
             now, shares = time.monotonic(), {}
             for id, (name, ran, _) in threads(self.pids).items():
                 before, since = self.first_seen.setdefault(id, (0, now - seconds / 8))
-                shares[id] = (ran - before) / (now - since) * 100 * (not is_compiler(name))
+                shares[id] = 0 if is_compiler(name) else (ran - before) / (now - since) * 100
             free = sorted((id for id in shares if not self.is_capped(id)), key=shares.get, reverse=True)
             self.capped_count = len(shares) - len(free)
             for id in free[: max(0, self.THREADS_MAX * len(self.pids) - self.capped_count)]:

@@ -49,7 +49,7 @@ def work(peer, topic, job_count, record_size=100, **options):
 def note_medians(note, bench, brokers, window, *keys):
     note.scenario["samples"] = samples = measure.alternate(brokers, window, bench.effort)
     for key in keys:
-        note(**{"kafka_" * peer.is_jvm + key: median_of(samples[peer.name], key) for peer in brokers})
+        note(**{f"kafka_{key}" if peer.is_jvm else key: median_of(samples[peer.name], key) for peer in brokers})
     return samples
 
 

@@ -75,7 +75,7 @@ class Figure:
             waiting = 0  # one broker that saturates the machine queues its own threads, and that is its rate there
         self.is_starved = waiting > WAITING_MAX.get(self.metric.load, float("inf")) or stolen > STOLEN_MAX
         self.is_steady = scenario["warm_up"].get(peer, {"steady": True})["steady"]
-        self.marks = "†" * self.is_starved + "‡" * (not self.is_steady)
+        self.marks = ("†" if self.is_starved else "") + ("" if self.is_steady else "‡")
 
     def __str__(self):
         spread = f" ({number(self.low)}–{number(self.high)})" if self.low != self.high else ""
@@ -120,7 +120,7 @@ def losses(results):
             for other in others:
                 if other.peer not in (FLOOR, FLOOR_OF_LEADERS, REPLICATED, NO_THREADS) and own.is_worse_than(other):
                     what = f"{scenario['title']}: {own.metric.label}, {own.metric.unit}"
-                    yield [what, other.peer + ", within the spread" * own.overlaps(other), own, other]
+                    yield [what, other.peer + (", within the spread" if own.overlaps(other) else ""), own, other]
 
 
 def render(results, folder):

@@ -194,7 +194,8 @@ class Report:
                 else f"The commit is {scenarios[0]['commit']}."
             ),
             *(
-                f"> [!WARNING]\n> {note}" + f" This concerns {', '.join(names)}." * (len(names) < len(scenarios))
+                f"> [!WARNING]\n> {note}"
+                + (f" This concerns {', '.join(names)}." if len(names) < len(scenarios) else "")
                 for note, names in warnings.items()
             ),
             "## Targets",
@@ -206,6 +207,7 @@ class Report:
             if found := [some for series in tables if (some := of_series(results, *series))]:
                 parts += [f"## {title}", *([f"![Chart of the tables below]({chart})"] if chart else [])]
                 for some in found:
-                    parts += [f"### `{some[0]['series']}`"] * (len(tables) > 1)
+                    if len(tables) > 1:
+                        parts.append(f"### `{some[0]['series']}`")
                     parts += series_parts(some, self.labels, names_commits)
         return report.join(parts)

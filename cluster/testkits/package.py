@@ -42,9 +42,8 @@ def origin_elements():
     """What Maven Central asks for. Only the repository knows it."""
     url, maintainer = (html.escape(os.environ.get(f"OTTLA_{name}", "")) for name in ("REPOSITORY_URL", "MAINTAINER"))
     scm = f"<url>{url}</url><scm><url>{url}</url><connection>scm:git:{url}.git</connection></scm>"
-    return scm * bool(url) + f"<developers><developer><name>{maintainer}</name></developer></developers>" * bool(
-        maintainer
-    )
+    developers = f"<developers><developer><name>{maintainer}</name></developer></developers>"
+    return (scm if url else "") + (developers if maintainer else "")
 
 
 def pack_for_maven(program, classifier, licenses, work, folder, is_trial):

@@ -64,7 +64,7 @@ def offsets(topic: Topic[Any, Any], groups: Iterable[str] = ()) -> Any:
     label_rows(
         axes,
         [
-            f"{topic.name}-{partition.partition}{' (no leader)' * (partition.leader is None)}"
+            f"{topic.name}-{partition.partition}{' (no leader)' if partition.leader is None else ''}"
             for partition in partitions
         ],
     )

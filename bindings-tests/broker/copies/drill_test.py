@@ -138,7 +138,8 @@ class Application:
         stack.callback(self.stops_writing.set)
 
     def install(self, cluster):
-        cluster.admin("topic", "create", self.input, *[self.output] * self.needs_output, "--partitions", 2)
+        topics = [self.input, self.output] if self.needs_output else [self.input]
+        cluster.admin("topic", "create", *topics, "--partitions", 2)
         cluster.add_user(self.name, [f"topic {self.input} read write", f"topic {self.output} write", *self.acls])
 
     def start(self, cluster):

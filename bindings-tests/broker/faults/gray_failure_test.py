@@ -239,7 +239,9 @@ def test_kills_and_pauses_cause_no_report_of_a_forgetful_node(tmp_path, confluen
             victims, stored = random.sample(list(nodes), random.choice([1, 1, 2, 3])), writer.stored
             interrupt(fault, victims, disks)
             time.sleep(random.uniform(0, 3))
-            made.update([fault, f"{fault} of {len(victims)}"] + ["rounds with writes"] * (writer.stored > stored))
+            made.update([fault, f"{fault} of {len(victims)}"])
+            if writer.stored > stored:
+                made.update(["rounds with writes"])
             print(f"{time.strftime('%X')} {fault}: {[node.id for node in victims]}, {writer.stored} records")
             for node in nodes:
                 assert not node.is_ready() or not counted_reports(node), (node.id, logged_reports(node))

@@ -55,8 +55,9 @@ class Cluster(Fleet):
     def add(self, id, machine, roles):
         node = self.nodes[id] = Node(self.folder / f"node-{id}", {"node.id": id}, host=self.places[machine].host)
         node.machine, node.before = self.places[machine], self.places[machine].enter
-        listeners = [f"PLAINTEXT://{node.address}"] * ("broker" in roles)
-        listeners += [f"CONTROLLER://{node.controller_address}"] * ("controller" in roles)
+        listeners = [f"PLAINTEXT://{node.address}"] if "broker" in roles else []
+        if "controller" in roles:
+            listeners.append(f"CONTROLLER://{node.controller_address}")
         node.settings |= SETTINGS | {
             "group.initial.rebalance.delay.ms": None,
             "process.roles": roles,
@@ -167,10 +168,12 @@ def test_no_call_fails_and_nothing_is_lost(confluent, jars, tmp_path, has_contro
         began, samples = time.monotonic(), []
         for round in itertools.count(1):
             is_late = round > 1 and time.monotonic() - began > seconds / 2
-            for step in [restart_all] * (not is_late) + [grow_and_shrink, send_burst_over_slow_links]:
+            for step in ([] if is_late else [restart_all]) + [grow_and_shrink, send_burst_over_slow_links]:
                 step(confluent, cluster)
                 assert application.check() and java.process.poll() is None, java.output()[-3000:]
-            samples += [measure(cluster)] * is_late
+            sample = measure(cluster)
+            if is_late:
+                samples.append(sample)
             if time.monotonic() - began > seconds:
                 break
 

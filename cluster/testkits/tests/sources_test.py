@@ -21,7 +21,7 @@ def operations():
 def typescript(operations):
     def member(parameter):
         kind = {"text": "string", "texts": "string[]", "numbers": "number[]", "flag": "boolean"}
-        return f"{parameter['name']}{'?' * (not parameter['required'])}: {kind.get(parameter['kind'], 'number')}"
+        return f"{parameter['name']}{'' if parameter['required'] else '?'}: {kind.get(parameter['kind'], 'number')}"
 
     text = "export interface Injection {\n"
     text += "".join(f"  /** {each['help']} */ {member(each)};\n" for each in operations["inject"]["parameters"])
@@ -38,7 +38,7 @@ def go(operations):
     for each in operations["inject"]["parameters"]:
         name = (each["name"][0].upper() + each["name"][1:]).replace("Api", "API").replace("Id", "ID")
         kind = {"text": "string", "flag": "bool", "real": "float64"}.get(each["kind"], "int")
-        pointer = "*" * (each["name"] in ("partition", "seed"))  # for them, zero is a value
+        pointer = "*" if each["name"] in ("partition", "seed") else ""  # for them, zero is a value
         rows.append((name, pointer + kind, f'`json:"{each["name"]},omitempty"`', "// " + each["help"]))
     widths = [max(map(len, column)) for column in zip(*rows)]
     fields = "".join("\t" + " ".join(map(str.ljust, row, widths)).rstrip() + "\n" for row in rows)

@@ -206,7 +206,8 @@ def run(
     sys.unraisablehook = _repeat_interrupt
     warnings.simplefilter("always", RuntimeWarning)
     warnings.showwarning = (log := _Log()).show_warning
-    logging.basicConfig(format="%(asctime)s " * is_service + "%(message)s", level=logging.WARNING, handlers=[log])
+    layout = "%(asctime)s %(message)s" if is_service else "%(message)s"
+    logging.basicConfig(format=layout, level=logging.WARNING, handlers=[log])
     logging.getLogger("ottla").setLevel(logging.INFO if is_service else logging.WARNING)
     try:
         _sql.require_duckdb()

@@ -70,7 +70,8 @@ def _parse(kind: str, arguments: Sequence[str]) -> argparse.Namespace:
     add("--name", help=f"the name under which it keeps its position (default: {_DEFAULT_NAMES[kind]})")
     what = parser.add_mutually_exclusive_group().add_argument
     what("--once", action="store_true", help="copy what exists now, and exit")
-    what("--drop", action="store_true", help="remove the connector" + " and its replication slot" * (kind == "source"))
+    dropped = "the connector and its replication slot" if kind == "source" else "the connector"
+    what("--drop", action="store_true", help=f"remove {dropped}")
     fewer = "tables and options" if kind == "source" else "topics"
     add("--replace", action="store_true", help=f"allow another URL or fewer {fewer}, and keep the position")
     emptied = "" if kind == "source" else ", into an emptied target"

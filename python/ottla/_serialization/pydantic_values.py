@@ -94,7 +94,7 @@ def _unread_keys(schema: Any, by_name: bool = False) -> Iterator[tuple[str, list
     for name, field in fields.items() if isinstance(fields, dict) else ((each["name"], each) for each in fields or ()):
         alias = field.get("validation_alias", name)
         paths = [[alias]] if isinstance(alias, str) else alias if isinstance(alias[0], list) else [alias]
-        accepted = [path[0] for path in paths] + [name] * by_name
+        accepted = [path[0] for path in paths] + ([name] if by_name else [])
         written = field.get("serialization_alias", name)
         if written not in accepted and field["schema"]["type"] == "default" and not field.get("serialization_exclude"):
             yield written, accepted
