@@ -46,9 +46,10 @@ def test_a_wrong_import_is_found_however_it_is_written(tmp_path, file, text, com
 
 def test_no_module_imports_the_names_that_a_package_around_it_exports():
     """Import Linter finds no cycle through an enclosing `__init__.py`, as in `from ottla import Cluster`."""
-    exporting = {file.parent for file in PACKAGE.rglob("__init__.py") if "from ottla" in file.read_text("utf-8")}
+    inits = {".".join(file.relative_to(PACKAGE.parent).parent.parts): file for file in PACKAGE.rglob("__init__.py")}
+    exporting = {name: file.parent for name, file in inits.items() if f"from {name}" in file.read_text("utf-8")}
     for file in PACKAGE.rglob("*.py"):
-        around = {".".join(it.relative_to(PACKAGE.parent).parts): it for it in exporting if it in file.parents}
+        around = {name: folder for name, folder in exporting.items() if folder in file.parents}
         assert "ottla" in around
         for node in ast.walk(ast.parse(file.read_text(encoding="utf-8"))):
             if isinstance(node, ast.Import):

@@ -102,6 +102,8 @@ def _json_of(arguments: Mapping[str, Any]) -> str:
 
 
 class Client:
+    """Its methods that wait are coroutines which never suspend. `before_release` may end what depends on it."""
+
     has_event_loop = False
 
     def __init__(self, settings: list[tuple[str, str]]) -> None:

@@ -1,7 +1,7 @@
 """What `Consumer`, `Consumption` and `Queue` share.
 
 Only the library tracks which records a consumer has returned. They are "current" until `advance()`, "processed" after
-that, and acknowledged by `ack_processed()`. This module stores no records or offsets. If an exception occurs before the
+that, and acknowledged by `ack_processed()`. Python stores no records or offsets. If an exception occurs before the
 records reach the caller, `rewind()` returns the current records to the library.
 """
 
@@ -34,7 +34,7 @@ class Member:
     _handle: Any
 
     def __init__(self, client: Client, group: str | None, sends: Flushable | None = None) -> None:
-        """`sends` are the records that must be stored before it acknowledges. By default, all of the client."""
+        """It acknowledges only when `sends` are stored. By default, these are all records that the client sends."""
         self.client = client
         self.sends: Flushable = client if sends is None else sends
         self.group = group

@@ -1,4 +1,7 @@
-"""Says how to install an extra. No index has Ottla yet, so its bare name could find an unrelated package."""
+"""Imports optional libraries, and says how to install an extra.
+
+No index has Ottla yet, so its bare name could find an unrelated package.
+"""
 
 from __future__ import annotations
 
@@ -6,8 +9,6 @@ import importlib
 import json
 import os
 import re
-import shlex
-import urllib.parse
 from collections.abc import Iterator, Sequence
 from typing import Any
 
@@ -22,7 +23,10 @@ def library(name: str, method: str) -> Any:
 
 def install_command(extra: str) -> str:
     """Names the wheel or the checkout that Ottla was installed from. If that is gone, it names the libraries."""
-    import importlib.metadata  # it is slow to import, and only an error needs it
+    # These are slow to import, and only an error needs them.
+    import importlib.metadata
+    import shlex
+    import urllib.parse
 
     try:
         distribution = importlib.metadata.distribution("ottla")
