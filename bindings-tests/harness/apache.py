@@ -4,18 +4,12 @@ import contextlib
 import socket
 import subprocess
 
+from harness.fetched import SHORT_LIVED_JVM
 from harness.node import reserved_port
 from harness.waiting import eventually
 
 READY_SECONDS = 120
-JAVA = [
-    "java",
-    "-Xmx512M",
-    "-XX:+UseSerialGC",
-    "-XX:TieredStopAtLevel=1",
-    "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
-    "-cp",
-]
+JAVA = ["java", *SHORT_LIVED_JVM, "-Xmx512M", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp"]
 CLUSTER_ID = "AAECAwQFBgcICQoLDA0ODw"
 API_VERSIONS_REQUEST = bytes.fromhex("0000000a0012000000000001ffff")  # ApiVersions 0
 

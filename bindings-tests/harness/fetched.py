@@ -14,6 +14,7 @@ import hashlib
 import pathlib
 import re
 import shutil
+import subprocess
 import sys
 import tarfile
 import zipfile
@@ -27,6 +28,7 @@ OF_REGISTRY = "../../schemas/clients"  # from SOURCES: the clients of the schema
 OF_CONSOLE = "../../console/tools"  # what checks the console's pages
 OF_SHIM = "../../broker/apache/shim"  # what runs Apache Kafka's own tests
 JARS = BUILD / "kafka-tools"
+CLASS_ARCHIVE = CLIENTS / "class-archive" / "classes.jsa"
 DEPENDENCY_PLUGIN = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1"
 SHORT_LIVED_JVM = (
     "-Xmx256M",
@@ -56,6 +58,26 @@ def copy_jars(what, pom, to, *options):
 
 def make_tools(to):
     copy_jars("Kafka's tools", "pom.xml", to)
+
+
+def make_class_archive(to):
+    """The tests start Kafka's tools hundreds of times. The JVM's class data sharing saves two fifths of a start."""
+    jvm, loaded = ["java", *SHORT_LIVED_JVM, "-cp", f"{JARS}/*"], to / "classes.txt"
+    (to / "brief").write_text("request.timeout.ms=100\ndefault.api.timeout.ms=100\n")
+    tool = "kafka.admin.ConfigCommand --describe --topic t --bootstrap-server 127.0.0.1:1 --command-config brief"
+    # This run finds no broker and fails. It shows which classes of the JDK and of other libraries a tool loads.
+    subprocess.run([*jvm, f"-XX:DumpLoadedClassList={loaded}", *tool.split()], cwd=to, capture_output=True)
+    with loaded.open("a") as out:
+        for jar in (jar for name in ("kafka-clients", "kafka-tools", "argparse4j") for jar in JARS.glob(f"{name}-*")):
+            with zipfile.ZipFile(jar) as files:
+                out.writelines(f"{name[:-6]}\n" for name in files.namelist() if name.endswith(".class"))
+    dump = ["-Xshare:dump", f"-XX:SharedClassListFile={loaded}", f"-XX:SharedArchiveFile={to / CLASS_ARCHIVE.name}"]
+    run("the archive of Kafka's classes", [*jvm, *dump])
+
+
+def times_of_jvm_and_jars():
+    """A JVM ignores an archive of classes if one of these has changed."""
+    return [path.stat().st_mtime for path in [pathlib.Path(shutil.which("java")), *sorted(get("tools").glob("*.jar"))]]
 
 
 def make_old_broker(to):
@@ -259,6 +281,7 @@ class Group:
 
 GROUPS = {
     "tools": Group(JARS, ("java", "mvn"), ("../pom.xml",), make_tools),
+    "class_archive": Group(CLASS_ARCHIVE.parent, ("java", "mvn"), (), make_class_archive, times_of_jvm_and_jars),
     "old_broker": Group(BUILD / "kafka-3.9", ("java", "mvn"), ("../broker-3.9.xml",), make_old_broker),
     "kafka_tests": Group(BUILD / "kafka-tests", ("java", "mvn"), (f"{OF_SHIM}/pom.xml",), make_kafka_tests),
     "shim": Group(
@@ -342,10 +365,12 @@ def java(program, *classpath, logging=None, jvm=SHORT_LIVED_JVM):
     By default its compiler is limited, since most such programs are short-lived.
     """
     options = [*jvm]
+    if CLASS_ARCHIVE.exists():  # its jars must come first on the class path
+        options += [f"-XX:SharedArchiveFile={CLASS_ARCHIVE}", "-Xlog:disable"]
     options += [
         f"-Dorg.slf4j.simpleLogger.{name}={level}" for name, level in (logging or {"defaultLogLevel": "off"}).items()
     ]
-    return ["java", *options, "-cp", ":".join([*map(str, classpath), f"{JARS}/*"]), program]
+    return ["java", *options, "-cp", ":".join([f"{JARS}/*", *map(str, classpath)]), program]
 
 
 def get_each(names):
