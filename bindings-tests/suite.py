@@ -32,6 +32,12 @@ def count(usual, under_stress):
     return stress(usual, under_stress) if options.count is None else options.count
 
 
+def in_tiers(seeds, quick, in_ci):
+    """Parameters of which the first `quick` have no marker. CI runs the first `in_ci`, and `make test-all` all."""
+    marks = [()] * quick + [pytest.mark.slow] * (in_ci - quick) + [pytest.mark.long] * len(seeds)
+    return [pytest.param(seed, marks=mark) for seed, mark in zip(seeds, marks)]
+
+
 def examples(usual, under_stress):
     """The settings of a Hypothesis test. Only with --stress does each run try other examples."""
     import hypothesis.configuration

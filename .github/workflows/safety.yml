@@ -1,4 +1,5 @@
-# The long simulations and model checks, with fresh seeds, and Kafka's own tests: every night, and before a release is drafted.
+# The long simulations and model checks, with fresh seeds, Kafka's own tests, and the long tests that CI leaves out:
+# every night, and before a release is drafted.
 # The log has a line SEED=..., and `make test-safety` with that argument repeats the run.
 name: safety
 on:
@@ -22,3 +23,17 @@ jobs:
       - run: pip install 'cmake>=4.4'
       - run: make test-safety
       - run: make test-kafka
+  all:
+    runs-on: ubuntu-latest
+    container:
+      image: gcc:16
+      options: --privileged  # the tests of the pages and of faults make network namespaces
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends git make ca-certificates
+      - uses: actions/checkout@v4
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
+      - run: pip install 'cmake>=4.4'
+      - run: make test-all

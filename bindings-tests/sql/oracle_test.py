@@ -184,7 +184,7 @@ def check(rng, sql, is_final, db, directory):
     return {"rows": len(expected), "crashes": crashes, "stages": stages}
 
 
-@pytest.mark.parametrize("seed", [*SEEDS[:10], *(pytest.param(seed, marks=pytest.mark.slow) for seed in SEEDS[10:])])
+@pytest.mark.parametrize("seed", suite.in_tiers(SEEDS, quick=10, in_ci=30))
 def test_a_random_query_equals_its_batch_answer(seed, db, tmp_path, record_testsuite_property):
     rng = random.Random(seed)
     queries = Queries(rng, is_final=rng.random() < 0.4)

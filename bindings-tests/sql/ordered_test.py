@@ -78,8 +78,7 @@ def send(kafka, name, records):
     kafka.flush()
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize("seed", suite.in_tiers(SEEDS, quick=0, in_ci=4))
 def test_a_random_chain_over_ordered_records_equals_its_batch_answer(kafka, seed):
     rng = random.Random(seed)
     chains = Chains(rng, is_final=rng.random() < 0.4)

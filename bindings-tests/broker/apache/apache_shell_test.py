@@ -15,7 +15,9 @@ SECONDS = 600
 
 
 @pytest.mark.parametrize(
-    "jars, lacks", [("tools", "nothing"), ("old_broker", "settings_of_groups")], ids=["4.3", "3.9"]
+    "jars, lacks",
+    [("tools", "nothing"), pytest.param("old_broker", "settings_of_groups", marks=pytest.mark.long)],
+    ids=["4.3", "3.9"],
 )
 def test_administrators_can_use_ottla_with_apache_kafka(jars, lacks, tmp_path):
     try:

@@ -10,22 +10,9 @@ from harness import fetched
 from harness.apache import ApacheKafka
 
 TESTS = pathlib.Path(__file__).parents[2] / "python"
-FILES = [
-    f"{name}_test.py"
-    for name in (
-        "connection",
-        "table",
-        "arrow",
-        "group",
-        "group_admin",
-        "consumer",
-        "aio",
-        "fork_and_exit",
-        "wrong_values",
-        "admin",
-        "scenario",
-    )
-]
+# These files send most kinds of requests. The others mostly test what the package does with the responses.
+MAIN_FILES = ["connection", "group", "group_admin", "admin", "scenario"]
+OTHER_FILES = ["table", "arrow", "consumer", "aio", "fork_and_exit", "wrong_values"]
 SQL = [
     "handles_test.py::test_a_query_runs_pauses_and_continues_on_another_connection",
     "handles_test.py::test_a_push_query_of_a_table_has_the_present_rows_and_then_changes_and_deletions",
@@ -63,15 +50,19 @@ def run_tests(address, tests):
 
 
 @pytest.mark.parametrize(
-    "jars, settings", [("tools", NEW), pytest.param("old_broker", {}, marks=pytest.mark.long)], ids=["4.3", "3.9"]
+    "jars, settings, files, sql",
+    [
+        pytest.param("tools", NEW, [*MAIN_FILES, "queue"], SQL[:1], id="4.3"),
+        pytest.param("tools", NEW, OTHER_FILES, SQL[1:], id="4.3-rest", marks=pytest.mark.long),
+        pytest.param("old_broker", {}, MAIN_FILES + OTHER_FILES, SQL, id="3.9", marks=pytest.mark.long),
+    ],
 )
-def test_our_client_works_with_apache_kafka(jars, settings, tmp_path):
+def test_our_client_works_with_apache_kafka(jars, settings, files, sql, tmp_path):
     pytest.importorskip("ottla", reason="the Python package is not installed: the package registry does not answer")
     folder = folder_of(jars)
     with ApacheKafka(folder, tmp_path / "kafka", {**settings, "group.min.session.timeout.ms": 1000}) as address:
-        files = [*FILES, "queue_test.py"] if settings is NEW else FILES
-        run_tests(address, [TESTS / file for file in files])
-        run_tests(address, [TESTS.parent / "sql" / test for test in SQL])
+        run_tests(address, [TESTS / f"{name}_test.py" for name in files])
+        run_tests(address, [TESTS.parent / "sql" / test for test in sql])
 
 
 def test_our_consumer_detects_that_apache_kafka_has_lost_records(tmp_path):

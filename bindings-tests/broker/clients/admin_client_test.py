@@ -4,6 +4,8 @@ import pytest
 from harness.clients import Record, Refused
 from harness.matrix import needs
 
+pytestmark = pytest.mark.three_nodes
+
 UNKNOWN_TOPIC_OR_PARTITION = 3
 INVALID_TOPIC = 17
 TOPIC_ALREADY_EXISTS = 36

@@ -2,9 +2,12 @@
 
 import time
 
+import pytest
 from harness.clients import Record
 from harness.matrix import each, needs
 from harness.waiting import eventually
+
+pytestmark = pytest.mark.three_nodes
 
 PARTITIONS = 6
 RECORDS = 60  # records written at each step

@@ -61,6 +61,7 @@ def run(folder, tests, broker, report):
     }
 
 
+@pytest.mark.long  # the client matrix also has kafka-python
 def test_only_the_listed_tests_of_kafka_python_fail(broker, tmp_path):
     try:
         folder = fetched.get("kafka_python_tests", again=False)

@@ -10,9 +10,12 @@ import random
 import subprocess
 import time
 
+import pytest
 from harness.clients import STARTED, Record, Refused
 from harness.matrix import each, needs
 from harness.node import PROGRAM
+
+pytestmark = pytest.mark.three_nodes
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 MESSAGE_TOO_LARGE = 10

@@ -37,7 +37,7 @@ DISTRIBUTED = {
     **{f"consumer.{name}": value for name, value in SESSION.items()},
 }
 
-pytestmark = pytest.mark.usefixtures("jars")
+pytestmark = [pytest.mark.usefixtures("jars"), pytest.mark.three_nodes]
 
 
 @pytest.fixture

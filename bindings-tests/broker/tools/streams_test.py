@@ -16,6 +16,8 @@ from harness.programs import Program
 from harness.waiting import eventually
 from tools_test import run
 
+pytestmark = pytest.mark.three_nodes
+
 PARTITIONS = 2
 LINES = 150  # written before each fault
 WORDS = 7

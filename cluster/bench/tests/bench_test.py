@@ -34,6 +34,14 @@ def peers_by_scenario(done, out):
 
 @pytest.mark.slow
 def test_two_builds_are_compared(tmp_path):
+    done = bench(tmp_path, "--against", peers.PROGRAM, "--only", "^(persisted-3|latency-1|start-3|transactions-3)$")
+    found = peers_by_scenario(done, tmp_path)
+    assert found["persisted-3"] == found["latency-1"] == ["Ottla", "other build", "floor"]
+    assert found["start-3"] == found["transactions-3"] == ["Ottla", "other build"]
+
+
+@pytest.mark.long
+def test_two_builds_are_compared_in_every_scenario(tmp_path):
     found = peers_by_scenario(bench(tmp_path, "--against", peers.PROGRAM), tmp_path)
     assert found["persisted-3"] == found["latency-1"] == found["defaults-5x-3"] == ["Ottla", "other build", "floor"]
     assert found["failover"] == found["tls-1"] == found["start-3"] == ["Ottla", "other build"]

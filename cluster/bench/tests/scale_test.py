@@ -33,7 +33,7 @@ def scenarios_in(out):
     return {entry["name"]: entry for entry in json.loads((out / "results.json").read_text())["scenarios"]}
 
 
-@pytest.mark.slow
+@pytest.mark.long
 def test_the_scenarios_with_real_nodes_run_and_lose_nothing(tmp_path):
     done = scale(tmp_path, "^(?!cpu|simulation|two-loops|kill-controller|kill-broker)|cpu-record-3$")
     assert done.returncode == 0, done.stdout + done.stderr
