@@ -102,6 +102,7 @@ def test_a_mirror_between_secure_clusters_copies_all_and_shows_no_secret(tmp_pat
             assert secret not in caplog.text and secret.encode() not in stored
 
 
+@pytest.mark.thorough
 def test_the_documented_acls_suffice_and_an_append_needs_cluster_action_and_write():
     def connect_as_copier(cluster, acls):
         cluster.admin.set_password("copier", "a-password")
@@ -178,6 +179,7 @@ def test_a_backup_keeps_a_group_and_a_topic_that_it_may_no_longer_describe(targe
         assert target.group("billing").offsets() == source.group("billing").offsets() != {}
 
 
+@pytest.mark.thorough
 def test_a_topic_of_the_target_is_never_touched(source, target, tmp_path):
     target.topic("paid").send(b"own").result()
     with pytest.raises(ottla.TopicExistsError, match="already has paid"):

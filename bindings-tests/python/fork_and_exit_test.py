@@ -7,6 +7,8 @@ import ottla
 import pytest
 from helpers import eventually, needs_threads_in_a_fork
 
+pytestmark = pytest.mark.thorough
+
 SECONDS = 30
 
 

@@ -10,6 +10,8 @@ import ottla
 import pytest
 from helpers import ROOT
 
+pytestmark = pytest.mark.thorough
+
 PACKAGE = pathlib.Path(ottla.__file__).parent
 
 
@@ -25,7 +27,6 @@ def test_no_import_runs_upwards_or_in_a_cycle():
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize(
     "file, text, complaint",
     [

@@ -221,6 +221,7 @@ def test_a_topic_knows_the_types_of_its_records(mypy):
     """)
 
 
+@pytest.mark.thorough
 def test_mypy_finds_wrong_use(mypy):
     output = mypy("import ottla\n" + "\n".join(line for line, _ in MISUSE), code=1)
     assert re.findall(r"use.py:(\d+): error: .*\[([\w-]+)\]", output) == [

@@ -11,6 +11,8 @@ import urllib.request
 import ottla
 import pytest
 
+pytestmark = pytest.mark.thorough
+
 EXAMPLES = pathlib.Path(__file__).parents[2] / "examples" / "python"
 SECONDS = 60
 

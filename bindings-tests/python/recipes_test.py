@@ -16,6 +16,8 @@ import pytest
 import suite
 from helpers import ROOT
 
+pytestmark = pytest.mark.thorough
+
 pytest.importorskip("confluent_kafka", reason="it could not be fetched: the package registry does not answer")
 
 RUNS = suite.count(1, 50)

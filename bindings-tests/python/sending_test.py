@@ -176,6 +176,7 @@ def test_a_worker_that_has_sent_while_it_imported_sends_its_records(program, top
     assert [value for value in stored(topic) if value >= 0] == ALL
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("method", METHODS)
 def test_a_terminated_child_sends_its_records_and_dies_of_the_signal(program, topic, method):
     assert program(
@@ -213,6 +214,7 @@ def test_a_child_logs_what_it_could_not_store(program):
     assert "a record for topic t was not stored: TIMED_OUT" in program("run(context, lose)", more=WITHOUT_CLUSTER)[1]
 
 
+@pytest.mark.thorough
 def test_a_terminated_child_logs_what_it_could_not_store(program):
     out, err = program(
         "child = start_waiting(context, lose)\nchild.terminate()\nchild.join()\nprint(child.exitcode)",

@@ -260,6 +260,7 @@ def test_an_array_may_come_in_blocks_with_sizes(driver):
     assert driver.decode(of(array("int")), b"\3\4\2\4" + b"\2\6" + b"\0") == "[1,2,3]"
 
 
+@pytest.mark.thorough
 def test_types_that_double_at_each_level_take_bounded_time(driver):
     levels = {"t0": record("T0")}
     for at in range(1, 60):

@@ -12,6 +12,8 @@ import jsonschema
 import pytest
 from driver import Refused, case_factor, schema
 
+pytestmark = pytest.mark.thorough
+
 DRAFTS = {
     4: "http://json-schema.org/draft-04/schema#",
     6: "http://json-schema.org/draft-06/schema#",

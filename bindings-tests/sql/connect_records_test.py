@@ -16,6 +16,8 @@ from formats_test import decoded, stream
 from ottla.sql import database
 from ottla.sql.runtime import worker
 
+pytestmark = pytest.mark.thorough
+
 TIME, DATA, CONNECT = "io.debezium.time.", "io.debezium.data.", "org.apache.kafka.connect.data."
 MISSING = "__debezium_unavailable_value"
 NOON = 1_769_860_800  # 2026-01-31, in seconds
@@ -400,7 +402,6 @@ def test_a_delete_needs_no_field_after(db):
     assert "truncated" in decoded(db, stream({"id": "INTEGER"}), ['{"source":{"connector":"x"},"op":"t"}'])[0]
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("format", ["json", "avro"])
 def test_a_result_that_has_parts_of_the_envelope_is_read_as_it_was_written(kafka, format):
     table = Table(kafka, format, price=numeric(5, 1), seen=MICROS)

@@ -16,6 +16,8 @@ from ottla.sql.runtime.feed import Link
 from ottla.sql.runtime.snapshot import StateLog
 from shop import definition_of, stream
 
+pytestmark = pytest.mark.thorough
+
 D = decimal.Decimal
 
 
@@ -78,7 +80,6 @@ CHANGES = [
 ]
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("sql, old, new, earlier, later", CHANGES, ids=[f"{it[1]} to {it[2]}" for it in CHANGES])
 def test_a_converted_state_gives_the_result_of_a_query_that_had_the_wider_type(tmp_path, sql, old, new, earlier, later):
     def send(run, values):
@@ -141,7 +142,6 @@ CHAIN = """CREATE OR REPLACE STREAM big AS FROM orders WHERE amount > 1;
     CREATE OR REPLACE TABLE spent AS SELECT customer, sum(amount) AS total FROM big GROUP BY customer"""
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("format", ["json", "avro"])
 def test_a_chain_of_queries_follows_wider_types_and_replays_with_the_old_ones(kafka, other, monkeypatch, format):
     monkeypatch.setattr(task, "_REPLAY_SECONDS_MIN", 3600)
@@ -172,7 +172,6 @@ def test_a_task_runs_no_record_with_types_that_were_replaced(kafka, other, monke
     assert rows(copied) == [("ann", 5_000_000_000)]
 
 
-@pytest.mark.thorough
 def test_a_program_that_was_killed_continues_with_the_types_of_today(servers, kafka, monkeypatch):
     monkeypatch.setattr(task, "_REPLAY_SECONDS_MIN", 3600)
     monkeypatch.setattr(task._Attempt, "finish", lambda self: None)
@@ -184,7 +183,6 @@ def test_a_program_that_was_killed_continues_with_the_types_of_today(servers, ka
     assert [row.get("note") for row in stream(kafka, "big")] == [None, "x"]
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("dialect", ["duckdb", "ksqldb"])
 def test_a_star_takes_a_new_column_of_a_table_when_it_is_replaced(kafka, dialect):
     kafka.sql(f"SET dialect = '{dialect}'; SET 'auto.offset.reset' = 'earliest'")
@@ -200,7 +198,6 @@ def test_a_star_takes_a_new_column_of_a_table_when_it_is_replaced(kafka, dialect
     assert rows(query)[2] == (3, 3, "x", 31)
 
 
-@pytest.mark.thorough
 def test_ksqldb_s_sum_and_an_insert_are_translated_again(kafka):
     kafka.sql("SET dialect = 'ksqldb'; SET 'auto.offset.reset' = 'earliest'")
     declare = "CREATE OR REPLACE STREAM {} (k VARCHAR KEY, n {}) WITH (value_format = 'json')".format
@@ -240,7 +237,6 @@ def test_alter_adds_columns_to_a_declaration(kafka):
     refused(kafka, "ALTER STREAM copied ADD COLUMN b INT", "to change a query, use CREATE OR REPLACE")
 
 
-@pytest.mark.thorough
 def test_a_state_is_converted_and_filled_from_a_compacted_topic_despite_failures(kafka, monkeypatch):
     failures, write = [], StateLog.write_snapshot
 
@@ -310,7 +306,6 @@ def test_a_program_follows_only_the_types_of_its_own_statement(kafka, other):
     eventually(lambda: query.status().state == "stopped", "the program has left the query")
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("on_error", ["dead_letter", "stop"])
 def test_a_sum_over_an_undeclared_topic_that_began_with_7_takes_a_later_fraction(kafka, on_error):
     text = f"CREATE OR REPLACE TABLE total WITH (on_error = '{on_error}') AS SELECT sum(n) AS n, max(o.x) AS x FROM t"
@@ -325,7 +320,6 @@ def test_a_sum_over_an_undeclared_topic_that_began_with_7_takes_a_later_fraction
     assert kafka.sql(text)._definition.revision == 1
 
 
-@pytest.mark.thorough
 def test_a_fraction_in_a_key_of_an_undeclared_topic_stays_a_bad_record(kafka):
     source = kafka.topic("t", value="json")
     source.send({"n": 7})
@@ -337,7 +331,6 @@ def test_a_fraction_in_a_key_of_an_undeclared_topic_stays_a_bad_record(kafka):
     assert list(counts) == [(7, 2)]
 
 
-@pytest.mark.thorough
 def test_one_record_with_very_many_decimal_places_does_not_end_a_sum(kafka):
     source = kafka.topic("t")
     source.send_many([b'{"n": 7}'] * 3)
@@ -359,7 +352,6 @@ def test_a_pull_query_takes_a_fraction_that_is_not_in_the_sample(kafka, policy):
     assert list(kafka.sql("SELECT sum(n) FROM t")) == [(1207.5,)]
 
 
-@pytest.mark.thorough
 @pytest.mark.filterwarnings("error::RuntimeWarning")
 def test_a_restarted_program_continues_its_queries_after_its_sources_have_gained_columns(servers, kafka):
     statements = """CREATE STREAM IF NOT EXISTS copied AS FROM s; INSERT INTO target SELECT * FROM copied;
@@ -376,7 +368,6 @@ def test_a_restarted_program_continues_its_queries_after_its_sources_have_gained
     assert rows(kafka.sql(sampled)) == [(2**70 + 1,)]
 
 
-@pytest.mark.thorough
 def test_the_queries_behind_a_table_with_json_keys_follow_a_wider_key(kafka):
     declare = "CREATE OR REPLACE TABLE t (id {} PRIMARY KEY, n INT) WITH (key_format = 'json')".format
     kafka.sql(f"{declare('INT')}; CREATE STREAM s (id INT); INSERT INTO t VALUES (1, 1); CREATE TABLE copied AS FROM t")

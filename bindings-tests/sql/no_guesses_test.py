@@ -23,6 +23,8 @@ from ottla.sql.runtime.catalog import Catalog
 from ottla.sql.serialization import discovery
 from shop import definition_of
 
+pytestmark = pytest.mark.thorough
+
 D = decimal.Decimal
 AVRO_16384 = b"\0\0\0\0\1\x80\x80\2"
 LONGS = st.integers(-(2**63), 2**63 - 1)
@@ -261,7 +263,6 @@ def test_a_declared_double_rounds(db):
     assert decoded(db, stream({"n": "DOUBLE"}), [f'{{"n":{2**53 + 1}}}']) == [(repr(math.ldexp(1, 53)),)]
 
 
-@pytest.mark.thorough
 def test_a_fraction_does_not_round_the_integers_that_a_query_has_kept(kafka):
     source = kafka.topic("t", value="json")
     source.send_many({"n": n} for n in [*[1] * 600, 2**53 + 1, *[1] * 600])
@@ -272,7 +273,6 @@ def test_a_fraction_does_not_round_the_integers_that_a_query_has_kept(kafka):
     assert list(most) == list(kafka.sql("SELECT max(n), min(n) FROM t")) == [(2**53 + 1, D("0.5"))]
 
 
-@pytest.mark.thorough
 def test_an_integer_that_an_inferred_double_would_round_is_bad_until_the_column_is_declared(kafka):
     source = kafka.topic("t", value="json")
     source.send({"n": 0.5})
@@ -320,7 +320,6 @@ def test_a_push_query_takes_a_fraction_that_was_not_in_its_sample(kafka, select,
 # --- New columns, and warnings
 
 
-@pytest.mark.thorough
 def test_a_new_column_comes_from_the_record_that_its_row_came_from_or_the_status_says_so(kafka, other):
     copy = "CREATE OR REPLACE TABLE copied AS SELECT id, a{} FROM t".format
     kafka.sql("CREATE TABLE t (id VARCHAR PRIMARY KEY, a INT, b INT) WITH (partitions = 1)")

@@ -11,7 +11,7 @@ from ottla.sql.model import SECOND, Column
 from ottla.sql.runtime.pipeline import Paused
 from ottla.sql.runtime.watermarks import NEVER, Watermarks, thinned
 
-pytestmark = pytest.mark.not_sanitized("it is slow there, and formats_test.py runs the decoder")
+pytestmark = [pytest.mark.not_sanitized("it is slow there, and formats_test.py runs the decoder"), pytest.mark.thorough]
 
 TEN = "tumble(a, ts, INTERVAL 10 SECOND)"
 SESSIONS = "session(a, ts, k, INTERVAL 3 SECOND)"
@@ -87,7 +87,6 @@ def test_the_grace_is_a_day_where_it_delays_nothing(start, sql):
     assert list(run.dead) == [("a", 0, 1)]
 
 
-@pytest.mark.thorough
 def test_the_grace_of_a_day_shrinks_to_keep_the_state_small(start):
     run = start(f"SELECT a.s FROM a JOIN a AS b ON {NEAR}", relations=engine.DEFAULTS, state_max=160 << 20)
     for second in range(60):

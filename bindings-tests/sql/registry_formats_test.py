@@ -23,6 +23,8 @@ from ottla.sql.serialization import formats
 from ottla.sql.serialization.decoding import Decoder
 from ottla.sql.serialization.discovery import discover
 
+pytestmark = pytest.mark.thorough
+
 VALUES = {
     "BOOLEAN": "true",
     "TINYINT": "-1",
@@ -110,7 +112,6 @@ def test_infinite_times_and_numbers_come_back(kafka, format):
 
 
 @pytest.mark.parametrize(("format", "schema"), [("avro", AVRO), ("protobuf", PROTOBUF), ("json_sr", JSON)])
-@pytest.mark.thorough
 def test_a_typed_topic_is_discovered_read_and_written_by_its_own_schema(kafka, format, schema):
     kafka.create_topic("t")
     kafka.subject("t-value").register(ottla.Schema(schema))
@@ -394,7 +395,6 @@ def confluent_values(registry, topic, what, payloads):
 
 
 @pytest.mark.parametrize("format", ["protobuf", "json_sr"])
-@pytest.mark.thorough
 def test_confluent_reads_what_a_query_writes_with_a_schema_of_its_own(format):
     with ottla.Cluster() as kafka:
         create = f"CREATE OR REPLACE STREAM t WITH (format = '{format}') AS SELECT {{}} FROM s PARTITION BY id".format

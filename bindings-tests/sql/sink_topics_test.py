@@ -17,6 +17,8 @@ from ottla.sql.model import Recopy
 from ottla.sql.runtime import feed, snapshot
 from ottla.sql.serialization.discovery import discover
 
+pytestmark = pytest.mark.thorough
+
 
 class Tables:
     """A target with offsets for any number of topics. `fail` runs before and after each commit, and may raise."""
@@ -177,7 +179,6 @@ def test_a_failing_target_recovers_alone_and_gets_each_row_once(kafka, moment):
     assert len({str(step.ends) for step in target.steps}) == len({step.id for step in target.steps})
 
 
-@pytest.mark.thorough
 def test_a_bad_table_pauses_alone_until_it_is_resumed_or_recopied(kafka):
     kafka.sql("CREATE STREAM shop_bad (id BIGINT); CREATE STREAM shop_typed (id BIGINT)")
     send(kafka, shop_good=[1], shop_bad=[1], shop_typed=[1], shop_cut=[1], shop_new=[1], shop_raises=[1])
@@ -280,7 +281,6 @@ def test_recopy_happens_once_and_only_for_a_target_that_can_be_emptied(kafka):
             kafka.sql(statement)
 
 
-@pytest.mark.thorough
 def test_a_table_is_rebuilt_only_when_the_topic_that_a_source_replaces_is_gone(kafka):
     kafka.sql("CREATE SOURCE CONNECTOR writer WITH (connection = 'absent', tables = 'orders', prefix = '')")
     send(kafka, orders=[1])

@@ -12,6 +12,8 @@ import pytest
 from harness.node import get, samples
 from harness.waiting import eventually
 
+pytestmark = pytest.mark.thorough
+
 PASSWORD = "the admin's password"
 
 

@@ -156,6 +156,7 @@ def test_lines_fit_the_terminal(write):
     assert all(len(line) <= 60 for line in printed[1:])
 
 
+@pytest.mark.thorough
 def test_prints_the_whole_batches_of_a_truncated_segment_and_where_it_ends(write):
     whole = batch_at(0)
     for cut in range(1, len(whole)):

@@ -16,6 +16,8 @@ from harness.node import Node, reserved_port
 from harness.raw_client import RawClient, batch
 from harness.waiting import eventually
 
+pytestmark = pytest.mark.thorough
+
 
 class Machine(Node):
     """`ottla node --nodes COUNT`."""

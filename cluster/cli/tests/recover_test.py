@@ -5,8 +5,11 @@ import pty
 import signal
 import subprocess
 
+import pytest
 from harness.cli import OTTLA
 from harness.waiting import eventually
+
+pytestmark = pytest.mark.thorough
 
 
 def recover(data, *words, stdin=subprocess.DEVNULL):

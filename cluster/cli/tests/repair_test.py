@@ -13,6 +13,8 @@ from full_disk_test import SmallDisk
 from harness.waiting import eventually
 from moves_test import RECORDS, fill, has_all_records, partitions, refusal, replicas
 
+pytestmark = pytest.mark.thorough
+
 
 def report(nodes):
     return " ".join(nodes.run("cluster").split())

@@ -17,6 +17,8 @@ from harness.preloads import shifted_clock, with_environment
 from harness.secured import SecureNode
 from harness.waiting import eventually
 
+pytestmark = pytest.mark.thorough
+
 
 class Cluster:
     def __init__(self, folder):

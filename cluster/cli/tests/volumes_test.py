@@ -13,6 +13,8 @@ from harness.fleet import Fleet
 from harness.waiting import eventually
 from recover_test import files, recover
 
+pytestmark = pytest.mark.thorough
+
 NUMBERS = [str(number) for number in range(100)]
 METADATA = "__cluster_metadata-0/00000000000000000000.log"
 
