@@ -20,15 +20,18 @@ from ottla.sql.runtime import catalog, worker
 from ottla.sql.runtime.task import PAUSED, Status
 
 _LOOK_SECONDS = 0.25
-_PROGRESS_SECONDS = 2  # between two lines about a copy
-_FAILURE_SECONDS = 60  # --once gives up if it cannot run for this long
+# The progress of a copy is printed at most once in this interval.
+_PROGRESS_SECONDS = 2
+# With --once, the command gives up if the connector has been failing for this long.
+_FAILURE_SECONDS = 60
 
 
 def run(context: Context, definition: catalog.Connector, *, once: bool) -> str:
     """Runs until it is interrupted, or with `once` returns a summary. Raises if it is paused or replaced."""
     watcher = _Watcher(context, definition, gives_up=once)
     before = watcher.written()
-    logging.getLogger("ottla.sql").addFilter(lambda record: record.msg != PAUSED)  # the command ends with that reason
+    # The log line about a pause is suppressed, because the command exits with the same reason.
+    logging.getLogger("ottla.sql").addFilter(lambda record: record.msg != PAUSED)
     _say(f"connector {definition.name} is a {statements.describe(definition)}")
     try:
         if once:
@@ -40,7 +43,8 @@ def run(context: Context, definition: catalog.Connector, *, once: bool) -> str:
             try:
                 context.catalog.refresh(age_max=4 * _LOOK_SECONDS)
             except Error as error:
-                if not error.retriable:  # otherwise the task reports it, and retries
+                # A retriable error is ignored here, because the task reports it and retries.
+                if not error.retriable:
                     raise
             watcher.look()
     except Error as error:
@@ -88,7 +92,8 @@ class _Watcher:
     def __init__(self, context: Context, definition: catalog.Connector, *, gives_up: bool) -> None:
         self._context, self._definition, self._gives_up = context, definition, gives_up
         self._said, self._said_at = "", -_PROGRESS_SECONDS * 1.0
-        self._failed_at: float | None = None  # for the first time since it has written `_written` rows
+        # This is the time of the first failure since the count of written rows last changed.
+        self._failed_at: float | None = None
         self._written = 0
 
     def _tasks(self) -> list[Status]:
@@ -108,7 +113,8 @@ class _Watcher:
         failures = [task.reason for task in tasks if task.state == "recovering"]
         failures += [table_text(*table[:3]) for task in tasks for table in task.tables if table[1] == "recovering"]
         failing = next(iter(failures), None)
-        if (written := self.written()) != self._written:  # the state is also "running" during a failing attempt
+        # Only written rows prove that a failure is over, because the state is also "running" during a failing attempt.
+        if (written := self.written()) != self._written:
             self._written, self._failed_at = written, None
         if failing is not None and self._failed_at is None:
             self._failed_at = now

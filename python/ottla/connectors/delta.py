@@ -29,13 +29,17 @@ COMMIT = 60 * SECOND
 MERGES = True
 
 _CHECKPOINT_STEPS = 20
-_HISTORY_MAX = 1000  # commits of others since the last step, among which a RESTORE is found
-_STEP = "ottla.step"  # in the information of a commit
+# A RESTORE is searched for among at most this many commits that others have made since the last step.
+_HISTORY_MAX = 1000
+# A sink's commits have this key in their commit info.
+_STEP = "ottla.step"
 _EXPIRY = "delta.setTransactionRetentionDuration"
 _STATISTICS = "delta.dataSkippingStatsColumns"
 _CONFLICT = "another writer has changed the table during this step"
-_ANY_TOPIC = "ottla"  # an application transaction of each sink, which outlasts the commits that name its topic
-_NO_OFFSETS = -1  # in place of an offset or a fingerprint, because an application transaction cannot be removed
+# Every sink writes an application transaction with this id. It outlasts the commits that name the sink's topic.
+_ANY_TOPIC = "ottla"
+# This value stands for a removed offset or fingerprint, because an application transaction cannot be removed.
+_NO_OFFSETS = -1
 
 
 def open_target(destination: Destination) -> contextlib.AbstractContextManager[DriverTarget]:
@@ -64,7 +68,8 @@ def _conflicts() -> Iterator[None]:
     try:
         yield
     except CommitFailedError as error:
-        if str(error).endswith("transaction: 0") or "oncurrent" in str(error):  # 0 is the number of retries
+        # Both messages mean a conflict with another writer. The 0 is the number of retries.
+        if str(error).endswith("transaction: 0") or "oncurrent" in str(error):
             raise Unavailable(_CONFLICT) from error
         raise
 
@@ -87,7 +92,8 @@ class _Delta:
         self._files, self._upkeep = upkeep.Files(self._folder.system, self._folder.path), upkeep.Upkeep(destination)
         self._destination, self._topic, self._names = destination, destination.topic, destination.offset_names
         self._options = _storage_options(self._folder)
-        self._known: tuple[Any, dict[str, int]] = (None, {})  # the offsets in one version of one table
+        # This caches the offsets of one version of one table.
+        self._known: tuple[Any, dict[str, int]] = (None, {})
 
     def check(self) -> None:
         if (table := self._load()) is None:
@@ -180,7 +186,8 @@ class _Delta:
             elif fit.changed:
                 self._change_columns(table, fit)
             self._drop_statistics(table, columns.with_extreme_times(data))
-            step.check(self._offsets(table))  # those changes may have loaded a newer version
+            # Check again, because changing the table may have loaded a newer version.
+            step.check(self._offsets(table))
             version = table.version()
             if (files := self._sorted_files(table)) is not None:
                 with self._reading(version):
@@ -188,7 +195,8 @@ class _Delta:
                 self._commit_files(table, actions, offsets)
             elif step.key:
                 _merge(table, data, step.key, names, self._with_offsets(offsets))
-                if table.version() == version:  # a merge that changes no row commits nothing
+                if table.version() == version:
+                    # A merge that changes no row commits nothing, so the offsets need their own commit.
                     self._commit_files(table, [], offsets)
             else:
                 write_deltalake(table, data, mode="append", **self._with_offsets(offsets))
@@ -288,12 +296,15 @@ class _Delta:
         if not self._upkeep.may_change(settings):
             return self._upkeep.not_maintained()
         offsets = self._offsets(table)
-        if not offsets.keys() <= set(self._names):  # a successor writes another topic
+        if not offsets.keys() <= set(self._names):
+            # A later sink writes another topic into this table.
             return Outcome()
         if self._upkeep.must_mark(settings):
             table.alter.set_table_properties(self._marks(settings, _schema(table)), False, **_on_this_version())
             return Outcome(has_more=True)
-        if self._last_restore(table) is not None:  # the restored offsets are only in the log, which is to be cleaned
+        if self._last_restore(table) is not None:
+            # After a RESTORE, the offsets are only in the part of the log that is about to be cleaned, so commit them
+            # again.
             self._commit_files(table, [], offsets)
             return Outcome(has_more=True)
         return upkeep.both(lambda: delta_vacuum.vacuum(table, self._files), lambda: self._compact(table, offsets))

@@ -20,7 +20,8 @@ class Driver(NamedTuple):
     """The code for one kind of source or target. docs/internals/connectors.md says what its module defines."""
 
     module: str
-    extra: str  # of the package; it installs the libraries that the module imports
+    # This extra of the Python package installs the libraries that the module imports.
+    extra: str
 
 
 _FILE_SOURCE, _FILE_TARGET = Driver("files.source", "files"), Driver("files.target", "files")
@@ -84,7 +85,8 @@ class Endpoint:
             path, mark, query = url.partition("?")
             url = os.path.abspath(os.path.expanduser(path)) + mark + query
         endpoint = Endpoint(system, url, secrets=_secrets(url))
-        if secret_spans(urllib.parse.unquote(endpoint.location)):  # the catalog and the statuses would have it
+        # The location must have no secret, because the catalog and the statuses show it.
+        if secret_spans(urllib.parse.unquote(endpoint.location)):
             raise ValueError("the URL has a password in its path; write it as postgresql://user:password@host/database")
         return endpoint
 
@@ -151,7 +153,8 @@ def _secrets(url: str) -> tuple[str, ...]:
     if _USER.match(url) and not _USER.match(place) and not _HOST_AND_PATH.fullmatch(place.partition("://")[2]):
         raise ValueError("the password in the URL has a ?; write it as %3F, or use PGPASSWORD")
     user = _USER.match(place)
-    if user and re.search("[/@]", user[2] or ""):  # libraries would take a part of it for the host, and quote that
+    if user and re.search("[/@]", user[2] or ""):
+        # Libraries would take a part of such a password for the host, and quote it in their errors.
         raise ValueError("the password in the URL has a / or an @; write them as %2F and %40, or use PGPASSWORD")
     found = [user[2] or ""] if user else []
     found += [value for name, _, value in (it.partition("=") for it in query.split("&")) if SECRET_NAME.search(name)]

@@ -40,7 +40,8 @@ class _Given:
     def __init__(self, given: Any) -> None:
         self._given = given
         parameters: list[inspect.Parameter] = []
-        with contextlib.suppress(TypeError, ValueError):  # objects and some built-in functions have no signature
+        # Objects and some built-in functions have no signature.
+        with contextlib.suppress(TypeError, ValueError):
             parameters = list(inspect.signature(given).parameters.values())
         named = (it for it in parameters[1:] if it.kind in (it.POSITIONAL_OR_KEYWORD, it.KEYWORD_ONLY))
         self._step_name = next((it.name for it in named if it.name == "step" or it.default is it.empty), None)

@@ -45,7 +45,8 @@ _OWN_TABLE = {
     "write.metadata.delete-after-commit.enabled": "true",
     "write.metadata.previous-versions-max": "10",
 }
-_BEFORE_MARKS = {KEEP_COUNT: "100", KEEP_MS: "60000"}  # what a sink gave its tables before it marked them
+# Earlier releases did not mark their tables, but gave them these properties.
+_BEFORE_MARKS = {KEEP_COUNT: "100", KEEP_MS: "60000"}
 _CONFLICTS = (exceptions.CommitFailedException, exceptions.TableAlreadyExistsError)
 _UNAVAILABLE = (
     exceptions.CommitStateUnknownException,
@@ -54,7 +55,8 @@ _UNAVAILABLE = (
     exceptions.TooManyRequestsError,
     exceptions.AuthorizationExpiredError,
 )
-_UNREACHABLE = re.compile("Connect(ion|Timeout)|Timeout|OperationalError")  # of requests, botocore and SQLAlchemy
+# These names match the network errors of requests, botocore and SQLAlchemy.
+_UNREACHABLE = re.compile("Connect(ion|Timeout)|Timeout|OperationalError")
 
 
 def is_transient(error: Exception) -> bool:
@@ -151,7 +153,8 @@ def _create_namespace(catalog: Catalog, namespace: tuple[str, ...]) -> None:
         return
     try:
         catalog.create_namespace_if_not_exists(namespace)
-    except Exception:  # a catalog in SQL lets its database's error through when another task has just created it
+    except Exception:
+        # A SQL catalog passes on its database's error if another task has just created the namespace.
         if not catalog.namespace_exists(namespace):
             raise
 
@@ -191,7 +194,8 @@ class _Iceberg:
         except exceptions.NoSuchTableError, exceptions.NoSuchNamespaceError:
             return None
         if isinstance(self._catalog, _FolderCatalog) and not self._catalog.is_home_of(table):
-            raise Paused(  # new files would go there too, where the original's vacuum would delete them
+            # New files would go to the original location, too, where the original table's vacuum would delete them.
+            raise Paused(
                 f"{self._destination.endpoint.location} was copied or moved from {table.location()}, and its metadata "
                 "names the files there. Move it back, or choose an empty folder"
             )
@@ -210,7 +214,8 @@ class _Iceberg:
                 _create_namespace(self._catalog, self._name[:-1])
                 settings = _OWN_TABLE if self._upkeep.marks_new_table else {}
                 table, fit.changed = self._catalog.create_table(self._name, data.schema, properties=settings), []
-                step.check(_offsets(table))  # a catalog may have loaded it after another writer's first step
+                # Check again, because the catalog may have loaded the table after another writer's first step.
+                step.check(_offsets(table))
             with _transaction(table, iceberg_upkeep.without_bounds(data)) as transaction:
                 if fit.changed:
                     self._change_columns(table, transaction, fit, {OFFSETS: json.dumps(before)})
@@ -262,13 +267,15 @@ class _Iceberg:
         with _conflicts(), _transaction(table, {}) as transaction:
             with transaction.update_snapshot(offsets).delete() as snapshot:
                 snapshot.delete_by_predicate(AlwaysTrue())
-            with transaction.update_schema() as update:  # the other columns keep their ids, for the older snapshots
+            # The other columns keep their ids, so that older snapshots stay readable.
+            with transaction.update_schema() as update:
                 for name, _ in set(had) - set(wanted):
                     update.delete_column((name,))
             with transaction.update_schema() as update:
                 update.union_by_name(empty.select([it.name for it in wanted if it not in had]).schema)
             transaction.set_properties(offsets)
-            transaction.update_snapshot(offsets).fast_append().commit()  # an empty table has had no deletion
+            # An empty table had nothing to delete, so this snapshot makes sure that the offsets are stored.
+            transaction.update_snapshot(offsets).fast_append().commit()
 
     # --- Maintenance
 
@@ -283,7 +290,8 @@ class _Iceberg:
             return self._upkeep.not_maintained()
         if self._upkeep.must_mark(table.properties):
             _mark(table)
-        _offsets(table)  # it raises after a rollback whose evidence must not expire
+        # This raises after a rollback, so that the snapshots that prove the rollback do not expire.
+        _offsets(table)
         return upkeep.both(lambda: iceberg_upkeep.vacuum(table), lambda: self._compact(table))
 
     def _compact(self, table: Table) -> Outcome:
@@ -348,7 +356,8 @@ class _FolderCatalog(NoopCatalog):
     def __init__(self, place: folder.Folder) -> None:
         super().__init__("folder")
         self._root, self._metadata = place.path, pathlib.Path(place.path, "metadata")
-        self._version = 0  # the newest one that it has seen
+        # This is the newest metadata version that the catalog has seen.
+        self._version = 0
         if not self._newest():
             place.require_empty(
                 "They are not an Iceberg table of this kind, so choose an empty folder", but="metadata/v"

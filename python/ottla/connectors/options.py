@@ -19,7 +19,8 @@ from ottla.sql.dialects.tokens import Reader
 from ottla.sql.model import Column, ConnectorOptions, Selection, SourceTable
 from ottla.sql.runtime.catalog import TASKS_MAX, Connector
 
-_Path = tuple[str, ...]  # schema, table and column, as far as they are given
+# A path has a schema, a table and a column, as far as they are given.
+_Path = tuple[str, ...]
 _QUOTED = r'"(?:[^"]|"")+"'
 _PART = re.compile(rf"(?:{_QUOTED}|[\w$*])+")
 _PATH = re.compile(rf"{_PART.pattern}(?:\s*\.\s*{_PART.pattern})*")
@@ -133,7 +134,8 @@ _OPTIONS: dict[str, dict[str, Callable[[str], Any]]] = {
     },
 }
 _URL = re.compile(rf"://|^({'|'.join(DRIVERS['source'] | DRIVERS['sink'])})\+")
-_SOURCES_MAX = 200  # the definition is one record, and has the columns of each
+# The number of a sink's sources is limited, because its definition has the columns of each and must fit one record.
+_SOURCES_MAX = 200
 _ONLY_FOR_DATABASES = ("schema", "tables", "table", "prefix", "recopy", "exclude_tables", "publication")
 _ONLY_FOR_FOLDERS = ("kafka_topic", "path")
 
@@ -214,7 +216,8 @@ def _stem(source: str) -> str:
 
 
 def _default_name(topic: str, kind: str, endpoint: Endpoint) -> str:
-    if (function := endpoint.function) is not None:  # two functions must not share a position
+    if (function := endpoint.function) is not None:
+        # The name includes the function's name, because two functions must not share a position.
         if not (name := getattr(function, "__name__", type(function).__name__)).isidentifier() or name == "partial":
             raise SqlError("a sink remembers its position by its name, and this function has none; pass name=")
         name = f"{topic}_{name}"

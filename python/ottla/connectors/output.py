@@ -34,10 +34,14 @@ _SETTINGS: dict[Kind, dict[str, str | int]] = {
     "stream": {"cleanup.policy": "delete"},
     "table": {"cleanup.policy": "compact", "min.compaction.lag.ms": _WEEK_MS, "delete.retention.ms": _WEEK_MS},
 }
-_OVERHEAD_SIZE = 4096  # for the headers of a record and of its batch
-_CHECK_SECONDS = 2  # how old the proof may be that the topic exists. A record would create it with other settings
-_REASON_SIZE_MAX = 500  # characters
-_PARSED_MAX = 256  # statements
+# This much room is left for the headers of a record and of its batch.
+_OVERHEAD_SIZE = 4096
+# The topic's existence is checked again after this time, because a record would recreate it with the wrong settings.
+_CHECK_SECONDS = 2
+# A reason is cut after this many characters.
+_REASON_SIZE_MAX = 500
+# This many parsed statements are cached.
+_PARSED_MAX = 256
 
 
 @dataclasses.dataclass(frozen=True)
@@ -52,9 +56,11 @@ class Rejected(NamedTuple):
     """A row that cannot become a record."""
 
     key: bytes | None
-    original: bytes | None  # the value of its dead letter
+    # This becomes the value of the row's dead letter.
+    original: bytes | None
     headers: list[tuple[str, bytes]]
-    timestamp: int  # in milliseconds
+    # The timestamp is in milliseconds.
+    timestamp: int
     problem: str
 
 
@@ -233,7 +239,8 @@ class Output:
         if self._codec is None or relation != self.relation:
             stored = self._run.catalog.get(self.topic)
             try:
-                if stored is None or stored.is_query or stored.relation != relation:  # else it would cost requests
+                # An unchanged declaration is not stored again, because that costs requests.
+                if stored is None or stored.is_query or stored.relation != relation:
                     evolution.declare(self._link, self._run.catalog, relation)
             except SqlError as error:
                 raise Paused(f"{error.reason}. To start {self.topic} anew, run {self._remedy}") from None

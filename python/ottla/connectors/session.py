@@ -46,17 +46,20 @@ class Session(session.Session):
         return statements.create(self.context, kind, name, given, Names(self, {}), if_exists=if_exists, run=True)
 
     def named_connector(self, name: str) -> handle.Connector:
-        if self.is_read_only:  # even its `wait` writes to the catalog
+        # A read-only session gets no handle, because even `wait` writes to the catalog.
+        if self.is_read_only:
             raise SqlError("this connection may only read topics; SHOW CONNECTORS has the statuses")
         self.catalog.refresh()
         return handle.Connector(self.context, statements.named(self.context, name))
 
     def verify(self, source: str, target: str, tables: Sequence[str], **options: Any) -> Verification:
         """See `Connection.verify`."""
-        if self.is_read_only:  # it asks the connectors to catch up, which writes to the catalog
+        # Verifying asks the connectors to catch up, which writes to the catalog.
+        if self.is_read_only:
             raise SqlError("this connection may only read topics, so it cannot verify a target")
         self.context.flush()
-        Endpoint("postgresql").driver("source")  # its ImportError names the extra
+        # If psycopg is missing, this raises an ImportError that names the extra to install.
+        Endpoint("postgresql").driver("source")
         from ottla.connectors.verification.verify import verify
 
         return verify(self.context, source, target, tables, **options)

@@ -18,9 +18,11 @@ from ottla.sql import database
 from ottla.sql.database import literal
 from ottla.sql.runtime.feed import Link
 
-_MEMORY_LIMIT = 256 << 20  # more keys spill to the disk
+# Keys beyond this limit spill to disk.
+_MEMORY_LIMIT = 256 << 20
 _POLL_SECONDS, _POLL_RECORDS_MAX = 0.1, 100_000
-_SAMPLE_MAX = 100  # the oldest keys of each partition
+# The sample has this many of the oldest keys of each partition.
+_SAMPLE_MAX = 100
 
 
 @dataclasses.dataclass(frozen=True)

@@ -20,7 +20,8 @@ from ottla.sql.runtime.pipeline import dead_letter_headers
 from ottla.sql.serialization import connect, formats, json_values
 from ottla.sql.serialization.decoding import Decoder
 
-_COUNTED_MAX = 2048  # in a step with more rows, it does not pay to find out whether any key repeats
+# In a step with more rows than this, checking whether any key repeats costs more than it saves.
+_COUNTED_MAX = 2048
 
 Place = tuple[int, int]
 """The partition and the offset of a record."""
@@ -36,7 +37,8 @@ def scan(db: database.Connection, batches: list[Any], sql: str) -> Iterator[tupl
 
 def _pyarrow() -> Any:
     """It saves statements, but is optional, so a sink uses it only if its program or its driver has imported it."""
-    return sys.modules.get("pyarrow") and importlib.import_module("pyarrow")  # another thread may be importing it
+    # `import_module` waits if another thread is still importing pyarrow.
+    return sys.modules.get("pyarrow") and importlib.import_module("pyarrow")
 
 
 def size_of(db: database.Connection, records: Any) -> int:
@@ -56,7 +58,8 @@ def unknown_fields(db: database.Connection, relation: Relation, batches: list[An
     found = set(_unknown({name: None for (name,) in names if name != "__deleted"}, known))
     if any(type.startswith("STRUCT") for _, type in known):
         for (text,) in scan(db, batches, f"SELECT DISTINCT try(json_structure(json_extract({row}))) FROM _records"):
-            with contextlib.suppress(RecursionError):  # one very deep record must not pause the sink
+            # One very deeply nested record must not pause the sink.
+            with contextlib.suppress(RecursionError):
                 found |= {path for path in _unknown(json.loads(text or "{}"), known) if "." in path}
     return found
 
@@ -100,7 +103,8 @@ class Decoded:
         if position.key:
             self._items += ["_deleted", "_offset"]
         self._parsed: dict[str, Any] = {}
-        self._header: tuple[list[str], list[str]] | None = None  # the names and the types of the rows' columns
+        # This caches the names and the types of the rows' columns.
+        self._header: tuple[list[str], list[str]] | None = None
         self._batches: list[Any] | None = None
         self._has_repeats = self._has_partitions = True
         self.count = self.bad = 0
@@ -145,13 +149,15 @@ class Decoded:
         [(count,)] = self._db.execute(f"CREATE TABLE {name} AS {select}").fetchall()
         rows = ResultTable(self._store, name, None, self._header and (*self._header, count))
         self._header = self._header or (list(rows.columns), list(rows.types))
-        self._store.connect().close()  # this drops the rows of earlier steps, even if the target never reads any
+        # Connecting drops the tables of earlier steps. A target that never reads its rows would not connect.
+        self._store.connect().close()
         return rows if count else None
 
     def _kept(self) -> str:
         every, key = f"FROM {self._table}", self._key
         if not key:
-            return f"{every} WHERE NOT _deleted"  # in ksqlDB's dialect, a stream skips records without a value
+            # In ksqlDB's dialect, a stream skips records without a value.
+            return f"{every} WHERE NOT _deleted"
         if not (self._merges and self._has_repeats):
             return every
         if not self._has_partitions:

@@ -28,10 +28,14 @@ from ottla.sql.runtime.pipeline import Paused
 from ottla.sql.serialization.discovery import discover, latest_schema
 from ottla.sql.serialization.widening import follows_exactly
 
-_ALL_REFUSED_MIN = 10  # if a target refuses a whole step of this many rows, the target is at fault
-_LEFT_OUT_MAX = 20  # fields that a warning names
-_IDLE_COMMIT_SECONDS = 86_400  # the offsets of a group expire unless they are committed again
-_FIRST_STEP_SECONDS = 0.1  # a guess at what a table's part of a step takes
+# If a target refuses a whole step of at least this many rows, the target is at fault rather than the rows.
+_ALL_REFUSED_MIN = 10
+# A warning names at most this many fields.
+_LEFT_OUT_MAX = 20
+# An idle sink commits its offsets again at this interval, because a group's offsets would otherwise expire.
+_IDLE_COMMIT_SECONDS = 86_400
+# This is the initial estimate of the time that one table's part of a step takes.
+_FIRST_STEP_SECONDS = 0.1
 
 
 class Shared(NamedTuple):
@@ -39,7 +43,8 @@ class Shared(NamedTuple):
 
     run: Run
     driver: Any
-    connection: Any  # what the driver's `connect` has given
+    # This is what the driver's `connect` has returned.
+    connection: Any
     positions: Positions
     store: Store
     db: database.Connection
@@ -104,7 +109,8 @@ class Table:
         run, sink, relation = shared.run, shared.run.connector, position.relation
         self.topic, self.found, self._remedy = relation.topic, bounds.topic, remedy(sink, relation.topic)
         self._stops = (sink.options.on_error or ("stop" if relation.kind == "table" else "dead_letter")) == "stop"
-        self._schemas: list[Any] = []  # from which the columns of an undeclared topic were found
+        # The columns of an undeclared topic were derived from these schemas.
+        self._schemas: list[Any] = []
         self._left_out: set[str] = set()
         self._decoded = self._decoding(position)
         stack.callback(self._forget_records)
@@ -133,16 +139,19 @@ class Table:
             )
         self.ends = {at: bounds.ends[at] for at in owned}
         self.goal: dict[int, int] | None = dict(self.ends)
-        self._read_at, self._probe = position.read_at, (bounds.time, dict(self.ends))  # the ends at some time
+        # `_probe` has a time, and the end offsets at that time.
+        self._read_at, self._probe = position.read_at, (bounds.time, dict(self.ends))
         settings = topic_settings(self._link, self.topic) if relation.kind == "table" else {}
         is_compacted = "compact" in settings.get("cleanup.policy", "")
         self.tombstone_seconds = int(settings["delete.retention.ms"]) / 1000 if is_compacted else math.inf
         if relation.kind == "table" and not settings:
             self._warn("deletes", f"it cannot notice missed deletes without DescribeConfigs on topic {self.topic}")
         self.check_tombstones()
-        if not position.moves:  # a source may have replaced the topic during this run
+        if not position.moves:
+            # Clear the warning, because a source connector may have replaced the topic during this run.
             self._warn("partitions", None)
-        self._skipped: str | None = None  # a file with the superseded records
+        # This file lists the superseded records.
+        self._skipped: str | None = None
         if relation.kind == "table" and self.found.partition_count > 1:
             is_rewound = any(offset < known[at] for at, offset in position.offsets.items()) and position.ends is None
             self._order_moved_keys(stack, has_grown=has_grown, starts_over=is_rewound or not position.has_steps)
@@ -352,7 +361,8 @@ class Table:
             self._count_bad(decoded)
             return self._run.totals.update(records_in=sum(map(len, self.batches)), records_out=decoded.count)
         decoded.mark({(at, offset): "refused" for at, offset in self.position.refused})
-        if decoded.bad > self.position.bad:  # a schema was deleted, for example
+        # More records can be bad than in the first attempt, for example if a schema was deleted.
+        if decoded.bad > self.position.bad:
             raise Paused(f"it must repeat its last step, but {decoded.first_problem()}. Fix that, and RESUME")
 
     def _count_bad(self, decoded: sink_rows.Decoded) -> None:

@@ -80,18 +80,25 @@ class Destination(NamedTuple):
     endpoint: Endpoint
     connector: Connector
     topic: str
-    columns: tuple[Column, ...]  # as they are now. Later rows may have new and wider ones, but never fewer
-    key: tuple[str, ...]  # empty for a stream
-    offset_names: tuple[str, ...]  # those of `Step.ends`
+    # These are the current columns. Later rows may have new and wider columns, but never fewer.
+    columns: tuple[Column, ...]
+    # A stream has no key.
+    key: tuple[str, ...]
+    # These are the keys of `Step.ends`.
+    offset_names: tuple[str, ...]
     task: int
-    step_count: int  # that this task has begun
-    connection: Any = None  # what the driver's `connect` has given. All targets of the task share it
-    stops: bool = False  # the first row that the target refuses pauses the table
-    report: Callable[[str | None], None] = lambda text: None  # shows in the status what the target is busy with
-    check_stopped: Callable[[], None] = lambda: None  # raises after a PAUSE or a DROP
-    claim: Callable[[], None] = lambda: (
-        None
-    )  # raises in a zombie. A reset calls it when it has locked or read its table
+    # This task has begun this many steps.
+    step_count: int
+    # This is what the driver's `connect` has returned. All targets of the task share it.
+    connection: Any = None
+    # If this is set, the first row that the target refuses pauses the table.
+    stops: bool = False
+    # The target calls this to show in the status what it is busy with.
+    report: Callable[[str | None], None] = lambda text: None
+    # This raises after a PAUSE or a DROP.
+    check_stopped: Callable[[], None] = lambda: None
+    # This raises in a zombie. A reset calls it when it has locked or read its table.
+    claim: Callable[[], None] = lambda: None
 
     @property
     def is_new(self) -> bool:
@@ -107,7 +114,8 @@ class Refused(Exception):
     """The target has rejected some rows, and has stored nothing. The sink repeats the step without them."""
 
     def __init__(self, reasons: Mapping[int, str]) -> None:
-        self.reasons = reasons  # by the index of the row
+        # The keys are the indexes of the refused rows.
+        self.reasons = reasons
 
 
 def between(rows: ResultTable, start: int, end: int) -> str:

@@ -117,7 +117,8 @@ class Query:
     async def __getitem__(self, key: Any) -> Row:
         return await self._call(self._inner.__getitem__, key)
 
-    __iter__ = None  # otherwise a loop would call __getitem__ for ever
+    # Without this, a `for` loop would call __getitem__ forever.
+    __iter__ = None
 
     async def __aiter__(self) -> AsyncIterator[Row]:
         for row in await self.rows():
@@ -158,7 +159,8 @@ class Changes:
         loop = asyncio.get_running_loop()
 
         def notify() -> None:
-            with contextlib.suppress(RuntimeError):  # the event loop has ended
+            # The call raises a RuntimeError if the event loop has ended.
+            with contextlib.suppress(RuntimeError):
                 loop.call_soon_threadsafe(arrived.set)
 
         reader.pump.notify = notify

@@ -38,11 +38,13 @@ class Context:
         self.store = Store(is_locked=is_locked)
         self.puller = Puller(self.link, self.store)
         self.local: worker.LocalWorker | None = None
-        self.endpoints: dict[str, Any] = {}  # by id: the connectors that were given a URL here, with its endpoint
+        # This maps the id of each connector that was given a URL in this process to its endpoint.
+        self.endpoints: dict[str, Any] = {}
         self.watches: dict[str, Watch] = {}
         self.pumps: weakref.WeakSet[Background] = weakref.WeakSet()
-        self._warned_counts: dict[str, int] = {}  # by query id: how many dead letters were already reported
-        self._warned_texts: dict[str, str] = {}  # by query id: the last warning of its status that was reported
+        # These two remember, by query id, the number of dead letters and the warning that were last reported.
+        self._warned_counts: dict[str, int] = {}
+        self._warned_texts: dict[str, str] = {}
         self._lock = threading.Lock()
 
     def close(self) -> None:

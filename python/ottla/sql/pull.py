@@ -29,8 +29,10 @@ from ottla.sql.serialization import formats
 from ottla.sql.serialization.decoding import Decoder, misfits
 
 COPIES_MAX = 16
-COPIED_ROWS_MAX = 5_000_000  # in all copies, between two queries
-_SILENCE_SECONDS = 30  # a read fails if no position moves for so long
+# Between queries, the cached copies of all tables together keep at most this many rows.
+COPIED_ROWS_MAX = 5_000_000
+# A read fails if it makes no progress for this long.
+_SILENCE_SECONDS = 30
 
 cancellation: contextvars.ContextVar[threading.Event | None] = contextvars.ContextVar("cancellation", default=None)
 """The event with which `Puller.cancel` ends the pull queries of this thread."""
@@ -59,13 +61,15 @@ class _Copy:
 
     table: str
     topic_id: str | None
-    read_at: float  # when it had all that was committed
+    # At this time, the copy had all committed records.
+    read_at: float
     offsets: dict[int, int] = dataclasses.field(default_factory=dict)
     row_count: int = 0
     bad_count: int = 0
 
 
-_Copied = tuple[Relation, tuple[str, ...]]  # a table, and the columns of a copy
+# A copy is identified by its table and its columns.
+_Copied = tuple[Relation, tuple[str, ...]]
 
 OnMisfits = Callable[[Relation, Iterable[bytes]], None]
 """Sees the values that do not fit their columns before they are skipped, and may raise."""
@@ -77,17 +81,21 @@ class Puller:
     def __init__(self, connection: Link, store: Store) -> None:
         self._connection = connection
         self._store = store
-        self._copies: dict[_Copied, _Copy] = {}  # the one that was used last is last
+        # The copies are ordered from the least to the most recently used.
+        self._copies: dict[_Copied, _Copy] = {}
         self._lock = threading.RLock()
-        self._on_misfits: OnMisfits | None = None  # of the running query
+        # This is the callback of the running query.
+        self._on_misfits: OnMisfits | None = None
         self._running: tuple[threading.Event | None, database.Connection] | None = None
 
     def cancel(self, event: threading.Event) -> None:
         """Ends the queries that run or will run with this `cancellation`. It does not wait."""
 
-        def interrupt() -> None:  # DuckDB forgets an interrupt that comes between two statements
+        # The interrupt is repeated, because DuckDB forgets one that arrives between two statements.
+        def interrupt() -> None:
             while (running := self._running) is not None and running[0] is event:
-                with contextlib.suppress(duckdb.ConnectionException):  # the query has just ended
+                # The connection is closed if the query has just ended.
+                with contextlib.suppress(duckdb.ConnectionException):
                     running[1].interrupt()
                 time.sleep(0.01)
 
@@ -131,11 +139,13 @@ class Puller:
         if relation.kind == "table":
             every = (*(name for name, _ in (*relation.columns, *relation.pseudocolumns)), KEY_BYTES)
             copy = self._copy(db, relation, every)
-            if copy.bad_count:  # as in a continuous query, a column that is not used makes no record bad
+            if copy.bad_count:
+                # Copy only the used columns. As in a continuous query, an unused column must not make a record bad.
                 used = {*_with_time(relation, columns), *relation.key, KEY_BYTES}
                 copy = self._copy(db, relation, tuple(name for name in every if name in used))
             table = copy.table
-            order = "_timestamp DESC, _partition DESC"  # producers with different partitioners may have split a key
+            # Producers with different partitioners may have put a key into several partitions. Its newest record wins.
+            order = "_timestamp DESC, _partition DESC"
             rows = f"(FROM {table} QUALIFY row_number() OVER (PARTITION BY {_key(relation)} ORDER BY {order}) = 1)"
         else:
             rows = table = self._store.new_name()
@@ -227,7 +237,8 @@ class Puller:
                     f"INSERT INTO {table} FROM {good} "
                     f"QUALIFY row_number() OVER (PARTITION BY {key}, _partition ORDER BY _offset DESC) = 1"
                 )
-            if any(starts.values()):  # retention or DeleteRecords has removed records
+            if any(starts.values()):
+                # Retention or DeleteRecords has removed records, so their rows are removed from the copy.
                 gone = f"_offset < {[starts[partition] for partition in sorted(starts)]}[_partition + 1]"
                 db.execute(f"DELETE FROM {table} WHERE {gone}; DELETE FROM {table}_bad WHERE {gone}")
             sizes = f"SELECT (SELECT count(*) FROM {table}), (SELECT count(*) FROM {table}_bad)"

@@ -40,7 +40,8 @@ if TYPE_CHECKING:
 __all__ = ["Changes", "Message", "Query", "Row", "Rows", "Status"]
 
 _EPOCH = datetime.datetime(1970, 1, 1)
-_BATCHES_AHEAD_MAX = 2  # a push query waits when nobody takes its rows
+# A push query waits when this many batches are in its queue.
+_BATCHES_AHEAD_MAX = 2
 
 
 @dataclasses.dataclass(frozen=True)
@@ -289,13 +290,16 @@ class Pump(Background):
     ) -> None:
         super().__init__()
         self._widen = widen
-        self._is_present = False  # the current rows of a table were emitted
-        self._has_rows = False  # the table _rows has the last change of each key that is not deleted
+        # This is set once the current rows of a table have been emitted.
+        self._is_present = False
+        # This is set once the temporary table _rows exists. It has the last change of each key that is not deleted.
+        self._has_rows = False
         self.queue: queue.Queue[Any] = queue.Queue(_BATCHES_AHEAD_MAX)
         self._connection, self._plan, self._offsets, self._ends = context.link, plan, offsets, ends
         self._store: Store = context.store
         self._catalog = context.catalog
-        self.notify: Callable[[], None] = lambda: None  # the queue has more, or the thread ends
+        # The thread calls this when it has added to the queue, and when it ends.
+        self.notify: Callable[[], None] = lambda: None
         self._left = math.inf if limit is None else limit
         self.columns = [name for name, _ in plan.columns]
         self._listed = ", ".join(map(quote, self.columns))
@@ -354,7 +358,8 @@ class Pump(Background):
     def _follow(self, feed: Feed, db: database.Connection) -> None:
         is_table = self._plan.kind == "table"
         typed = ", ".join(f"{quote(name)}::{type} AS {quote(name)}" for name, type in self._plan.columns)
-        if self._has_rows:  # of an earlier plan
+        if self._has_rows:
+            # The rows were stored by an earlier plan, so convert them to the new types.
             db.execute(f"CREATE OR REPLACE TEMP TABLE _rows AS SELECT {typed}, _key, _deleted FROM _rows")
         while self._left > 0 and not self.stopping.is_set():
             for step in feed.steps():
@@ -376,7 +381,8 @@ class Pump(Background):
                 if not self._has_rows:
                     db.execute("CREATE TEMP TABLE _rows AS FROM _new LIMIT 0")
                     self._has_rows = True
-                if self._is_present:  # a deletion has the values that its row had last
+                if self._is_present:
+                    # A deleted row is emitted with its last values.
                     gone = "_rows SEMI JOIN (FROM _new WHERE _deleted) n ON _rows._key IS NOT DISTINCT FROM n._key"
                     self._emit(
                         db,
@@ -443,7 +449,8 @@ class ChangeReader:
             self._batch, self._taken, self._rows = batch, 0, iter(Rows(batch) if batch else ())
         try:
             row = next(self._rows, None)
-        except BaseException:  # Ctrl-C has ended the iterator, but not the batch.
+        except BaseException:
+            # Ctrl-C has ended the iterator, so the rest of the batch needs a new one.
             self._rows = itertools.islice(Rows(self._batch) if self._batch else (), self._taken, None)
             raise
         self._taken += 1

@@ -41,7 +41,8 @@ class Row(tuple[Any, ...]):
 
     __slots__ = ()
     _places: ClassVar[dict[str, int]] = {}
-    _fields: ClassVar[tuple[str, ...]] = ()  # by this, pandas and others recognize a named tuple
+    # pandas and other libraries recognize a named tuple by this attribute.
+    _fields: ClassVar[tuple[str, ...]] = ()
 
     def __new__(cls, *values: Any) -> Row:
         return super().__new__(cls, values)
@@ -117,7 +118,8 @@ class ResultTable:
         texts, half = "COLUMNS(*)::VARCHAR", ROWS_MAX // 2
         if self.title is not None:
             rows = [[printable(cell or "") for cell in row] for row in self.fetch(texts)]
-        else:  # The grid replaces the row after the first half by an ellipsis.
+        else:
+            # The grid replaces the row after the first half by an ellipsis.
             shown = [*self.fetch(texts, f"LIMIT {half + 1}")]
             shown += self.fetch(texts, f"OFFSET {max(half + 1, self._count - half)}")
             rows = [["NULL" if cell is None else printable(cell, CELL_MAX) for cell in row] for row in shown]
@@ -238,8 +240,10 @@ class Store:
 
     def __init__(self, *, is_locked: bool = False) -> None:
         self._is_locked = is_locked
-        self.unused: list[str] = []  # tables to drop
-        self.directory = ""  # for temporary files, once it is open. Even a locked database can reach it
+        # The next `connect` drops these tables.
+        self.unused: list[str] = []
+        # Once the database is open, this directory holds temporary files. Even a locked database can access it.
+        self.directory = ""
         self._db: database.Connection | None = None
         self._lock = threading.Lock()
         self._numbers = itertools.count()
@@ -252,11 +256,13 @@ class Store:
                 weakref.finalize(self, _remove, directory, os.getpid())
                 if self._is_locked:
                     self._db = database.connect(directory=directory)
-                else:  # with several threads, first() and list() would not follow the order of the rows
+                else:
+                    # With several threads, first() and list() would not follow the order of the rows.
                     self._db = database.connect().execute(f"SET threads = 1; SET temp_directory = {literal(directory)}")
             db = self._db.cursor()
             if not self._is_locked:
-                db.execute("SET python_enable_replacements = false")  # it would find our variables
+                # Otherwise DuckDB would resolve table names to Ottla's own Python variables.
+                db.execute("SET python_enable_replacements = false")
             while self.unused:
                 db.execute(f"DROP TABLE IF EXISTS {self.unused.pop()}")
             return db
@@ -267,7 +273,8 @@ class Store:
             with self.connect() as db:
                 yield db
         except RuntimeError as error:
-            if str(error) == "Query interrupted":  # DuckDB raises this in place of a signal handler's exception
+            # DuckDB raises this error in place of a signal handler's exception.
+            if str(error) == "Query interrupted":
                 raise error.__cause__ or KeyboardInterrupt from None
             raise
 

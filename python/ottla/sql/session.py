@@ -50,8 +50,10 @@ from ottla.sql.serialization.discovery import discover, ksqldb_key, latest_schem
 Outcome = ResultTable | Definition | ChangeReader | Message
 """The internal form of a statement's result. `Session.handle_for` turns it into what users get."""
 
-_CACHE = "cache.max.bytes.buffering"  # without that cache, ksqlDB writes each change of a table
-_ATTEMPTS_MAX = 10  # of a CREATE while others change the same name, and of a pull query that finds wider types
+# If this property is 0, ksqlDB has no cache, and writes every change of a table.
+_CACHE = "cache.max.bytes.buffering"
+# This bounds the retries of a CREATE while others change the same name, and of a pull query that finds wider types.
+_ATTEMPTS_MAX = 10
 
 
 class Session:
@@ -67,7 +69,8 @@ class Session:
         self.is_read_only = is_read_only
         self.context = context = Context(client, flushes=flushes, is_locked=is_read_only)
         self.link, self.catalog, self.store = context.link, context.catalog, context.store
-        self._settings: dict[str, Any] = {}  # the values given with SET
+        # These are the values that were given with SET.
+        self._settings: dict[str, Any] = {}
 
     @property
     def chosen_dialect(self) -> Dialect:
@@ -188,7 +191,9 @@ class Session:
         try:
             with syntax.sql_errors(select), self.store.cursor() as db:
                 sql, reads = names.batch_query(db, select)
-                if self.is_read_only:  # again, in case DuckDB has lost quotes in writing this text from its tree
+                if self.is_read_only:
+                    # Check the query again, in case DuckDB has lost quotes when it rendered this text from the syntax
+                    # tree.
                     read_only.check_select(Select(sql), names)
                 sources = [relation for relation, _ in reads]
                 self.context.warn_of_gaps(sources)
@@ -211,7 +216,8 @@ class Session:
             )
         relation = Relation("t", "stream", topic, (Column("value", "BLOB"),), value_format="kafka")
         key, value = "rowkey", "coalesce(try(decode(value)), value::VARCHAR)"
-        with contextlib.suppress(SqlError):  # nothing tells its columns
+        # If the topic's columns cannot be discovered, the raw values are shown.
+        with contextlib.suppress(SqlError):
             if (found := discover(self.link, topic, wanted="stream")).value_format in REGISTRY_FORMATS:
                 relation = dataclasses.replace(found, name="t", kind="stream")
                 key = f"concat_ws(',', {', '.join(map(database.quote, found.key))})" if found.key else key
@@ -356,7 +362,8 @@ class Session:
             found = Relation(statement.name, statement.kind, statement.topic, plan.columns, plan.key, plan.timestamp)
             found = dataclasses.replace(found, lost_time=None if "timestamp" in statement.given else plan.lost_time)
             first = plan.sources[0].relation
-            if select.dialect == "ksqldb":  # the result has the formats of its first source
+            if select.dialect == "ksqldb":
+                # In ksqlDB, the result has the formats of its first source.
                 kept = {name: getattr(first, name) for name in ("value_format", "value_delimiter", "key_delimiter")}
                 key_format = "kafka" if first.key_format == "none" else first.key_format
                 found = dataclasses.replace(found, key_format=key_format, window=select.window, **kept)
@@ -385,11 +392,13 @@ class Session:
             )
         found = Relation(statement.name, statement.kind, topic, ())
         is_ksqldb = given.get("dialect") == "ksqldb"
-        if statement.discovers:  # ksqlDB takes the fields of a value as they are, as a stream does
+        if statement.discovers:
+            # ksqlDB takes the fields of a value as they are, so even a table is discovered like a stream.
             found = discover(self.link, topic, given.get("value_format"), "stream" if is_ksqldb else found.kind, warn)
         if not is_ksqldb:
             return found
-        if found.key and not statement.key and "key_format" not in given:  # ksqlDB does not look for a schema then
+        # ksqlDB does not look for a key schema unless key_format is given.
+        if found.key and not statement.key and "key_format" not in given:
             warn(f"{statement.name} does not read its keys; to infer them, add key_format = '{found.key_format}'")
         key = ksqldb_key(self.link, topic, given["key_format"]) if statement.infers_key else ()
         columns = (*key, *formats.parts_of(found, "value"))
@@ -456,7 +465,8 @@ class Session:
 
         def checked() -> Definition | None:
             found = self.catalog.get(name)
-            if found is not None and _version(found) in decided:  # a commit has succeeded, but has not said so
+            if found is not None and _version(found) in decided:
+                # An earlier attempt has committed this change, although it reported an error.
                 return found
             if _version(found) != _version(old):
                 raise SqlError(f"another statement changed {name} concurrently")
@@ -486,7 +496,8 @@ class Session:
             undo.pop_all()
 
     def _forget_unless_stored(self, new: Definition) -> None:
-        self.catalog.change(new.name, lambda: self.catalog.get(new.name))  # ends a commit of unknown outcome
+        # This empty change fences the earlier producer, which resolves a commit whose outcome is unknown.
+        self.catalog.change(new.name, lambda: self.catalog.get(new.name))
         if self.catalog.current(new) is None:
             worker.forget(self.link, new, keeps_group=True)
 
@@ -522,7 +533,8 @@ class Session:
             first = f"{writers[0].noun} {writers[0].name}"
             raise SqlError(f"{first} already writes topic {topic}; to add to a stream, use INSERT INTO")
         queries = [new, *(other for other in others if other.is_query)]
-        paths = {source.topic: [source.topic] for source in new.sources}  # from each topic that leads to the query
+        # For each topic upstream of the new query, this has a path of topics that leads from it to the query.
+        paths = {source.topic: [source.topic] for source in new.sources}
         for _ in queries:
             for query in queries:
                 for output in paths.keys() & {query.relation.topic, dead_letter_topic(query)}:
@@ -634,7 +646,8 @@ class Session:
             if old.is_insert or relation.kind != statement.kind:
                 raise error_at(f"{name} is not a {statement.kind}; use {_drop_statements([old])}", statement, name)
         elif statement.delete_topic and name in names.topics and not name.startswith((TOPIC, "__")):
-            relation = Relation(name, statement.kind, name, ())  # only the exact name of a topic deletes it
+            # An undeclared topic is deleted only if its name matches exactly.
+            relation = Relation(name, statement.kind, name, ())
         elif statement.if_exists:
             return Message(f"There is no {statement.kind} {name}")
         else:
@@ -869,7 +882,8 @@ class Names:
 
         try:
             return batch_query(db, select, lookup)
-        except SqlError:  # DuckDB has no syntax tree for a PIVOT that finds its columns in the data
+        except SqlError:
+            # DuckDB has no syntax tree for a PIVOT that finds its columns in the data.
             found = tokens.scan(select.sql)
             if not any(token.word == "PIVOT" for token in found):
                 raise

@@ -21,9 +21,11 @@ from ottla.sql.runtime.pipeline import Paused
 from ottla.sql.serialization.json_values import shape
 from ottla.sql.serialization.widening import common, follows_exactly, widens
 
-_REFUSED_MAX = 1000  # in one attempt. The sink then tries again without them
+# One attempt refuses at most this many rows. The sink then tries again without them.
+_REFUSED_MAX = 1000
 _BAD_VALUE = (duckdb.ConversionException, duckdb.InvalidInputException, duckdb.OutOfRangeException)
-_DAYS = range(-719_162, (datetime.date.max - datetime.date(1970, 1, 1)).days + 1)  # the years 1 to 9999
+# These are the days of the years 1 to 9999, counted from 1970.
+_DAYS = range(-719_162, (datetime.date.max - datetime.date(1970, 1, 1)).days + 1)
 
 
 def _same(types: str) -> dict[str, str]:
@@ -115,7 +117,8 @@ class Fit:
             return has if tuple(parts) == old.parts else _nested(old.kind, parts)
         if widens(wants, has):
             return has
-        wants = common(has, wants) or wants  # the format may have stored the former type as a wider one
+        # The format may have stored the column's earlier type as a wider one, so find a type that holds both.
+        wants = common(has, wants) or wants
         if not follows_exactly(has, wants):
             raise Paused(f"column {path} of the table is {has}, which cannot hold {wants}. Choose another table")
         self.narrower.append((path, has, wants))

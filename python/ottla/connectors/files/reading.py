@@ -28,9 +28,12 @@ from ottla.sql.serialization import discovery, json_values
 from ottla.sql.serialization.decoding import Decoder
 from ottla.sql.serialization.widening import scale, widens
 
-ROWS_MAX, SIZE_MAX = 20_000, 8 << 20  # of a batch. No line can be larger
-_PIECE_ROWS_MAX, _BUFFER_SIZE = 500, 64 << 10  # for Parquet. Each column has a buffer
-_NUMBER = re.compile(r"(?!-0$)-?(?:0|[1-9][0-9]{0,99})(\.[0-9]+)?([eE][-+]?[0-9]{1,3})?")  # so 007 and +7 are texts
+# These limits apply to one batch. No line may be larger than `SIZE_MAX`.
+ROWS_MAX, SIZE_MAX = 20_000, 8 << 20
+# Parquet is read in pieces of this many rows, with a buffer of this size for each column.
+_PIECE_ROWS_MAX, _BUFFER_SIZE = 500, 64 << 10
+# Only a canonical number matches, so 007 and +7 stay strings.
+_NUMBER = re.compile(r"(?!-0$)-?(?:0|[1-9][0-9]{0,99})(\.[0-9]+)?([eE][-+]?[0-9]{1,3})?")
 _FIELD = re.compile(r',("(?:[^"]|"")*"|[^,\r\n]*)')
 _BOOLEANS = {"true": True, "false": False}
 
@@ -39,8 +42,10 @@ class Want(NamedTuple):
     """What becomes of a column of a file."""
 
     name: str
-    type: str | None  # as it is declared so far
-    is_fixed: bool  # by the option types
+    # This is the column's declared type, if it has one yet.
+    type: str | None
+    # The type is fixed if the option `types` has set it.
+    is_fixed: bool
 
 
 class Batch(NamedTuple):
@@ -64,7 +69,8 @@ def batches(
         with system.open_input_file(path) as file:
             yield from _parquet(db, file, start, wanted)
         return
-    with system.open_input_stream(path) as file:  # which detects compression by the name
+    # pyarrow detects the compression from the file's name.
+    with system.open_input_stream(path) as file:
         lines = _lines(io.TextIOWrapper(file, "utf-8-sig", "surrogateescape", newline="" if format == "csv" else "\n"))
         rows = islice(_csv(lines) if format == "csv" else _json(lines), start, None)
         for chunk in _chunks((row, 1, len(row[0])) for row in rows):
@@ -119,12 +125,14 @@ def _parquet(db: database.Connection, file: Any, start: int, wanted: Wanted) -> 
         db.register("_batch", pyarrow.table(numbered, [*(f"c{at}" for at in range(len(wants))), "_row"]))
         columns, items, problems, texts = [], ["_row"], ["NULL::VARCHAR"], []
         for at, (want, found) in enumerate(zip(wants.values(), map(str, db.table("_batch").types))):
-            if found == '"NULL"' and not want.is_fixed:  # a later file may tell its type
+            if found == '"NULL"' and not want.is_fixed:
+                # The column has only NULLs here. A later file may show its type.
                 continue
             value, found = f"c{at}", database.concrete(found)
             texts.append((want.name, json_values.write(found, value, "json")))
             type = want.type if want.is_fixed and want.type else found
-            if not widens(found, type):  # a cast may round, so the value must survive the way back
+            if not widens(found, type):
+                # A cast may round, so a value is accepted only if casting it back gives the original.
                 reason = f"{literal(f'{want.name}: expects {type}, not ')} || {value}::VARCHAR"
                 problems.append(f"CASE WHEN try({value}::{type}::{found}) IS DISTINCT FROM {value} THEN {reason} END")
             columns.append(Column(want.name, type))
@@ -148,7 +156,8 @@ def _loses_nanoseconds(array: Any, twin: Any) -> bool:
 
 # --- CSV and JSON lines
 
-_Row = tuple[str, list[str], list[Any]]  # its text, its names and its values. The decoder explains one without values
+# A row has its text, its field names and its values. If it has no values, the decoder reports what is wrong with it.
+_Row = tuple[str, list[str], list[Any]]
 
 
 def _lines(file: io.TextIOWrapper) -> Iterator[str]:
@@ -180,10 +189,12 @@ def _csv(lines: Iterator[str]) -> Iterator[_Row]:
         names = next(filter(None, reader), [])
         taken.clear()
         for fields in reader:
-            if fields or len(names) == 1:  # with one column, an empty line is a NULL
+            # With only one column, an empty line is a row with a NULL.
+            if fields or len(names) == 1:
                 yield "".join(taken), names, fields if len(fields) == len(names) else []
             taken.clear()
-    except csv.Error as error:  # after a wrong quote, nobody can tell where the next row begins
+    except csv.Error as error:
+        # After a misplaced quote, it is impossible to tell where the next row begins.
         raise Paused(f"line {reader.line_num} is not valid CSV: {error}") from None
 
 
@@ -206,7 +217,8 @@ def _decoded(db: database.Connection, rows: list[_Row], is_csv: bool, wanted: Wa
     for name, want in wants.items():
         if want.is_fixed and want.type:
             types[name] = want.type
-        elif want.type or fields[name]:  # else it has had no value yet, and a later one will tell its type
+        elif want.type or fields[name]:
+            # A column that has had no value yet is left out until a later row shows its type.
             types[name] = type = _type(want.type, list(fields[name].values()), is_csv)
             for at, value in fields[name].items() if type != "JSON" and (type, is_csv) != ("VARCHAR", True) else ():
                 if not _is_of(type, value):
@@ -220,7 +232,8 @@ def _decoded(db: database.Connection, rows: list[_Row], is_csv: bool, wanted: Wa
     )
     originals = [text.encode(errors="surrogateescape") for text, _, _ in rows]
     texts = originals
-    if is_csv:  # some programs quote all fields, also an empty number
+    if is_csv:
+        # Some programs quote all fields, even an empty number.
         texts = [_without_quotes(row[0], read) if '""' in row[0] and row[2] else it for row, it in zip(rows, originals)]
     records = {
         "key": pyarrow.nulls(len(rows), "binary"),
@@ -252,7 +265,8 @@ def _without_quotes(text: str, columns: list[Column]) -> bytes:
 def _type(old: str | None, values: list[Any], is_csv: bool) -> str:
     """A new column holds all these values. An exact number gets more digits, and any other type stays."""
     if old is None:
-        found = discovery.type_of(values, discovery.DEPTH_MAX)  # a struct would drop the fields of later rows
+        # Nested objects become JSON, because a struct would drop the additional fields of later rows.
+        found = discovery.type_of(values, discovery.DEPTH_MAX)
         return "VARCHAR" if is_csv and found == "JSON" else found
     if (places := scale(old)) is None:
         return old

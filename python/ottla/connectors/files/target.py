@@ -27,7 +27,8 @@ from ottla.sql.serialization import json_values
 
 COMMIT = 60 * SECOND
 MERGES = False
-RESET_IS_FINAL = True  # the files have the history of the changes, and no earlier version keeps them
+# A reset cannot be undone: the files hold the history of the changes, and there is no earlier version to restore.
+RESET_IS_FINAL = True
 
 
 def open_target(destination: Destination) -> contextlib.AbstractContextManager[DriverTarget]:
@@ -86,7 +87,8 @@ class _Files:
         else:
             texts = [json_values.write(type, name, "json") for name, type in typed]
             items = json_values.write_object(list(zip(rows.columns, texts)))
-            if any("JSON" in type for type in rows.types):  # such a value keeps the line breaks between its tokens
+            if any("JSON" in type for type in rows.types):
+                # A JSON value keeps the line breaks between its tokens, but each row must be one line.
                 items = f"replace(replace({items}, chr(10), ' '), chr(13), ' ')"
             options = "FORMAT csv, HEADER false, QUOTE '', ESCAPE ''"
         local = f"{rows.store.directory}/step"
@@ -99,16 +101,19 @@ class _Files:
         folder, system = self._folder.path, self._folder.system
         if self._folder.is_local:
             for left in glob.glob(glob.escape(f"{folder}/.{name}.") + "*.tmp") if self._may_repeat else ():
-                with contextlib.suppress(FileNotFoundError):  # of a task that was killed while it wrote this step
+                # A task that was killed while it wrote this step has left this temporary file.
+                with contextlib.suppress(FileNotFoundError):
                     os.remove(left)
             self._may_repeat = False
             with whole_file(f"{folder}/{name}") as file:
                 file.write(data)
             return
-        is_atomic = system.type_name != "abfs"  # in Azure, opening a blob empties it
+        # Writing in place is not atomic in Azure, where opening a blob empties it.
+        is_atomic = system.type_name != "abfs"
         path = f"{folder}/{name}" if is_atomic else f"{folder}/.{name}.{secrets.token_hex(8)}.tmp"
         with system.open_output_stream(path, compression=None) as file:
-            file.write(data)  # in one call, because closing after an error would publish the first part
+            # The data is written in one call, because closing the file after an error would publish the first part.
+            file.write(data)
         if not is_atomic:
             system.copy_file(path, f"{folder}/{name}")
             system.delete_file(path)

@@ -47,9 +47,12 @@ class _Translation:
     def __init__(self, binder: Binder, lookup: Lookup) -> None:
         self._binder, self._lookup = binder, lookup
         self.expressions = Expressions(binder, self._column)
-        self._sources: dict[str, Relation] = {}  # by alias
-        self._made: dict[str, Node] = {}  # the bounds of its window, and the key that a join makes up
-        self._key: list[list[Node]] = []  # for each column of the key, its value and then other names for it
+        # The sources are keyed by their aliases.
+        self._sources: dict[str, Relation] = {}
+        # These columns are in no source: the bounds of the window, and the key that a join generates.
+        self._made: dict[str, Node] = {}
+        # Each column of the key has a list: first its value, and then the other names for it.
+        self._key: list[list[Node]] = []
         self._window: int | None = None
         self._is_qualified = True
 
@@ -120,7 +123,8 @@ class _Translation:
         make, arguments = self.expressions.make, table["function"]["arguments"]
         bounds = [{**syntax.column(name), "sqltype": "TIMESTAMP"} for name in ("window_start", "window_end")]
         self._window, gap = self._binder.duration(arguments[-1]["expression"]), 0
-        if table["function"]["function_name"] == "session":  # its rows may be the gap apart, and it ends with the last
+        if table["function"]["function_name"] == "session":
+            # In ksqlDB, two rows of a session may be exactly the gap apart, and a session ends at its last row.
             self._window, gap, self._is_qualified = 0, self._window + 1000, False
             key = arguments[2]["expression"]
             parts = [
@@ -161,7 +165,8 @@ class _Translation:
         is_key = bool(key) and signature(sides[0]) in map(signature, key[0])
         columns = [side for side in sides if side["class"] == "COLUMN_REF"]
         window_key = [] if window is None else key[1:]
-        if first.kind == "table" and not is_key:  # a foreign key
+        if first.kind == "table" and not is_key:
+            # A foreign-key join keeps the key of the left table.
             self._key = key
         elif join["join_type"] in ("FULL", "OUTER") or not (columns or is_key):
             name = next(it for it in _numbered("ROWKEY") if not any(self._own(alias, it) for alias in self._sources))

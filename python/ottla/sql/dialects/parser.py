@@ -29,7 +29,8 @@ from ottla.sql.model import REGISTRY_FORMATS, WINDOW_BOUNDS, Column, Dialect, Ki
 
 @dataclasses.dataclass(frozen=True)
 class Statement:
-    text: str  # without the semicolon, and without comments around it
+    # The text has no final semicolon, and no comments before or after it.
+    text: str
 
 
 @dataclasses.dataclass(frozen=True)
@@ -38,9 +39,11 @@ class Query(Statement):
 
     body: Tokens = dataclasses.field(repr=False)
     emit: Literal["changes", "final"] | None = None
-    limit: int | None = None  # a push query ends after so many rows
+    # A push query ends after this many rows.
+    limit: int | None = None
     partition_by: tuple[str, ...] = ()
-    given: Mapping[str, Any] = dataclasses.field(default_factory=dict)  # fields of Options
+    # The keys are field names of `Options`.
+    given: Mapping[str, Any] = dataclasses.field(default_factory=dict)
     rewritten: bool = False
     dialect: Dialect = "duckdb"
     is_persistent: bool = False
@@ -73,12 +76,14 @@ class Create(Statement):
     query: Query | None = None
     columns: tuple[Column, ...] = ()
     key: tuple[str, ...] = ()
-    given: Mapping[str, Any] = dataclasses.field(default_factory=dict)  # fields of Relation
+    # The keys are field names of `Relation`.
+    given: Mapping[str, Any] = dataclasses.field(default_factory=dict)
     partitions: int | None = None
     replicas: int | None = None
     replace: bool = False
     if_not_exists: bool = False
-    source: bool = False  # CREATE SOURCE: INSERT and DELETE TOPIC are refused
+    # CREATE SOURCE makes the relation read-only, so INSERT and DELETE TOPIC are refused.
+    source: bool = False
 
     @property
     def discovers(self) -> bool:
@@ -126,7 +131,8 @@ class Create(Statement):
                 self.text,
             )
         has_default_key = self.query is None and "key_format" not in self.given and relation.key_format == "kafka"
-        if has_default_key and relation.has_number_key:  # any eight bytes would be a number in the format kafka
+        if has_default_key and relation.has_number_key:
+            # JSON is the default for numeric keys, because the format kafka would read any eight bytes as a number.
             return dataclasses.replace(relation, key_format="json")
         return relation
 
@@ -145,14 +151,15 @@ class Create(Statement):
 class Alter(Statement):
     name: str
     kind: Kind
-    columns: tuple[Column, ...]  # to add
+    columns: tuple[Column, ...]
 
 
 @dataclasses.dataclass(frozen=True)
 class InsertValues(Statement):
     name: str
-    columns: tuple[str, ...]  # empty for all
-    values: Select  # VALUES (...), (...)
+    # An empty tuple means all columns.
+    columns: tuple[str, ...]
+    values: Select
 
 
 @dataclasses.dataclass(frozen=True)
@@ -173,8 +180,10 @@ class Drop(Statement):
 @dataclasses.dataclass(frozen=True)
 class CreateConnector(Statement):
     name: str
-    kind: str  # "source" or "sink"
-    given: Mapping[str, str]  # `ottla.connectors.options` converts them
+    # The kind is "source" or "sink".
+    kind: str
+    # The options are still strings. `ottla.connectors.options` converts them.
+    given: Mapping[str, str]
     replace: bool = False
     if_not_exists: bool = False
 
@@ -184,14 +193,16 @@ class OnConnector(Statement):
     action: Literal["drop", "describe", "recopy"]
     name: str
     if_exists: bool = False
-    table: str | None = None  # of RECOPY; None is all
+    # RECOPY copies this table again, or all tables if it is None.
+    table: str | None = None
     delete_topic: bool = False
 
 
 @dataclasses.dataclass(frozen=True)
 class Show(Statement):
     what: Literal["topics", "streams", "tables", "queries", "connectors"]
-    all: bool = False  # SHOW ALL TOPICS has the internal ones, too
+    # SHOW ALL TOPICS also lists the internal topics.
+    all: bool = False
 
 
 @dataclasses.dataclass(frozen=True)
@@ -202,13 +213,15 @@ class Describe(Statement):
 
 @dataclasses.dataclass(frozen=True)
 class Explain(Statement):
-    target: str | Query | Create | InsertSelect  # the name of a query, or a statement with the text of this one
+    # The target is the name of a query, or the statement to explain, which keeps the text of the whole EXPLAIN.
+    target: str | Query | Create | InsertSelect
 
 
 @dataclasses.dataclass(frozen=True)
 class Control(Statement):
     action: Literal["pause", "resume", "terminate"]
-    name: str | None  # None is ALL
+    # The name is None for ALL.
+    name: str | None
 
 
 @dataclasses.dataclass(frozen=True)
@@ -216,7 +229,8 @@ class Set(Statement):
     """SET or UNSET of the dialect, or of a property of ksqlDB."""
 
     name: str
-    value: str | None  # None restores the default
+    # A value of None restores the default.
+    value: str | None
 
 
 @dataclasses.dataclass(frozen=True)
@@ -341,7 +355,8 @@ def _print(reader: Reader) -> Print:
     written = reader.until("FROM BEGINNING", "INTERVAL", "SAMPLE", "LIMIT", start=1)
     if not written:
         raise reader.unexpected("a topic")
-    topic = reader.text[written[0].at : written[-1].at + len(written[-1].text)].strip("'\"`")  # in its own case
+    # The name is taken from the statement's text, so that it keeps its case.
+    topic = reader.text[written[0].at : written[-1].at + len(written[-1].text)].strip("'\"`")
     from_beginning, first = reader.take("FROM BEGINNING"), reader.next
     interval = reader.integer() if reader.take("INTERVAL") or reader.take("SAMPLE") else 1
     if interval == 0:

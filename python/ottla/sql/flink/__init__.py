@@ -27,15 +27,19 @@ if TYPE_CHECKING:
     from ottla._client.api import BaseConnection
     from ottla.sql.runtime.catalog import Definition
 
-_GATEWAY_SECONDS = 300  # for one statement; Flink plans and compiles a query before it responds
-_IDLE_MIN = 60 * SECOND  # Flink also calls a partition idle that it has not read to its end
-_TRANSACTION_MS = 900_000  # the default of transaction.max.timeout.ms; Flink would ask for an hour
-_NULL_KEY = r"U&'\0000null'"  # see formats.py
+# The timeout for one statement is long, because Flink plans and compiles a query before it responds.
+_GATEWAY_SECONDS = 300
+# The idle timeout has a minimum, because Flink also considers a partition idle that it has not read to its end.
+_IDLE_MIN = 60 * SECOND
+# This is the broker's default for transaction.max.timeout.ms. Flink would ask for an hour.
+_TRANSACTION_MS = 900_000
+# This is how the format kafka writes a NULL key. See `formats.NULL`.
+_NULL_KEY = r"U&'\0000null'"
 _SECURITY = re.compile(r"(security|sasl|ssl)\..*")
-_PUBLIC = re.compile(
-    r".*\.(protocols?|mechanism|type|location|algorithm|suites|certificates)"
-)  # all others count as secrets
-_SHADED = "org.apache.flink.kafka.shaded."  # the connector's copy of Kafka's client
+# All other security settings count as secrets.
+_PUBLIC = re.compile(r".*\.(protocols?|mechanism|type|location|algorithm|suites|certificates)")
+# Flink's Kafka connector has its own copy of Kafka's client under this prefix.
+_SHADED = "org.apache.flink.kafka.shaded."
 
 
 def script(connection: BaseConnection, definition: Definition, *, topic: str | None = None) -> str:
@@ -72,7 +76,9 @@ def submit(connection: BaseConnection, definition: Definition, gateway: str, *, 
         try:
             return Job(gateway, execute(statements[-1])[0][0], topic)
         except Error as error:
-            if error.code == ErrorCode.INVALID_REQUEST:  # after any other error the job may be running
+            if error.code == ErrorCode.INVALID_REQUEST:
+                # The gateway has rejected the statement. After any other error, the job may be running and need its
+                # topic.
                 connection.delete_topic(topic)
             raise
 
@@ -135,7 +141,8 @@ def session(gateway: str, secrets: Sequence[str] = ()) -> Iterator[Callable[[str
     try:
         yield execute
     finally:
-        with contextlib.suppress(Error):  # the gateway ends an idle session itself, and the jobs outlive it
+        # A failure to close the session is harmless: the gateway ends idle sessions itself, and jobs outlive them.
+        with contextlib.suppress(Error):
             request("DELETE", f"/{handle}")
 
 
@@ -212,13 +219,16 @@ def _translate(definition: Definition, client: dict[str, str], topic: str) -> tu
 
     job = {
         "pipeline.name": topic,
-        "execution.checkpointing.interval": "1 s",  # each checkpoint commits a transaction
+        # Each checkpoint commits a transaction, so this interval is the latency of the output.
+        "execution.checkpointing.interval": "1 s",
         "table.local-time-zone": "UTC",
-        "table.exec.resource.default-parallelism": "-1",  # that of the job
+        # -1 makes all operators use the parallelism of the job.
+        "table.exec.resource.default-parallelism": "-1",
     }
     if options.retention is not None:
         job["table.exec.state.ttl"] = f"{options.retention // 1000} ms"
-    if result.is_grouped:  # the changes of one key come from one task, in order
+    if result.is_grouped:
+        # Flink need not reorder the changes of a key, because they all come from one task, in order.
         job["table.exec.sink.upsert-materialize"] = "NONE"
     statements = [f"SET {literal(key)} = {literal(value)}" for key, value in job.items()]
     statements += [

@@ -14,16 +14,19 @@ import duckdb
 from ottla.sql.database import Connection, literal
 from ottla.sql.syntax import Node
 
-_TYPES = {  # for each type of DuckDB, its kind and Flink's type
+# This maps each DuckDB type to its kind and its Flink type.
+_TYPES = {
     **{name: ("integer", name) for name in ("TINYINT", "SMALLINT", "INTEGER", "BIGINT")},
     **{name: ("float", name) for name in ("FLOAT", "DOUBLE")},
     **{name: ("time", "TIMESTAMP(6)") for name in ("TIMESTAMP", "TIMESTAMP WITH TIME ZONE")},
-    "HUGEINT": ("integer", "DECIMAL(38,0)"),  # the sum of integers
+    # DuckDB gives this type to a sum of integers.
+    "HUGEINT": ("integer", "DECIMAL(38,0)"),
     "BOOLEAN": ("boolean", "BOOLEAN"),
     "VARCHAR": ("text", "STRING"),
     "DATE": ("date", "DATE"),
 }
-_PARAMETERS = {  # the kinds that a parameter takes, and the type that they are cast to
+# Each sort of function parameter has the kinds of values that it accepts, and the type that they are cast to.
+_PARAMETERS = {
     "any": ("integer decimal float time date boolean text", None),
     "exact": ("integer decimal", None),
     "bigint": ("integer", "BIGINT"),
@@ -37,9 +40,11 @@ _PARAMETERS = {  # the kinds that a parameter takes, and the type that they are 
     "whole": ("integer", "the result's"),
     "number": ("integer decimal float", "the result's"),
 }
-_CONSTANTS = {"places": r"\d", "positive": r"[1-9]\d{0,8}", "word": "(?s).+"}  # parameters that only take these values
+# These sorts of parameters accept only constants that match the pattern.
+_CONSTANTS = {"places": r"\d", "positive": r"[1-9]\d{0,8}", "word": "(?s).+"}
 _UNITS = ("year", "quarter", "month", "day", "hour", "minute", "second")
-_FLOOR = "FLOOR(CAST({} AS TIMESTAMP(3)) TO {})"  # Flink's EXTRACT, CAST and months round up before 1970
+# Times are floored first, because Flink's EXTRACT, CAST and month arithmetic round up before 1970.
+_FLOOR = "FLOOR(CAST({} AS TIMESTAMP(3)) TO {})"
 
 # Java changes the case of three letters in its own way. Flink's TRIM only knows one kind of space. Its ROUND of a
 # DOUBLE goes by the decimal digits. Its / keeps the type of integers, and so do its SUM and AVG.
@@ -135,11 +140,15 @@ class Term(NamedTuple):
     """An expression in Flink SQL."""
 
     sql: str
-    type: str  # DuckDB's
-    constant: str | None = None  # a constant in DuckDB's dialect
-    value: str | None = None  # that constant as a text
-    time: str | None = None  # for an event time, the same in whole milliseconds: Flink's time attribute
-    window: tuple[str, ...] = ()  # for a bound of a window, what Flink must group by in its place
+    # The type is the one that DuckDB gives the expression.
+    type: str
+    # For a constant, these two have its SQL in DuckDB's dialect, and its value as a string.
+    constant: str | None = None
+    value: str | None = None
+    # For an event time, this is Flink's time attribute, which has whole milliseconds.
+    time: str | None = None
+    # For a window bound, Flink must group by these expressions instead.
+    window: tuple[str, ...] = ()
 
 
 def name(text: str) -> str:
@@ -187,7 +196,8 @@ def shown(term: Term) -> str:
     text = f"CAST({term.sql} AS STRING)"
     if term.type == "TIMESTAMP":
         return rf"REGEXP_REPLACE(CAST(CAST({term.sql} AS TIMESTAMP(6)) AS STRING), '\.?0+\z', '')"
-    if kind(term.type) == "decimal" and not re.fullmatch(r"DECIMAL\((\d+),\1\)", term.type):  # DuckDB writes .25
+    # Decimals without integer digits are excluded, because DuckDB writes them as .25.
+    if kind(term.type) == "decimal" and not re.fullmatch(r"DECIMAL\((\d+),\1\)", term.type):
         return text
     texts = {"text": term.sql, "integer": text, "date": text, "boolean": f"LOWER({text})"}
     if kind(term.type) not in texts:
@@ -264,7 +274,8 @@ class Expressions:
             (child,) = node["children"]
             operand = self.condition(child) if type == "OPERATOR_NOT" else self.common([self.term(child)])[0].sql
             return Term(_OPERATORS[type].format(operand), "BOOLEAN")
-        if type in ("COMPARE_IN", "COMPARE_NOT_IN"):  # Flink's IN can become a join
+        if type in ("COMPARE_IN", "COMPARE_NOT_IN"):
+            # IN is written as comparisons, because Flink can turn it into a join.
             value, *others = self.common(list(map(self.term, node["children"])))
             found_in = " OR ".join(self.compare(value, "=", other).sql for other in others)
             return Term(f"({found_in})" if type == "COMPARE_IN" else f"(NOT ({found_in}))", "BOOLEAN")
@@ -324,9 +335,11 @@ class Expressions:
             return self.constant(f"CAST({term.constant} AS {type})")
         if target == "text":
             return Term(shown(term), type)
-        if (source, target) == ("decimal", "integer"):  # Flink cuts the fraction off
+        if (source, target) == ("decimal", "integer"):
+            # The value is rounded first, because Flink's cast truncates.
             sql = f"ROUND({sql}, 0)"
-        elif (source, target) == ("float", "integer"):  # DuckDB rounds a half to the even number
+        elif (source, target) == ("float", "integer"):
+            # DuckDB rounds a half to the even number.
             sql = f"CASE WHEN {sql} - FLOOR({sql}) = 0.5E0 THEN 2 * ROUND({sql} / 2, 0) ELSE ROUND({sql}, 0) END"
         elif (source, target) == ("time", "date"):
             sql = _FLOOR.format(sql, "DAY")
@@ -366,10 +379,12 @@ class Expressions:
         if function == "nullif":
             equal, type = self.compare(terms[0], "=", terms[1]).sql, terms[0].type
             return Term(f"CASE WHEN {equal} THEN CAST(NULL AS {flink_type(type)}) ELSE {terms[0].sql} END", type)
-        if function == "concat":  # Flink's is NULL if a part is
+        if function == "concat":
+            # DuckDB's concat skips NULLs, but Flink's returns NULL if any part is NULL.
             texts = (f"COALESCE({self.cast(term, 'VARCHAR').sql}, '')" for term in terms)
             return Term(f"({' || '.join(texts)})", "VARCHAR")
-        if function in ("~~", "!~~") and terms[1].value is not None:  # Flink's LIKE gives a backslash a meaning
+        if function in ("~~", "!~~") and terms[1].value is not None:
+            # LIKE becomes a regular expression, because Flink's LIKE treats a backslash as an escape.
             pattern = "".join({"%": ".*", "_": "."}.get(character) or re.escape(character) for character in last)
             sql = f"REGEXP({terms[0].sql}, {literal(_WHOLE.format(pattern))})"
             return Term(sql if function == "~~" else f"(NOT {sql})", "BOOLEAN")
@@ -382,7 +397,8 @@ class Expressions:
             pattern = re.sub("%.", lambda found: _PATTERNS[found[0]], last)
             return Term(f"DATE_FORMAT({self.cast(terms[0], 'TIMESTAMP').sql}, {literal(pattern)})", "VARCHAR")
         sql, type = self._listed(FUNCTIONS, function, terms)
-        if re.fullmatch(r"DECIMAL\(38,([7-9]|\d\d)\)", type):  # Flink would drop digits after the point
+        if re.fullmatch(r"DECIMAL\(38,([7-9]|\d\d)\)", type):
+            # Flink would drop digits after the decimal point.
             raise Refusal(f"{function} with a result of the type {type}", instead="cast to DOUBLE first")
         if kind(type) in ("integer", "decimal", "float"):
             return Term(f"CAST({sql} AS {flink_type(type)})", type)

@@ -22,7 +22,8 @@ class Field(NamedTuple):
     name: str
     term: Term
     table: str = ""
-    is_hidden: bool = False  # `*` leaves it out
+    # `SELECT *` leaves out a hidden field.
+    is_hidden: bool = False
 
 
 @dataclasses.dataclass
@@ -33,7 +34,8 @@ class Input:
     fields: list[Field]
     versions: tuple[Term, str, str] | None = None
     """For a table that ASOF can read: its key, the view of its versions, and the column that is that view's key."""
-    key: tuple[Term, ...] = ()  # what identifies a row of a group or a rank
+    # These terms identify a row of a grouped or ranked result.
+    key: tuple[Term, ...] = ()
     is_grouped: bool = False
 
     def passed(self, wanted: str) -> Term | None:
@@ -52,8 +54,10 @@ def within(term: Term, table: str) -> Term:
 class Translation:
     def __init__(self, db: Connection, *, passes_joined: bool) -> None:
         self.db = db
-        self.passes_joined = passes_joined  # the column of a join is the key of the result, and is not selected
-        self.common_tables: list[str] = []  # those of all levels, with names of their own
+        # If this is set, the join column is the key of the result, although the query does not select it.
+        self.passes_joined = passes_joined
+        # The common table expressions of all nesting levels are collected here, under unique names.
+        self.common_tables: list[str] = []
 
     def query(self, node: Node, inputs: Mapping[str, Input]) -> Input:
         inputs = dict(inputs)
@@ -91,7 +95,8 @@ class _Block:
         self._passed: dict[str, Term] = {}
         self._filters: list[str] = []
         self._session_key: list[str] | None = None
-        self._groups: list[Term] | None = None  # while HAVING is translated
+        # The GROUP BY terms are set only while HAVING is translated.
+        self._groups: list[Term] | None = None
         self._partitions: list[Term] = []
         self._ranks: set[str] = set()
         self._tables = 0
@@ -123,7 +128,8 @@ class _Block:
         ]
         if side in ("FULL", "OUTER"):
             self._passed = {}
-        elif side == "RIGHT":  # each row of the result has a row of this input
+        elif side == "RIGHT":
+            # In a RIGHT join, each row of the result comes from a row of this input.
             self._passed = {column: within(term, table) for column in PASSED if (term := found.passed(column))}
         return table
 
@@ -213,7 +219,8 @@ class _Block:
             a, b = self._expressions.common(list(keys[0]))
             either = Term(f"COALESCE({a.sql}, {b.sql})", a.type)
             self._passed["_joined"] = {"RIGHT": keys[0][1], "FULL": either, "OUTER": either}.get(side, keys[0][0])
-        if side == "ANTI":  # Flink's NOT EXISTS keeps both sides for ever
+        if side == "ANTI":
+            # An anti join becomes an outer join with a filter, because Flink's NOT EXISTS keeps both sides forever.
             if not pairs:
                 raise Refusal("an anti join without an equality with a column of its right side", node)
             self._filters.append(f"{pairs[0][1].sql} IS NULL")
@@ -233,7 +240,8 @@ class _Block:
             if is_column and column.sql == key.sql and earlier.time == f"{table}.`_event_time`":
                 if self._expressions.common([value, column])[0].type == key.type:
                     on = f"{self._expressions.cast(value, key.type).sql} = {table}.{found.versions[2]}"
-                    on += f" AND {table}.`_value` IS NOT NULL"  # a tombstone is a version that matches nothing
+                    # A tombstone is a version of its row that matches nothing.
+                    on += f" AND {table}.`_value` IS NOT NULL"
                     return f"{view} FOR SYSTEM_TIME AS OF {later.time} AS {table} ON {on}"
         instead = "use ASOF JOIN t ON s.k = t.key AND s.time >= t.time, where t is a table with a text or integer key"
         raise Refusal("this ASOF JOIN", node, instead)
@@ -348,7 +356,8 @@ class _Block:
         self._passed = passed = {} if is_grouped else passed
         top = self._top(node, items)
 
-        if self._session_key is not None:  # Flink would move a filter before the sessions, and so split them
+        if self._session_key is not None:
+            # Flink would push a filter below the session windows, which would split the sessions.
             key, others = (
                 {self._column([part]) for part in self._session_key},
                 {group for group in groups if not group.window},

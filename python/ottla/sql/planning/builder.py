@@ -40,7 +40,8 @@ from ottla.sql.rules.stage import (
 )
 from ottla.sql.syntax import Node
 
-HOPS_MAX = 1000  # windows that one record may fall into
+# One record may fall into at most this many hopping windows.
+HOPS_MAX = 1000
 
 # The result of these depends on the order of the rows. The plan gives them one that a replay repeats.
 _PICKS = {"first": "arg_min_null", "arbitrary": "arg_min_null", "last": "arg_max_null", "any_value": "arg_min"}
@@ -86,8 +87,10 @@ class Builder:
         self.options = options
         self.is_final = binder.select.emit == "final"
         self.notes: list[str] = []
-        self.unkeyed: list[tuple[Accumulate, Node]] = []  # each must turn out to be a top-N
-        self._ranks: dict[str, Stage] = {}  # by the id of a rank
+        # These window functions have no PARTITION BY. The plan is refused unless each turns out to be a top-N.
+        self.unkeyed: list[tuple[Accumulate, Node]] = []
+        # This maps the id of each rank column to its stage.
+        self._ranks: dict[str, Stage] = {}
 
     def _labels(self, ids: Sequence[str]) -> str:
         return ", ".join(map(self.binder.label, ids))
@@ -126,7 +129,9 @@ class Builder:
                     stage.inputs[side] = Map(stage.inputs[side], computed={id: expression})
                     stage.columns.add(id)
                     return True
-            if expression.uses <= stage.inputs[1].columns:  # it is only tried, since rows without a partner need it too
+            if expression.uses <= stage.inputs[1].columns:
+                # The right side is only checked for errors. The value is computed after the join, for rows without a
+                # match, too.
                 deleted = stage.deleted if isinstance(stage, AsOfJoin) else None
                 sql = f"if({deleted or 'false'}, NULL, ({expression.sql}) ISNULL)"
                 tried = self.binder.new_id("tried", "BOOLEAN")
@@ -233,7 +238,8 @@ class Builder:
             raise binder.refuse(f"the intervals of {kind} must be positive", arguments[-1])
         event = stage.times[ts]
         start, end = (binder.new_id(name, "TIMESTAMP", label=name) for name in ("window_start", "window_end"))
-        bound = TimeAttribute(event.lag - 1, (), end, ts)  # a window ends after its records
+        # The lag is one less, because a window's end is later than all of its records.
+        bound = TimeAttribute(event.lag - 1, (), end, ts)
         if kind == "session":
             parts = syntax.arguments_of(arguments[0]) if arguments[0].get("function_name") == "row" else arguments[:1]
             stage, key = self.compute(stage, parts)
@@ -279,7 +285,8 @@ class Builder:
         binder, name, arguments = self.binder, call["function_name"], syntax.arguments_of(call)
         own = call["order_bys"]["orders"]
         row = f"row({listed(f'${at + 1}' for at in range(len(order)))})"
-        if name in _PICKS and not call["distinct"]:  # with ORDER BY its state would keep all rows
+        if name in _PICKS and not call["distinct"]:
+            # These aggregates become arg_min or arg_max, because with ORDER BY their state would keep all rows.
             modifiers = [
                 f"'{'DESC' if ordering['type'] == 'DESCENDING' else 'ASC'} "
                 f"{'NULLS FIRST' if ordering['null_order'] == 'NULLS FIRST' else 'NULLS LAST'}'"
@@ -330,7 +337,8 @@ class Builder:
 
         named = key = list(dict.fromkeys(ids[: len(groups)]))
         window = source.window_timer(key) or source.window_timer(sorted(source.determined(key)))
-        if window and window.column not in key:  # the end of a session, whose start is in the key
+        if window and window.column not in key:
+            # The key has the start of a session, so add its end, which the timer needs.
             key = [*key, window.column]
         is_final = self.is_final and window is not None and not source.is_table
         what = f"computes {', '.join(labels)}" if labels else "finds distinct rows"
@@ -352,7 +360,8 @@ class Builder:
         stage.keys, stage.record, stage.joined_on = [named], {}, []
         stage.implies = [(causes, id) for causes, id in source.implies if {*causes, id} <= set(key)]
         stage.times = {id: time for id, time in source.times.items() if id in key and time.window}
-        if window:  # another window in the key does not decide when rows are given
+        if window:
+            # Only the window that closes the groups is still a time attribute of the result.
             own = stage.times[window.column].window
             stage.times = {id: time for id, time in stage.times.items() if time.window == own}
         if any(call["function_name"].startswith(("approx_quantile", "approx_top_k", "reservoir")) for call in calls):
@@ -417,7 +426,8 @@ class Builder:
         if window:
             propagate_time(stage, source, window.column, window.lag)
         for id, call, partition in zip(outputs, calls, partitions):
-            if call["function_name"] == "row_number" and not call["arg_orders"]:  # else it counts within its frame
+            # With an ORDER BY among its arguments, row_number counts within its frame, and so identifies no row.
+            if call["function_name"] == "row_number" and not call["arg_orders"]:
                 stage.keys = [[*partition, id], *stage.keys]
             if call["function_name"] in _RANKS:
                 # Other functions would see only the rows that a top-N keeps.
@@ -431,7 +441,9 @@ class Builder:
         is_newest_first = last and last["type"] == "DESCENDING" and self.binder.id_of(last["expression"]) in times
         orders = [*own, *(_ascending(node, not is_newest_first) for node in order)]
         counts_rows = "ROWS" in call["start"] + call["end"] and call["exclude_clause"] in ("NO_OTHER", "CURRENT_ROW")
-        if name in _NUMBERINGS and not call["arg_orders"]:  # it ignores its frame, and a RANGE allows only one order
+        if name in _NUMBERINGS and not call["arg_orders"]:
+            # These functions ignore their frame. It is replaced, because a RANGE frame allows only one ORDER BY
+            # expression.
             frame = {"start": "UNBOUNDED_PRECEDING", "end": "CURRENT_ROW_RANGE", "start_expr": None, "end_expr": None}
             call = {**call, **frame, "orders": orders}
         elif counts_rows and name not in (*_RANKS, "percent_rank", "cume_dist"):
@@ -456,7 +468,8 @@ class Builder:
             return self._as_of(left, right, kind, conditions, node), {}
         if kind == "RIGHT" or kind == "INNER" and left.is_table and not right.is_table:
             left, right, kind = right, left, "LEFT" if kind == "RIGHT" else kind
-        if kind != "FULL":  # a condition on one side keeps rows out of the state
+        if kind != "FULL":
+            # A condition that uses only one side becomes a filter before the join, which keeps rows out of the state.
             own = [part for part in conditions if self.binder.ids_in(part) <= right.columns]
             right, conditions = self.filter(right, own), [part for part in conditions if part not in own]
         if kind in ("INNER", "SEMI"):
@@ -582,7 +595,8 @@ class Builder:
                 )
             if kind == "INNER":
                 return InnerStreamJoin(left, right, what, join, kept)
-            (x, length), (y, _) = kept  # a row without a partner can only be given if there is a last possible one
+            # An unmatched row can be emitted only after its last possible match, so the retention becomes a time bound.
+            (x, length), (y, _) = kept
             span, interval = Span(x, y, -length, length), f"to_microseconds({length})"
             sql = f"{join.condition.sql} AND {y} BETWEEN {x} - {interval} AND {x} + {interval}"
             join = join._replace(condition=Expression(sql, join.condition.uses | {x, y}))

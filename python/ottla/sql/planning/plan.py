@@ -133,12 +133,14 @@ class Plan:
             self.sources[0].skips_empty = False
         for ancestor in reversed(self.stages):
             ancestor.push_down_projection()
-        for number, ancestor in enumerate(sorted(self.stages, key=lambda it: not it.what), 1):  # as EXPLAIN lists them
+        # The stages that EXPLAIN lists get the first numbers.
+        for number, ancestor in enumerate(sorted(self.stages, key=lambda it: not it.what), 1):
             ancestor.number = number
         for number, ancestor in enumerate(
             sorted(self.stages, key=lambda it: (not it.state_bound(), it not in self.sources)), 1
         ):
-            ancestor.name = f"s{number}"  # a new filter does not rename the tables of the state
+            # Stateful stages are named first, so that adding a filter does not rename the tables of the state.
+            ancestor.name = f"s{number}"
 
         self.is_timed = any(source.watermark_spec.is_required for source in self.sources)
         self.has_state = self.is_timed or any(ancestor.state_bound() for ancestor in self.stages)
@@ -164,7 +166,8 @@ class Plan:
             raise binder.unsupported("a select list whose columns only DuckDB can determine", None, advice)
         counts = collections.Counter(name.lower() for name, _ in expected)
         tables = {(column.name.lower(), binder.id_of(column.value)): column.table for column in result.scope}
-        for at, ((name, type), id) in enumerate(zip(expected, self.ids)):  # as ksqlDB names them
+        # Columns of different tables that have the same name get the table's name as a prefix, as in ksqlDB.
+        for at, ((name, type), id) in enumerate(zip(expected, self.ids)):
             if counts[name.lower()] > 1 and len({*tables.values()}) > 1 and (table := tables.get((name.lower(), id))):
                 expected[at] = Column(f"{table}_{name}", type)
         for name, count in collections.Counter(name.lower() for name, _ in expected).items():
@@ -176,7 +179,8 @@ class Plan:
     def _choose_key(self, planner: Planner, result: Result) -> tuple[Stage, list[str] | None]:
         binder, stage, selected = planner.binder, result.stage, list(dict.fromkeys(self.ids))
         if binder.select.partition_by:
-            if self.kind == "table" and not self._is_ksqldb:  # there the translation has named the key
+            # In ksqlDB's dialect, the translation uses PARTITION BY to name the key of a table.
+            if self.kind == "table" and not self._is_ksqldb:
                 raise binder.refuse("a table's key comes from its GROUP BY or its source; PARTITION BY is for streams")
             scope = [Name("", column.name, syntax.column(id)) for column, id in zip(self.columns, self.ids)]
             scope += [column for column in result.scope if binder.ids_in(column.value) <= stage.columns]
@@ -187,7 +191,8 @@ class Plan:
             parts = [min(values, key=lambda value: value not in selected) for values in stage.joined_on]
             stage, ids = planner.builder.compute(stage, [binder.parse(part) for part in parts])
             return stage, list(dict.fromkeys(ids))
-        if self.kind == "stream":  # the windows of a group stay in one partition, and so in order
+        if self.kind == "stream":
+            # The key leaves out the window bounds, so that the windows of a group stay in one partition, and in order.
             key = [id for id in stage.keys[0] if id not in stage.times] if stage.keys and not stage.record else []
             key = [id for id in key if binder.labels.get(id) != "window_start"]
             return stage, key if key and set(key) <= set(selected) else None
@@ -232,7 +237,8 @@ class Plan:
         scans = [stage for stage in path if isinstance(stage, Scan)]
         if len(scans) != 1 or scans[0].source.lookup or self.has_state and self.result.is_table and not self.key_ids:
             return False
-        if any(isinstance(stage, Constant) for stage in path):  # each task would give its rows
+        if any(isinstance(stage, Constant) for stage in path):
+            # Every task would emit the constant rows.
             return False
         keys = [set(key) for stage in path if (key := stage.split_by()) is not None]
         is_by_partition = all(scans[0].record["partition"] in key for key in keys)

@@ -70,7 +70,8 @@ def gained(old: Plan, new: Plan) -> dict[Source, set[str]]:
         relation, scans = source.relation, [it for it in new.stages if isinstance(it, Scan) and it.source is source]
         [before] = (it for it in old.sources if it.relation.name == relation.name)
         had = before.types if relation.kind == "stream" else _read(old, relation.name)
-        if relation.kind == "stream" or all(scan.is_table for scan in scans):  # an as-of join keeps older versions
+        # A table that an as-of join reads cannot gain columns, because the join also keeps older versions of its rows.
+        if relation.kind == "stream" or all(scan.is_table for scan in scans):
             found[source] = (_read(new, relation.name).keys() & dict(relation.columns).keys()) - had.keys()
     return found
 
@@ -156,7 +157,8 @@ def _type_obstacles(old: Plan, new: Plan, stages: list[Stage], key_format: Forma
     meanings = _meanings(new, held, with_casts=True)
     yield from (change(id) for id in sorted(meanings.keys() & old.types) if not follows(old.types[id], new.types[id]))
     expressions += [it for id in sorted(meanings) for it in meanings[id]]
-    sorts_again = all(stage.inputs[0].is_table for stage in stages if stage.inputs)  # so no sort key is kept
+    # A stage over a table sorts its rows again in each step, so its state has no sort keys.
+    sorts_again = all(stage.inputs[0].is_table for stage in stages if stage.inputs)
     for text in _type_dependent(old, new, expressions, ignored=("create_sort_key",) if sorts_again else ()):
         yield f"its keys or its state depend on {text}, which would change for the same value"
 
@@ -191,7 +193,8 @@ def _type_in(binder: Binder, plan: Plan, node: syntax.Node) -> str:
     binder.types = plan.types
     try:
         return binder.type_of(binder.expression(node))
-    except duckdb.Error:  # a part of a lambda has no type by itself
+    except duckdb.Error:
+        # A part of a lambda has no type by itself.
         return ""
 
 

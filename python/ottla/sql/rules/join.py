@@ -26,7 +26,8 @@ _PRUNE_MIN = 8
 class Join(NamedTuple):
     """`pairs` has the left and right columns that the condition needs to be equal."""
 
-    kind: str  # INNER, LEFT, FULL, SEMI or ANTI
+    # The kind is INNER, LEFT, FULL, SEMI or ANTI.
+    kind: str
     condition: Expression
     pairs: list[tuple[str, str]]
 
@@ -322,7 +323,8 @@ class TableJoin(Recompute):
         merged = {id: f"coalesce({a}, {b}) AS {id}" for id, (a, b) in zip(self.merged, self.join.pairs)}
         items = listed(merged.get(id, id) for id in sorted(self.needed))
         sql = self.join.sql(items, self.of_touched(left, self._side_key(0)), self.of_touched(right, self._side_key(1)))
-        if self.is_merged_key:  # two rows would become one record of the result's table
+        if self.is_merged_key:
+            # Two rows with the same merged key would become one record of the result's table.
             reason = "both sides of a FULL JOIN have rows with the same key that do not match, such as a NULL key"
             reason += ", which IS NOT DISTINCT FROM would match"
             sql += f" QUALIFY if(count(*) OVER (PARTITION BY {listed(self.merged)}) > 1, error('{reason}'), true)"

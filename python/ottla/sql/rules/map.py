@@ -35,7 +35,8 @@ class Map(Stage):
         """Records that a row may produce several rows, so the input's keys are no longer unique."""
         self.keys = []
         self.only_upserts = False
-        self.needed |= set(self.computed)  # an unnest that nobody reads still makes rows
+        # An unnest multiplies the rows even if no later stage reads its column.
+        self.needed |= set(self.computed)
         return self
 
     def push_down_projection(self) -> None:

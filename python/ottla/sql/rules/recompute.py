@@ -191,7 +191,8 @@ class Accumulate(Recompute):
 
     def create(self, store: Store) -> None:
         store.create(f"{self.name}_dropped", super().touched())
-        store.create(self.rows(), self._compute(self.inputs[0].delta()))  # the result is computed from itself
+        # `result` reads the stage's own table, so that table must exist first.
+        store.create(self.rows(), self._compute(self.inputs[0].delta()))
         super().create(store)
 
     def touch(self, step: Step) -> bool:

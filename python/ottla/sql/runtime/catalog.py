@@ -51,14 +51,17 @@ TOPIC = "_ottla_sql"
 It is also the transactional id of all changes.
 """
 
-TASKS_MAX = 1024  # of one query
+# One query can have at most this many tasks.
+TASKS_MAX = 1024
 
 _SETTINGS: dict[str, str | int] = {"cleanup.policy": "compact", "segment.bytes": 1 << 20, "segment.ms": 3_600_000}
 _VERSION = 1
 # An earlier release refuses a field that it does not know. So this mark is an item of `inferred`, which it ignores.
 _NOT_LEGACY = "no defaults"
-_CHANGE_SECONDS = 60  # how long a change is repeated while others fence it
-_STALE_SECONDS = 3600  # after this time all is read again, long before compaction may remove an unread tombstone
+# A change of the catalog is retried for this long while other processes fence it.
+_CHANGE_SECONDS = 60
+# After this time the whole catalog is read again, long before compaction could remove an unread tombstone.
+_STALE_SECONDS = 3600
 
 _log = logging.getLogger("ottla")
 
@@ -90,7 +93,8 @@ def _as_stored(relation: Relation) -> Relation:
 class _Stored:
     """What definitions and connectors have in common. Each has a name space of its own."""
 
-    section: ClassVar[str]  # the beginning of its key
+    # The keys of this class's records in the catalog begin with this prefix.
+    section: ClassVar[str]
 
     def is_exactly(self: Any, other: Job | None) -> bool:
         """Whether they differ at most in `paused`."""
@@ -117,22 +121,33 @@ class Definition(_Stored):
     section: ClassVar[str] = "definition"
     noun: ClassVar[str] = "query"
 
-    name: str  # that of `relation`, unless the query is an INSERT INTO
-    text: str  # the statement
+    # The name is that of `relation`, unless the query is an INSERT INTO.
+    name: str
+    # This is the text of the SQL statement.
+    text: str
     relation: Relation
-    select: Select | None = None  # None for a declaration
-    sources: tuple[Relation, ...] = ()  # as they were found at CREATE
+    # A declaration has no SELECT.
+    select: Select | None = None
+    # The sources are stored as they were at CREATE.
+    sources: tuple[Relation, ...] = ()
     options: Options = Options()
     starts: Mapping[str, Mapping[int, int]] = dataclasses.field(default_factory=dict)
     """The first offsets, by the name of a source and its partition. Any other partition is read from its start."""
-    has_watermark: bool = False  # its tasks publish one for the event time of `relation`
-    delays: bool = False  # some of its output waits for its watermark
+    # If this is set, the query's tasks publish a watermark for the event time of `relation`.
+    has_watermark: bool = False
+    # If this is set, some of the query's output waits for its watermark.
+    delays: bool = False
     paused: bool = False
-    read_only: bool = False  # CREATE SOURCE
-    revision: int = 0  # how often CREATE OR REPLACE has changed the query. It keeps its id
-    awaits_sources: bool = later(False)  # RECOPY has deleted a source of this query, and with it its state and result
-    restarts: int = later(0)  # how often it was computed again after that
-    id: str = dataclasses.field(default_factory=lambda: secrets.token_hex(4))  # new for each CREATE
+    # CREATE SOURCE makes a declaration read-only.
+    read_only: bool = False
+    # This counts how often CREATE OR REPLACE has changed the query. All revisions have the same id.
+    revision: int = 0
+    # This is set when RECOPY has deleted a source of the query, and with it the query's state and result.
+    awaits_sources: bool = later(False)
+    # This counts how often the query was recomputed after such a RECOPY.
+    restarts: int = later(0)
+    # Each CREATE generates a new id.
+    id: str = dataclasses.field(default_factory=lambda: secrets.token_hex(4))
 
     @property
     def is_query(self) -> bool:
@@ -149,7 +164,8 @@ class Definition(_Stored):
         return plan_query(self.select, lambda name: sources.get(name.lower()), self.options, self.relation.kind)
 
     def to_json(self) -> bytes:
-        select = self.select and dataclasses.replace(self.select, statement="", origins=())  # places matter at CREATE
+        # Positions in the statement are needed only for the errors of CREATE, so they are not stored.
+        select = self.select and dataclasses.replace(self.select, statement="", origins=())
         return _Stored.to_json(dataclasses.replace(self, select=select))
 
 
@@ -162,20 +178,28 @@ class Connector(_Stored):
 
     name: str
     kind: Literal["source", "sink"]
-    connection: str | None  # a name in the workers' file. Without one, only the program that defines it can run it
-    location: str = ""  # that program's URL without its secrets, or "function". It is shown and compared, never opened
-    tables: tuple[SourceTable, ...] = ()  # of a source
-    sources: tuple[Relation, ...] = ()  # of a sink: the streams and tables that it names, as they were at CREATE
+    # This names a connection in the workers' file. Without one, only the program that defines the connector can run it.
+    connection: str | None
+    # This is the program's URL without its secrets, or "function". It is shown and compared, but never opened.
+    location: str = ""
+    # A source connector copies these tables.
+    tables: tuple[SourceTable, ...] = ()
+    # A sink names these streams and tables. They are stored as they were at CREATE.
+    sources: tuple[Relation, ...] = ()
     options: ConnectorOptions = ConnectorOptions()
-    starts: Mapping[str, Mapping[int, int]] = dataclasses.field(default_factory=dict)  # as in a `Definition`
+    # These are the first offsets, as in `Definition.starts`.
+    starts: Mapping[str, Mapping[int, int]] = dataclasses.field(default_factory=dict)
     paused: bool = False
     revision: int = 0
     id: str = dataclasses.field(default_factory=lambda: secrets.token_hex(4))
-    recopies: tuple[Recopy, ...] = later(())  # of a sink: the last one for each topic
-    selection: Selection | None = later(None)  # of a source whose options have patterns
+    # A sink keeps the last RECOPY of each topic.
+    recopies: tuple[Recopy, ...] = later(())
+    # Only a source connector whose options have patterns has a selection.
+    selection: Selection | None = later(None)
 
     def __post_init__(self) -> None:
-        if not re.fullmatch("[0-9a-z]{1,32}", self.id):  # it becomes a part of names in databases and folders
+        # The id is restricted, because it becomes a part of names in databases and folders.
+        if not re.fullmatch("[0-9a-z]{1,32}", self.id):
             raise ValueError(f"its id is {self.id!r:.80}")
 
     def is_exactly(self, other: Job | None) -> bool:
@@ -276,11 +300,12 @@ class Catalog:
         self._connection = connection
         self._topic = connection.topic(TOPIC)
         self._lock = threading.Lock()
-        self._change_lock = threading.Lock()  # threads of one process take turns instead of fencing each other
+        # With this lock, the threads of one process take turns instead of fencing each other.
+        self._change_lock = threading.Lock()
         self._topic_id: str | None = None
         self._offset = 0
         self._refreshed = 0.0
-        self._values: dict[str, Any] = {}  # by key
+        self._values: dict[str, Any] = {}
 
     def definitions(self) -> list[Definition]:
         """All definitions, sorted by name."""
@@ -414,7 +439,8 @@ class Catalog:
     ) -> J | None:
         with self._connection.transactional(TOPIC) as producer:
             self.refresh()
-            if self._topic_id is None:  # somebody has deleted it, and a record would create it without compaction
+            if self._topic_id is None:
+                # Somebody has deleted the catalog's topic. Sending a record would create it without compaction.
                 self._connection.create_topic(TOPIC, 1, settings=_SETTINGS, exist_ok=True)
             old, new = self._find(kind, name), decide()
             if new == old:
@@ -432,7 +458,8 @@ class Catalog:
             offset = sent.result().offset
         deadline = monotonic() + _CHANGE_SECONDS
         self.refresh()
-        while self._offset <= offset:  # a commit returns before its marker is written
+        # A commit returns before its marker is written, so wait until the record can be read.
+        while self._offset <= offset:
             if monotonic() > deadline:
                 raise TimedOutError(ErrorCode.TIMED_OUT, f"{name} was changed, but an open transaction blocks {TOPIC}")
             time.sleep(0.002)
@@ -471,7 +498,8 @@ class Catalog:
 def _published_watermark(status: Any, read: Mapping[int, int], idle: int | None) -> tuple[int, bool]:
     """A task's watermark for a reader at these offsets, and whether the task is idle and the reader has caught up."""
     watermark, is_read = NEVER, True
-    with contextlib.suppress(*MALFORMED):  # A task without a status has published no watermark.
+    # A task without a readable status has published no watermark.
+    with contextlib.suppress(*MALFORMED):
         for published, *ends in status["written"]:
             if is_read := all(read.get(at, end) >= end for at, end in enumerate(ends)):
                 watermark = typed(int, published)

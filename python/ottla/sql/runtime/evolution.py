@@ -31,7 +31,8 @@ def declare(link: Link, catalog: Catalog, relation: Relation) -> None:
     the subject or a query cannot follow. Nobody is there to choose another format, so the Avro subjects of the topic
     and of the queries' results also follow where Avro itself has no promotion.
     """
-    new = Definition.from_json(Definition(relation.name, "", relation).to_json())  # as the catalog will return it
+    # The round trip through JSON gives the definition the form that the catalog will return.
+    new = Definition.from_json(Definition(relation.name, "", relation).to_json())
     formats.check(new.relation)
 
     def decide() -> Definition:
@@ -191,7 +192,8 @@ def is_restated(own: Definition, other: Definition) -> bool:
         if not is_same or not dict(theirs.columns).keys() <= dict(mine.columns).keys():
             return False
     try:
-        has_own_text = _restated(own, own.sources, own.relation) == own  # anybody may have stored the text
+        # Anybody may have stored the statement's text, so check that it really produces this definition.
+        has_own_text = _restated(own, own.sources, own.relation) == own
         if has_restarted:
             restated = dataclasses.replace(replanned(own, other.sources), restarts=other.restarts)
         else:

@@ -32,18 +32,26 @@ Offsets = dict[tuple[str, int], int]
 
 _PREFETCH_SECONDS = 2
 RECORD_SIZE_MAX = 16 << 20
-ANY_TIMESTAMP = {"message.timestamp.after.max.ms": str(2**63 - 1)}  # for topics that get the times of others' records
-POLL_SECONDS = 0.2  # the longest wait for records, because idleness depends on the time
+# A topic needs this setting if its records take their timestamps from other records.
+ANY_TIMESTAMP = {"message.timestamp.after.max.ms": str(2**63 - 1)}
+# A poll waits at most this long, because a partition can become idle without any record arriving.
+POLL_SECONDS = 0.2
 _START_OVER = "To start from the remaining records, drop the query and create it again"
 _STEP_RECORDS_MAX = 50_000
-_CHECK_SECONDS = 2  # between searches for new partitions, and for topics that were deleted
-MISSING_SECONDS = 2  # how long a broker's metadata may lack a topic that exists
-_STOP_CHECK_MS = 500  # how long an admin operation may go on when the query is being stopped
-_ENDS_SECONDS = 0.25  # how old the proof may be that an idle partition is read to its end
-_CATALOG_SECONDS = 0.1, 0.25  # how old the catalog may be for a step with records, and for one without
+# A feed looks for new partitions and for deleted topics at this interval.
+_CHECK_SECONDS = 2
+# A broker's metadata may lack an existing topic for this long.
+MISSING_SECONDS = 2
+# An admin operation checks at this interval whether the query is being stopped.
+_STOP_CHECK_MS = 500
+# A partition counts as idle only if its end offset was fetched within this time.
+_ENDS_SECONDS = 0.25
+# The cached catalog may be this old for a step with records, and for a step without records.
+_CATALOG_SECONDS = 0.1, 0.25
 
 _DEFAULTS = {
-    "session.timeout.ms": 6000,  # the least that Kafka allows by default
+    # This is the shortest session timeout that Kafka allows by default.
+    "session.timeout.ms": 6000,
     "heartbeat.interval.ms": 500,
     "transaction.timeout.ms": 30_000,
     "max.request.size": RECORD_SIZE_MAX,
@@ -52,10 +60,13 @@ _FIXED = {
     "isolation.level": "read_committed",
     "auto.offset.reset": "none",
     "enable.auto.commit": "false",
-    "group.protocol": "classic",  # in the newer protocol the broker sets the session timeout: 45 s by default
+    # In the newer protocol, the broker sets the session timeout, to 45 s by default.
+    "group.protocol": "classic",
     "partition.assignment.strategy": "cooperative-sticky",
-    "metadata.max.age.ms": 1000 * _CHECK_SECONDS,  # a consumer fetches no partition that its metadata lack
-    "fetch.max.wait.ms": 200,  # a partition that is sought or added waits for the fetch of the others
+    # A consumer cannot fetch a new partition until its metadata list it.
+    "metadata.max.age.ms": 1000 * _CHECK_SECONDS,
+    # After a seek or a new assignment, a partition waits for the pending fetch of the others.
+    "fetch.max.wait.ms": 200,
     "request.timeout.ms": 10_000,
     "delivery.timeout.ms": 20_000,
     "max.block.ms": 20_000,
@@ -74,7 +85,8 @@ def refuse_overridden(settings: Mapping[str, str]) -> None:
     """For settings that are given to SQL alone. A connection or a file may have others, for its other uses."""
     for name, value in settings.items():
         is_replaced = value != str(_FIXED[name]) if name in _FIXED else _is_left_out(name)
-        if is_replaced and name != "partitioner.class":  # INSERT uses that
+        # The partitioner is allowed, because INSERT uses it.
+        if is_replaced and name != "partitioner.class":
             raise SettingError(
                 ErrorCode.UNSUPPORTED_SETTING,
                 f"{name}: SQL and connectors choose this themselves, to write each result once. Remove the setting",
@@ -281,15 +293,18 @@ class Feed:
     ) -> None:
         self.offsets = dict(offsets)
         self.batches: dict[str, Any] = {}
-        self.is_new = True  # a new query has a step without records, because count(*) of nothing is a row
+        # A new query runs one step without records, because count(*) of no records is still a row.
+        self.is_new = True
         self._owns, self._is_current = owns, is_current
         self._catalog = catalog
         self._identities = dict(topic_ids or {})
-        self._topic_ids: dict[str, str] = {}  # in this cluster
+        # These are the topics' ids in this cluster, whereas `_identities` may have the ids of their origins.
+        self._topic_ids: dict[str, str] = {}
         self.topics = {source.relation.name: source.relation.topic for source in plan.sources}
         self._lookups = {source.relation.name for source in plan.sources if source.lookup}
         self._ends: Offsets = {}
-        self._lookup_ends: Offsets | None = None  # the other sources wait until these are read
+        # The other sources are paused until the lookup tables are read up to these offsets.
+        self._lookup_ends: Offsets | None = None
         self._checked = self._ends_checked = float("-inf")
         with contextlib.ExitStack() as stack:
             self._link = connection if isinstance(connection, Link) else stack.enter_context(Link(connection))
@@ -300,12 +315,14 @@ class Feed:
             self._codecs = {source.relation.name: formats.Codec(self._link, source.relation) for source in plan.sources}
             # Each consumer has its sources by topic. Two sources of one topic need two positions, so two consumers.
             self._consumers: list[tuple[Any, dict[str, str]]] = []
-            stack.callback(self._consumers.clear)  # a consumer whose close has failed keeps its client's sockets
+            # A consumer whose close has failed keeps its client's sockets open until it is released.
+            stack.callback(self._consumers.clear)
             for name, topic in self.topics.items():
                 if all(topic in names for _, names in self._consumers):
                     self._consumers.append((stack.enter_context(self._link.consumer(auto_ack=False)), {}))
                 next(names for _, names in self._consumers if topic not in names)[topic] = name
-            self.positions: Offsets = {}  # of the consumers
+            # These are the consumers' positions.
+            self.positions: Offsets = {}
             self._stack = stack.pop_all()
 
     def close(self) -> None:
@@ -360,7 +377,9 @@ class Feed:
             self.offsets.update(moved if step.is_last else step.offsets)
             self.is_new = False
             if monotonic() - self._checked > _CHECK_SECONDS + 1:
-                self.check_topics()  # DROP may have given up waiting, and a record would create a deleted topic
+                # DROP may have given up waiting for this task, and writing a record would create the deleted topic
+                # again.
+                self.check_topics()
             yield step
 
     def poll(self, timeout: float, ends: Offsets, count_max: int = _STEP_RECORDS_MAX) -> tuple[dict[str, Any], Offsets]:
@@ -375,7 +394,8 @@ class Feed:
             except Error as error:
                 if error.code == ErrorCode.OFFSET_OUT_OF_RANGE:
                     self._check_positions()
-                    if "log was truncated" in error.message:  # a retry would skip what has replaced the lost records
+                    # A retry would skip the records that have replaced the lost ones.
+                    if "log was truncated" in error.message:
                         raise Paused(f"{error.message}. {_START_OVER}") from error
                 raise
             for topic, records in batch.topics.items():
@@ -414,7 +434,8 @@ class Feed:
             }
         if any(self.offsets[key] < end for key, end in self._lookup_ends.items()):
             return {key for key in self.offsets if key[0] not in self._lookups}
-        self._lookup_ends = {}  # the streams get a step, however busy the table is
+        # The streams now get a step, however busy the lookup tables are.
+        self._lookup_ends = {}
         return self.pipeline.watermarks.too_far_ahead(self.at_end) if self.pipeline.plan.is_timed else set()
 
     def _prefetch(self) -> None:

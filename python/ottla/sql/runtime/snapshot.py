@@ -30,15 +30,18 @@ from ottla.sql.runtime.feed import Link, Offsets
 from ottla.sql.runtime.pipeline import Paused
 
 _VERSION = 2
-_LATER_VERSION = 3  # of a connector's entry that has only changes, or whose position is in a file
-_POSITION = "position.json"  # that file
+# A connector's entry has this version if it holds only changes, or if its position is in the file `_POSITION`.
+_LATER_VERSION = 3
+_POSITION = "position.json"
 _PIECE_SIZE = 900_000
-_TRANSACTION_PIECES_MAX = 32  # so that a snapshot of any size stays within transaction.timeout.ms
+# A snapshot is split into transactions, so that each stays within transaction.timeout.ms.
+_TRANSACTION_PIECES_MAX = 32
 _SETTINGS: dict[str, str | int] = {
     "cleanup.policy": "delete",
     "retention.ms": -1,
     "retention.bytes": -1,
-    "segment.bytes": 16 << 20,  # DeleteRecords frees whole segments
+    # Segments are small, because DeleteRecords frees only whole segments.
+    "segment.bytes": 16 << 20,
     "max.message.bytes": 2 << 20,
 }
 
@@ -68,20 +71,32 @@ class Entry:
     """A step, or a snapshot after the step with this number."""
 
     number: int
-    offsets: Offsets  # the next ones; of a step, only those that have moved or are new
-    totals: dict[str, int] = dataclasses.field(default_factory=dict)  # the counters of the status
-    counts: dict[str, int] = dataclasses.field(default_factory=dict)  # of a step: its records, by source
-    watermark: int = 0  # of a step: that of the query after it
-    marks: list[Any] = dataclasses.field(default_factory=list)  # of a step: source, partition and its watermark
-    has_late: bool = False  # of a step: some of its records were late
+    # These are the next offsets to read. A step has only those that have moved or are new.
+    offsets: Offsets
+    # These are the counters of the task's status.
+    totals: dict[str, int] = dataclasses.field(default_factory=dict)
+    # A step counts its records by source.
+    counts: dict[str, int] = dataclasses.field(default_factory=dict)
+    # A step stores the query's watermark after it.
+    watermark: int = 0
+    # A step stores partition watermarks, each as a source, a partition and a watermark.
+    marks: list[Any] = dataclasses.field(default_factory=list)
+    # A step notes whether some of its records were late.
+    has_late: bool = False
     skipped: list[Any] = dataclasses.field(default_factory=list)
-    copies: dict[str, str] = dataclasses.field(default_factory=dict)  # of a step: the file with a source's records
-    topics: dict[str, str] = dataclasses.field(default_factory=dict)  # of a snapshot: the id of each topic
-    partition_counts: dict[str, int] = dataclasses.field(default_factory=dict)  # of a snapshot: at CREATE, by source
-    definition: str = ""  # of a snapshot: the JSON of the revision that the following steps have run
-    state: Any = None  # of a snapshot: what the pipeline has saved besides its files
+    # If a step has copied a source's records, this has the name of their file.
+    copies: dict[str, str] = dataclasses.field(default_factory=dict)
+    # A snapshot stores the id of each topic.
+    topics: dict[str, str] = dataclasses.field(default_factory=dict)
+    # A snapshot stores the number of partitions that each source had at CREATE.
+    partition_counts: dict[str, int] = dataclasses.field(default_factory=dict)
+    # A snapshot stores the JSON of the revision that runs the following steps.
+    definition: str = ""
+    # A snapshot stores what `Pipeline.save` has returned.
+    state: Any = None
     files: dict[str, int] = dataclasses.field(default_factory=dict)
-    changes: list[Any] = dataclasses.field(default_factory=list)  # of a connector's step
+    # A connector's step may store only the changes to its position.
+    changes: list[Any] = dataclasses.field(default_factory=list)
 
     def to_json(self) -> bytes:
         fields = {name: value for name, value in vars(self).items() if value or name == "state"}
@@ -100,7 +115,8 @@ class Entry:
 
 class Stored(NamedTuple):
     entry: Entry
-    directory: pathlib.Path  # with its files
+    # This directory has the entry's files.
+    directory: pathlib.Path
 
     def position(self) -> Any:
         """What `StateLog.write_position` has stored."""
@@ -127,7 +143,8 @@ class StateLog:
 
     def claim(self) -> int:
         """Commits a record, and returns its offset. This proves that nobody has fenced this owner."""
-        self._link.describe(self._topic)  # a record would create a missing topic
+        # This raises if the topic was deleted. Sending the claim would create it again.
+        self._link.describe(self._topic)
         with self.producer.transaction() as out:
             sent = out.send(self._topic, b"", key="claim", partition=self._index)
         if sent.result().offset < 0:
@@ -152,7 +169,8 @@ class StateLog:
                 snapshot, steps = Stored(Entry.from_json(value), incoming), []
             elif key == "step":
                 steps.append(Stored(Entry.from_json(value), incoming))
-            incoming = directory / str(offset)  # pieces before a claim are those of a snapshot that was not finished
+            # Start a new directory. File pieces that precede a claim belong to a snapshot that was never finished.
+            incoming = directory / str(offset)
         if snapshot is None or not all(
             stored.entry.number == snapshot.entry.number + at and stored.entry.files == _sizes(stored.directory)
             for at, stored in enumerate((snapshot, *steps))
@@ -176,7 +194,8 @@ class StateLog:
                     if record.offset >= last:
                         return
                 if not records:
-                    self.claim()  # a new owner may have cut the first claim
+                    # A new owner may have deleted the first claim. In that case, this claim fails.
+                    self.claim()
 
     def write_step(self, out: Transaction, entry: Entry, directory: pathlib.Path) -> None:
         if entry.copies:
@@ -220,7 +239,8 @@ class StateLog:
 
     def cut(self, offset: int) -> None:
         """Deletes the records before `offset`, where a committed snapshot starts. This is safe even for a zombie."""
-        if offset <= 0:  # the broker no longer knows it, and -1 would delete everything
+        # The offset is -1 if the broker no longer knows it, and DeleteRecords would take that to mean all records.
+        if offset <= 0:
             return
         topics = [{"name": self._topic, "partitions": [{"partitionIndex": self._index, "offset": offset}]}]
         to = f"partition {self._index} of {self._topic}"
@@ -233,7 +253,8 @@ class StateLog:
         except Error as error:
             if not error.retriable:
                 raise
-            _log.debug("%s", error)  # the followers are not waited for, and the next snapshot deletes the rest
+            # The request does not wait for the followers, so it may time out. The next snapshot deletes the rest.
+            _log.debug("%s", error)
 
 
 def _sizes(directory: pathlib.Path) -> dict[str, int]:

@@ -42,25 +42,38 @@ from ottla.sql.runtime.snapshot import Entry, StateLog, Stored
 from ottla.sql.runtime.watermarks import NEVER, thinned
 from ottla.sql.serialization import discovery, formats
 
-_SNAPSHOT_COST_FACTOR = 10  # a snapshot is due when the steps since the last one have cost this many times as much
-_REPLAY_SECONDS_MIN = 1  # and at least this much
+# A snapshot is due when the steps since the last one have cost this many times its CPU time, and at least the minimum.
+_SNAPSHOT_COST_FACTOR = 10
+_REPLAY_SECONDS_MIN = 1
 _SNAPSHOT_AGE_SECONDS_MAX = 60
-_LAST_SNAPSHOT_SECONDS_MAX = 1  # a task that stops writes a snapshot if it costs no more
-_REPLAY_RECORDS_MAX = 200_000  # in steps that are merged
+# A task that stops writes a last snapshot only if that costs at most this much.
+_LAST_SNAPSHOT_SECONDS_MAX = 1
+# A replay stops merging steps once they have this many records.
+_REPLAY_RECORDS_MAX = 200_000
 BATCH_SIZE_MAX = 512 << 10
-_REPORT_SECONDS = 1  # between the reports of a busy task
-_QUIET_SECONDS = 0.02  # a task without records for this long reports at once
-_BACKOFF_SECONDS = 0.1, 5  # the first and the longest
-_REASON_SIZE_MAX = 2000  # characters
-_WARNINGS_MAX = 3  # in a status; the log has all
-_WRITTEN_MAX = 32  # earlier watermarks in a status, with which a later reader works off the result
-_WRITTEN_OFFSETS_MAX = 2000  # in all of them
+# A busy task reports its status at this interval.
+_REPORT_SECONDS = 1
+# A task that has had no records for this long reports its status at once.
+_QUIET_SECONDS = 0.02
+# These are the first and the longest backoff.
+_BACKOFF_SECONDS = 0.1, 5
+# A reason in a status is cut after this many characters.
+_REASON_SIZE_MAX = 2000
+# A status keeps only the last few warnings. The log has all of them.
+_WARNINGS_MAX = 3
+# A status keeps at most this many output watermarks, with at most this many offsets in total. A reader that starts late
+# uses them to close its windows while it reads the backlog.
+_WRITTEN_MAX = 32
+_WRITTEN_OFFSETS_MAX = 2000
 
-_NOT_WIDENED = "it skips numbers that do not fit the inferred types"  # the next revision may read them
+# Warnings that begin like this are dropped for a new revision, which may be able to read those numbers.
+_NOT_WIDENED = "it skips numbers that do not fit the inferred types"
 
-PAUSED = "%s is paused: %s"  # a log line
-STATES = ("paused", "stopped", "recovering", "starting", "running")  # the worst first
-TABLE_STATES = ("paused", "recovering", "left_out", "copying")  # of a connector's tables, likewise
+# This is the format of the log line about a paused task.
+PAUSED = "%s is paused: %s"
+# Both lists of states begin with the worst. `TABLE_STATES` is for the tables of a connector.
+STATES = ("paused", "stopped", "recovering", "starting", "running")
+TABLE_STATES = ("paused", "recovering", "left_out", "copying")
 
 TOO_LARGE = ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE
 _REFUSED = (
@@ -81,37 +94,56 @@ _log = logging.getLogger("ottla.sql")
 class Status:
     """The status that a task reports, or the sum over a query's tasks. It reflects only committed work."""
 
-    state: str = "starting"  # also "running", "recovering", "paused" and "stopped": no worker runs it
+    # The state is one of `STATES`. "stopped" means that no worker runs the task.
+    state: str = "starting"
     worker: str = ""
-    reason: str | None = None  # why it is paused, recovering, stopped or still starting
-    lag: int = 0  # in offsets
-    watermark: int | None = None  # microseconds since 1970
+    # This says why the task is paused, recovering, stopped or still starting.
+    reason: str | None = None
+    # A query's lag is a number of offsets.
+    lag: int = 0
+    # The watermark is in microseconds since 1970.
+    watermark: int | None = None
     records_in: int = 0
     records_out: int = 0
     late: int = 0
     bad: int = 0
-    state_size: int = 0  # in bytes
+    state_size: int = 0
     waits_for: str | None = None
     steps: int = 0
-    revision: int = 0  # of the definition whose rows the result has
-    offsets: list[Any] = dataclasses.field(default_factory=list)  # source, partition and next offset
-    topics: dict[str, str] = dataclasses.field(default_factory=dict)  # the ids of the topics that the offsets are for
-    settled: bool = False  # no step is to come without a new record
+    # The result has the rows of this revision of the definition.
+    revision: int = 0
+    # Each item has a source, a partition and the next offset.
+    offsets: list[Any] = dataclasses.field(default_factory=list)
+    # This has the id of each topic that the offsets refer to.
+    topics: dict[str, str] = dataclasses.field(default_factory=dict)
+    # A task is settled if it will run no further step unless a new record arrives.
+    settled: bool = False
     written: list[list[int]] = dataclasses.field(default_factory=list)
     """Watermarks of the result, newest last. Each is followed by the offsets from which it applies."""
-    followed: dict[str, int] = dataclasses.field(default_factory=dict)  # by source: the watermark of its writers
-    reported: float = 0  # when the task has found all this, in seconds since 1970
-    updated: float = 0  # the worker's last heartbeat
-    since: float = 0  # when a program has chosen to run the query itself; 0 for a worker of the group
-    failures: int = 0  # errors that have made it recover or pause
-    answered: int = 0  # of a connector: the last request of `Catalog.request_wait` that it has caught up with
-    progress: str | None = None  # of a source's copy
-    warning: str | None = None  # what needs attention, besides the dead letters
-    wal_size: int | None = None  # the bytes of WAL that a source's replication slot holds
+    # This has the upstream watermark of each source that other queries write.
+    followed: dict[str, int] = dataclasses.field(default_factory=dict)
+    # The task made this report at this time, in seconds since 1970.
+    reported: float = 0
+    # This is the time of the worker's last heartbeat.
+    updated: float = 0
+    # A program chose to run the query itself at this time. It is 0 for a worker of the group.
+    since: float = 0
+    # This counts the errors that have made the task recover or pause.
+    failures: int = 0
+    # A connector has caught up with the requests of `Catalog.request_wait` up to this one.
+    answered: int = 0
+    # This says how far a source connector's copy has come.
+    progress: str | None = None
+    # The warning describes what needs attention, apart from dead letters.
+    warning: str | None = None
+    # A source connector's replication slot holds this many bytes of WAL.
+    wal_size: int | None = None
     tables: list[list[str]] = dataclasses.field(default_factory=list)
     """Of a connector: the name, state, reason and topic of the first tables that are not simply running."""
-    table_counts: dict[str, int] = dataclasses.field(default_factory=dict)  # of all such tables, by state
-    warning_count: int = 0  # of a connector
+    # This counts all of a connector's tables that are not simply running, by state.
+    table_counts: dict[str, int] = dataclasses.field(default_factory=dict)
+    # Only connectors count their warnings.
+    warning_count: int = 0
 
     @staticmethod
     def from_json(fields: Mapping[str, Any]) -> Status:
@@ -189,7 +221,8 @@ class Spooled:
     def __init__(self, spool: Spool, select: str) -> None:
         self._db, self._select = spool.db, select
         self._count: int = self._db.execute(f"SELECT count(*) FROM ({select})").fetchall()[0][0]
-        self._cursors: list[database.Connection] = []  # a cursor has one open result
+        # Each reader needs its own cursor, because a cursor has only one open result.
+        self._cursors: list[database.Connection] = []
 
     def __len__(self) -> int:
         return self._count
@@ -318,7 +351,9 @@ class QueryTask(Task):
                     self._wait_for_lookups(link, self._catalog, definition, self._waiting(link))
                 self._follow(attempt)
             except Paused:
-                log.claim()  # a zombie may miss records that the owner has read in time, and must not pause the query
+                # The claim fails in a zombie, which must not pause the query because of deleted records that the owner
+                # read in time.
+                log.claim()
                 raise
 
     def _waiting(self, link: Link) -> Callable[[str], None]:
@@ -366,7 +401,8 @@ class _Attempt:
     ) -> None:
         self._link, self._log, self._definition, self._index = link, log, definition, index
         self._catalog, self._stack = catalog, stack
-        self._refused: set[Relation] = set()  # wider types of undeclared topics that the query cannot follow
+        # These are wider types for undeclared topics that the query could not switch to.
+        self._refused: set[Relation] = set()
         directory = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="ottla-sql-")))
         self._files = directory / "files"
         self._files.mkdir()
@@ -408,10 +444,12 @@ class _Attempt:
         self.number = last.number
         self.feed.is_new = last.number == 0 or self.feed.pipeline.rewrites
         self._totals = collections.Counter(last.totals)
-        self._offsets = dict(self.feed.offsets)  # the committed ones
+        # These are the committed offsets. The feed's offsets may be ahead of them.
+        self._offsets = dict(self.feed.offsets)
         self._snapshot_cost = loaded - started
         self._replay_cost = time.thread_time() - loaded
-        self._changed_at = monotonic() if steps else None  # the first step after the last snapshot
+        # This is the time of the first step since the last snapshot.
+        self._changed_at = monotonic() if steps else None
 
     def switch_revision(self) -> bool:
         """If it has recovered with an earlier revision, it writes a snapshot for the current one, and ends."""
@@ -569,7 +607,8 @@ class _Attempt:
                 self._plan.can_merge
                 and count < _REPLAY_RECORDS_MAX
                 and group[-1].entry.number > 1
-                and not entry.has_late  # that depends on the watermark just before it
+                # Which records are late depends on the watermark just before their step.
+                and not entry.has_late
                 and not self._lookups & entry.counts.keys()
                 and entry.offsets.keys() <= known
                 and all(is_copied.get(name, name in entry.copies) == (name in entry.copies) for name in entry.counts)
@@ -660,7 +699,8 @@ class _Attempt:
         )
         entry.totals = dict(self._totals)
 
-        shared = self._lookups if self._index else set()  # each task reads these, and the first one speaks for all
+        # Every task reads the lookup tables, but only the first commits their offsets and dead letters.
+        shared = self._lookups if self._index else set()
         dead_letters = [letters for name, letters in step.dead_letters.items() if name not in shared]
         if dead_letters and not self._has_dead_letter_topic:
             create_dead_letter_topic(self._link, definition)
@@ -733,7 +773,8 @@ class _Attempt:
             "written": self._written(last),
             "followed": pipeline.watermarks.upstream,
             "state_size": pipeline.size_bytes(),
-            "waits_for": None if self.feed.lag else pipeline.waits_for(),  # it is costly, and the record may be there
+            # Finding what the output waits for is costly, and while there is lag the awaited record may already exist.
+            "waits_for": None if self.feed.lag else pipeline.waits_for(),
             "steps": self.number,
             "revision": self._definition.revision - pipeline.rewrites,
             "offsets": [[*key, offset] for key, offset in self._offsets.items()],

@@ -48,7 +48,7 @@ class Watermarks:
     ) -> dict[Partition, int]:
         """Returns new watermarks for the partitions that have had no record for the idle timeout.
 
-        Each gets the watermark that its source's leading partition had one timeout ago. The leader's current watermark
+        Each gets the watermark that its source's leading partition had one timeout ago. Its current watermark
         would make records late that a bulk load is still sending to another partition.
 
         wall_clock_sources   the grace period of each source whose event times are wall-clock times. While such a source

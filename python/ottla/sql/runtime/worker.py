@@ -37,19 +37,25 @@ from ottla.sql.runtime.watermarks import NEVER
 WORKERS = f"{TOPIC}_workers"
 """The group of the workers, and its topic. The topic has no records: a partition is a slot for tasks."""
 
-STALE_SECONDS = 7  # a status of this age has no worker
+# If a task's status is older than this, its worker is considered gone.
+STALE_SECONDS = 7
 _HEARTBEAT_SECONDS = 2
-_PUBLISH_SECONDS = 0.2  # the least time between two statuses of a task
-_STOP_SECONDS = 3  # how long tasks may take to end a step and to write a last snapshot
-_FAREWELL_SECONDS = 2  # and how long their last statuses and leaving the group may take
+# A task's status is published at most once in this interval.
+_PUBLISH_SECONDS = 0.2
+# Stopping tasks get this long to end their step and write a last snapshot.
+_STOP_SECONDS = 3
+# The worker then gets this long to publish their last statuses and leave the group.
+_FAREWELL_SECONDS = 2
 _SLOT_COUNT = 32
-_GIVEN_MAX = 1000  # definitions that a program remembers, to replay their steps after it has replaced them
+# A program remembers this many of its definitions, so that it can replay their steps after replacing them.
+_GIVEN_MAX = 1000
 _NO_WORKER = "no worker is running it; start one with `ottla sql --serve`"
 _NO_PROGRAM = "no process is running it; start its command or its program again"
 
 _log = logging.getLogger("ottla.sql")
 
-_Key = tuple[str, int]  # the id of a query or a connector, and the index of a task
+# A task is identified by the id of its query or connector, and by its index.
+_Key = tuple[str, int]
 
 MakeTask = Callable[..., Task]
 """Makes the task of a connector from the arguments of `Task`. It knows the URLs, which the catalog must not have."""
@@ -70,17 +76,20 @@ class _Running:
 class _Supervisor:
     """A thread that follows the catalog, starts and stops tasks, and publishes their statuses."""
 
-    _tick_seconds: float  # between two looks at the catalog
+    # The supervisor reads the catalog at this interval.
+    _tick_seconds: float
 
     def __init__(self, connection: BaseConnection) -> None:
         self.name = f"{socket.gethostname()}:{os.getpid()}"
-        self.error: Exception | None = None  # of the last attempt to supervise
+        # This is the error of the last round of supervision, if that failed.
+        self.error: Exception | None = None
         self._pid = os.getpid()
         self._stopping, self._wake = threading.Event(), threading.Event()
         self._link = Link(connection, self._stopping)
         self._catalog = Catalog(self._link)
         self._running: dict[_Key, _Running] = {}
-        self._claims: dict[_Key, tuple[Status, float]] = {}  # the newest claim of a program, and when it was seen
+        # For each task, this has the newest status by which a program claims it, and when that was first seen.
+        self._claims: dict[_Key, tuple[Status, float]] = {}
         self._thread = threading.Thread(target=self._supervise, name="ottla-sql", daemon=True)
 
     def _since(self, definition: Job, index: int) -> float | None:
@@ -156,7 +165,8 @@ class _Supervisor:
             if not running.is_alive and (task.stopping.is_set() or task.status.state == "paused"):
                 self._retire(running, restarts=key in wanted and isinstance(task.definition, Connector))
                 del self._running[key]
-                wanted.pop(key, None)  # the catalog may have changed
+                # The task is not restarted until the catalog has been read again, because it may have changed.
+                wanted.pop(key, None)
                 self._wake.set()
         for key, (definition, since) in wanted.items():
             if key not in self._running:
@@ -209,7 +219,8 @@ class _Supervisor:
         stored = self._stored(task.definition, task.index)
         is_own = stored is None or (stored.worker, stored.since) == (self.name, task.status.since)
         if self._catalog.current(task.definition) is None:
-            if stored is not None:  # a heartbeat has crossed the DROP
+            if stored is not None:
+                # A heartbeat was written concurrently with the DROP, so delete it.
                 self._catalog.put_status(task.definition, task.index, None)
         elif task.status.state == "paused":
             self._publish(running)
@@ -249,8 +260,10 @@ class LocalWorker(_Supervisor):
 
     def __init__(self, connection: BaseConnection) -> None:
         super().__init__(connection)
-        self._chosen: dict[str, tuple[Job, float]] = {}  # by id, with its rank
-        self._task_makers: dict[str, MakeTask] = {}  # by the id of a connector
+        # This maps the id of each chosen job to its definition and to this process's rank for it.
+        self._chosen: dict[str, tuple[Job, float]] = {}
+        # The keys are the ids of connectors.
+        self._task_makers: dict[str, MakeTask] = {}
         self._given: collections.deque[Definition] = collections.deque(maxlen=_GIVEN_MAX)
         self._lock = threading.Lock()
 
@@ -263,7 +276,8 @@ class LocalWorker(_Supervisor):
         `standby` it ranks below all programs that have chosen the query before, and so runs it after them. With
         `restart` it replaces the tasks that it already runs.
         """
-        definition = definition.from_json(definition.to_json())  # as the catalog will give it
+        # The round trip through JSON gives the definition the form that the catalog will return.
+        definition = definition.from_json(definition.to_json())
         with self._lock:
             if self._stopping.is_set() or self._pid != os.getpid():
                 raise ClosedError(ErrorCode.CLOSED, "the queries of this connection were stopped", fatal=True)
@@ -277,7 +291,8 @@ class LocalWorker(_Supervisor):
             if not self.has_chosen(definition) or not (standby or (definition.id, 0) in self._running):
                 self._chosen[definition.id] = definition, 1 / time.time() if standby else time.time()
             if self._thread.ident is None:
-                atexit.register(self.close)  # it runs before the connections and clusters are closed
+                # This handler runs before those that close connections and clusters.
+                atexit.register(self.close)
                 self._thread.start()
         self.wake()
 
@@ -366,7 +381,8 @@ class Worker(_Supervisor):
 
     def _poll(self, stack: contextlib.ExitStack) -> None:
         if self._consumer is None:
-            stack.close()  # the member that has failed leaves
+            # If an earlier consumer has failed, closing it makes it leave the group.
+            stack.close()
             with contextlib.suppress(UnknownTopicError):
                 self._slot_count = len(run_blocking(self._link.client.describe_topic(WORKERS))["partitions"])
             self._link.create_topic(WORKERS, self._slot_count, exist_ok=True)
@@ -395,7 +411,8 @@ class Worker(_Supervisor):
     def _since(self, definition: Job, index: int) -> float | None:
         if isinstance(definition, Connector) and (definition.connection is None or self._make_task is None):
             return None
-        stride = self._slot_count // definition.options.tasks | 1  # apart, whether members get ranges or turns
+        # An odd stride spreads a query's tasks over the workers, with range assignment as well as round-robin.
+        stride = self._slot_count // definition.options.tasks | 1
         slot = (zlib.crc32(definition.name.lower().encode()) + index * stride) % self._slot_count
         return 0 if slot in self._slots else None
 
@@ -451,7 +468,8 @@ def pause(connection: BaseConnection, catalog: Catalog, definition: Job, local: 
     catalog.set_paused(definition, True)
     if local is not None:
         local.wake()
-    for _ in attempts(monotonic() + _STOP_SECONDS):  # the tasks write a last snapshot
+    # Give the tasks time to write a last snapshot before they are fenced.
+    for _ in attempts(monotonic() + _STOP_SECONDS):
         catalog.refresh()
         runs_here = local is not None and local.has_tasks_of(definition)
         if not runs_here and all(
@@ -485,13 +503,15 @@ def status(connection: Link, catalog: Catalog, definition: Job, local: LocalWork
     worst = min(tasks, key=lambda task: STATES.index(task.state))
     if definition.paused and worst.state != "paused":
         worst = Status("paused", reason=_why_paused(definition))
-    lag = 0 if definition.sources else sum(task.lag for task in tasks)  # only a source itself knows its lag
+    # Only a source connector itself can know its lag.
+    lag = 0 if definition.sources else sum(task.lag for task in tasks)
     offsets = _offsets(tasks)
     is_many = isinstance(definition, Connector) and definition.has_many_topics
     if isinstance(definition, Connector) and is_many:
         lag = _lag_of_topics(connection, definition, tasks)
     for source in () if is_many else definition.sources:
-        with contextlib.suppress(UnknownTopicError):  # the reason says so
+        # If the topic was deleted, the status's reason already says so.
+        with contextlib.suppress(UnknownTopicError):
             _, starts, ends = run_blocking(client_of(connection).offset_bounds(source.topic))
             starts.update(definition.starts.get(source.name, {}))
             lag += sum(max(0, end - offsets.get((source.name, at), starts[at])) for at, end in ends.items())
@@ -522,7 +542,8 @@ def topics_read(connection: BaseConnection, sink: Connector, tasks: list[Status]
     """The topics that a sink of many topics copies or will copy: all that it selects, unless it has left them out."""
     left_out = {table[3] for task in tasks for table in task.tables if table[1] == "left_out"}
     topics = [topic for topic in connection.topics() if sink.reads(topic) and topic not in left_out]
-    if len(left_out) < sum(task.table_counts.get("left_out", 0) for task in tasks):  # the statuses name only some
+    if len(left_out) < sum(task.table_counts.get("left_out", 0) for task in tasks):
+        # The statuses name only some of the topics that were left out, so ask the group which ones it reads.
         joined = {topic for topic, _ in connection.group(snapshot.group_of(sink)).offsets()}
         return [topic for topic in topics if topic in joined]
     return topics
@@ -592,7 +613,8 @@ def leading_to(catalog: Catalog, topics: set[str], seen: set[str]) -> Iterator[D
 def _wait_for_lookups(link: Link, catalog: Catalog, definition: Definition, on_wait: Callable[[str], None]) -> None:
     """Waits, because a new query would otherwise join its stream's backlog with tables that are not filled yet."""
     topics = {source.relation.topic for source in definition.plan().sources if source.lookup}
-    done: set[str] = set()  # a writer may be replaced meanwhile
+    # The writers are looked up again after each wait, because one may have been replaced meanwhile.
+    done: set[str] = set()
     while writer := next(
         (candidate for candidate in leading_to(catalog, topics, set()) if candidate.id not in done), None
     ):
@@ -629,7 +651,8 @@ def _wait_for(
     settles   it also waits until the watermark has come as far as those records allow
     """
     goal: dict[tuple[str, int], int] = {}
-    ids: dict[str, set[str]] = {}  # by which a task may know each topic
+    # A task may know a topic by its own id, or by the id of its origin.
+    ids: dict[str, set[str]] = {}
     for source in query.sources:
         try:
             topic_id = run_blocking(client_of(connection).describe_topic(source.topic))["topicId"]
@@ -637,7 +660,8 @@ def _wait_for(
             ends = run_blocking(client_of(connection).offset_bounds(source.topic)).ends
             goal.update({(source.name, at): end for at, end in ends.items()})
         except UnknownTopicError:
-            ids[source.topic] = set()  # the query will pause, and say so
+            # The query will pause, and its status will say that the topic is missing.
+            ids[source.topic] = set()
     upstream = {source.name: _upstream_watermark(catalog, source, query, local) for source in query.sources}
     reached: list[Status] | None = None
     # A task may never settle while records keep arriving. But its idle partitions advance within this time.
@@ -675,7 +699,8 @@ def _wait_for(
         raise TimedOutError(ErrorCode.TIMED_OUT, f"query {query.name} has not caught up: {cause}", retriable=True)
     wait_until_stable(connection, [query.relation.topic], deadline, on_wait)
     if any(task.late or task.bad for task in tasks):
-        with contextlib.suppress(UnknownTopicError):  # somebody has deleted the dead letters
+        # Somebody may have deleted the dead letter topic.
+        with contextlib.suppress(UnknownTopicError):
             wait_until_stable(connection, [dead_letter_topic(query)], deadline, on_wait)
 
 

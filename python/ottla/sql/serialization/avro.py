@@ -21,7 +21,8 @@ _PRIMITIVES = {
     **dict.fromkeys(("BIGINT", "UINTEGER"), "long"),
     **{"BOOLEAN": "boolean", "FLOAT": "float", "DOUBLE": "double", "BLOB": "bytes"},
 }
-_NUMBERS = ("int", "long", "float", "double")  # each is promoted to the later ones
+# Avro promotes each of these types to the later ones.
+_NUMBERS = ("int", "long", "float", "double")
 _WIDER = {
     **dict.fromkeys(("int", "long"), ("decimal",)),
     "decimal": ("decimal", "double"),
@@ -46,7 +47,8 @@ def schema(name: str, columns: Sequence[Column], dialect: Dialect = "duckdb") ->
     fields = []
     for field, type in columns:
         check_name(field, "Avro")
-        inner = f"{name}_{field.replace('_', '_0')}"  # unique, and the same after other fields were added
+        # The name of the field's type is unique, and does not change when other fields are added.
+        inner = f"{name}_{field.replace('_', '_0')}"
         fields.append({"name": field, "type": ["null", _type(inner, type, dialect)], "default": None})
     return {"type": "record", "name": name, "namespace": NAMESPACE, "fields": fields}
 
@@ -143,9 +145,11 @@ class _Merger:
     """Here each type is a list of the branches of a union, and a named type is only its kind and its full name."""
 
     def __init__(self) -> None:
-        self._definitions: dict[str, list[_Branch]] = {}  # the newest first
+        # Each name has its definitions from all versions, the newest first.
+        self._definitions: dict[str, list[_Branch]] = {}
         self._written: set[str] = set()
-        self.has_defaults = True  # of the version that `branches` gets
+        # This applies to the version that is being passed to `branches`.
+        self.has_defaults = True
 
     def branches(self, type: Any, namespace: str) -> list[_Branch]:
         if isinstance(type, list):
@@ -174,7 +178,8 @@ class _Merger:
         name = next(
             (candidate for candidate in (_full_name(kind, namespace), kind) if candidate in self._definitions), ""
         )
-        if not name:  # a reference has it
+        if not name:
+            # The type is defined in a referenced schema.
             return [{"type": _full_name(kind, namespace)}]
         return [{"type": self._definitions[name][-1]["type"], "name": name}]
 
@@ -201,7 +206,8 @@ class _Merger:
         if "name" in newest:
             return self._named(newest["name"], [branch["name"] for branch in same], parts)
         plain = {branch["type"] for branch in others if "logicalType" not in branch}
-        if kind in _NUMBERS and "logicalType" not in newest:  # an integer column takes no 7.0
+        if kind in _NUMBERS and "logicalType" not in newest:
+            # An integer column is read as an Avro integer if possible, because it would refuse a value such as 7.0.
             fitting = plain & {"int", "long"} if is_integer(declared_kind) else None
             return max(fitting or plain & {*_NUMBERS}, key=_NUMBERS.index)
         if kind in ("bytes", "string") and "logicalType" not in newest and plain >= {"bytes", "string"}:
@@ -232,7 +238,8 @@ class _Merger:
                 giver = next((definition for definition in every if field in definition["defaults"]), None)
                 fits = giver is not None and _can_read(versions[0], giver["fields"][field][0])
                 default = giver["defaults"][field] if giver and fits else None
-                type = type if default is None else [*type[1:], "null"]  # a default is of the first branch
+                # In Avro, the default of a union must have the type of its first branch.
+                type = type if default is None else [*type[1:], "null"]
                 merged["fields"].append({"name": field, "type": type, "default": default})
         return merged
 

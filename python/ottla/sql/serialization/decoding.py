@@ -12,9 +12,11 @@ from ottla.sql.model import KEY_BYTES, UNIT_EXPONENTS, WINDOW_BOUNDS, Column, Re
 from ottla.sql.serialization import connect, formats, json_values, legacy, patterns
 from ottla.sql.serialization.formats import NULL, NUMBER_SIZES, field_name, is_typed, parts_of
 
-_REASON_MAX = 300  # characters; a reason ends with the wrong value
+# A reason is cut after this many characters. It ends with the wrong value, which may be long.
+_REASON_MAX = 300
 _TYPE_SHOWN_MAX = 100
-_SECONDS = -62_167_219_200, 253_402_300_800  # the years 0 and 10,000; a number beyond them is in another unit
+# These are the years 0 and 10,000 in seconds since 1970. A number outside them must be in another unit.
+_SECONDS = -62_167_219_200, 253_402_300_800
 _INFERRED = "; that type is inferred, so declare the topic's columns to change it"
 _IS_EMPTY = '("value" IS NULL OR _is_deletion)'
 _LOGICAL_TYPES = {name: (logical.meaning, logical.unit_ns) for name, logical in connect.LOGICAL.items()}
@@ -43,18 +45,27 @@ class Field(NamedTuple):
 class Payload(NamedTuple):
     """How the native decoder reads a key or a value. Its columns become `_key0`, `_key1` and so on."""
 
-    source: str  # the column of the records that has it
-    what: str  # "key" or "value"
-    layout: str  # "object", "json" for one bare value, "kafka", "kafka number" or "delimited"
+    # The payload is in this column of the records.
+    source: str
+    # This is "key" or "value".
+    what: str
+    # The layout is "object", "json" for one bare value, "kafka", "kafka number" or "delimited".
+    layout: str
     row: Field
-    expects: list[str]  # for each column, how the reason for a wrong value begins
-    declared: Field  # an object must have one of these fields, unless there are none
-    key_field_count: int  # so many at the end of `declared` are the key's
-    no_field: str  # how the reason for any other object begins
-    places: list[int]  # of the columns among all fields
+    # For each column, this is the beginning of the reason for a wrong value.
+    expects: list[str]
+    # An object must have at least one of these fields, unless none are declared.
+    declared: Field
+    # The last fields of `declared` belong to the key. This is their number.
+    key_field_count: int
+    # This is the beginning of the reason for an object that has no declared field.
+    no_field: str
+    # These are the positions of the columns among all fields.
+    places: list[int]
     place_count: int
     delimiter: str
-    suffix_size: int  # so many bytes at its end are a window
+    # This many bytes at the end of the payload encode a window.
+    suffix_size: int
     is_ksqldb: bool
     quotes_json: bool
     is_printed: bool
@@ -62,7 +73,8 @@ class Payload(NamedTuple):
     unit_exponent: int
     small_letters: dict[str, str]
     is_table: bool
-    obeys_deleted: bool  # a field `__deleted` that is true makes the record a tombstone
+    # If this is set, a record whose field `__deleted` is true is a tombstone.
+    obeys_deleted: bool
     wrapper: connect.Layer
     envelope: connect.Layer
     logical_types: Mapping[str, tuple[str, int]] = _LOGICAL_TYPES
@@ -98,7 +110,8 @@ def _expects(name: str, type: str) -> str:
 
 def _lacks_fields(printed: str, names: Sequence[str], keys: Sequence[str], reason: str) -> str:
     """A JSON schema may allow other fields, and its decoder drops them. Only a row of NULLs is parsed a second time."""
-    start = r"""CASE "value"[1:1] WHEN '\x00'::BLOB THEN 6 WHEN '\x01'::BLOB THEN 18 ELSE 1 END"""  # after the id
+    # The JSON text begins after the schema id, whose length depends on the first byte.
+    start = r"""CASE "value"[1:1] WHEN '\x00'::BLOB THEN 6 WHEN '\x01'::BLOB THEN 18 ELSE 1 END"""
     text = f'try(decode("value"[{start}:]))'
     found = f"list_transform(try(json_keys({text})), lambda name: lower(name))"
     fields, key_fields = (f"[{', '.join(literal(name.lower()) for name in it)}]::VARCHAR[]" for it in (names, keys))
@@ -123,7 +136,8 @@ class Decoder:
         self._is_projection = is_projection
         self._columns = columns
         self._payloads: list[Payload] = []
-        self._printed: dict[str, str] = {}  # what the decoder gets in place of the key or the value, mostly JSON
+        # This has the SQL for what the decoder reads in place of the key or the value, which is mostly JSON.
+        self._printed: dict[str, str] = {}
         no_key = """if("key" IS NULL, coalesce(if(_is_from_connect, _reason, NULL), 'the record has no key'), NULL)"""
         # A table needs a key in each record. Debezium's record of a TRUNCATE has none.
         self._problems = [no_key] if relation.kind == "table" else []
@@ -131,7 +145,8 @@ class Decoder:
             self._problems.append("problem")
         advice = f"if(contains(_reason, ': expects ') AND NOT contains(_reason, 'declare'), {literal(_INFERRED)}, '')"
         self._problems += [f"_reason || {advice}" if _is_sampled(relation, "value") else "_reason"]
-        time = 'make_timestamp(nullif(epoch_us("timestamp"), -1000))'  # a record without a timestamp has -1 ms
+        # A record without a timestamp has -1 ms, which becomes NULL.
+        time = 'make_timestamp(nullif(epoch_us("timestamp"), -1000))'
         self._values = {"_timestamp": time, **_record_columns(relation, time)}
         sets_time = "rowtime" in columns and relation.event_time == "rowtime"
         timed = [column for column in relation.columns if sets_time and column.name == relation.timestamp]
@@ -154,7 +169,8 @@ class Decoder:
         source, layout, hint = what, formats.layout_of(relation, what), ""
         if is_printed := is_typed(relation, what):
             source, layout, text = f"_{what}_json", "object", f"to_json(decoded_{what})::VARCHAR"
-            if len(every) == 1:  # its schema may be no record
+            if len(every) == 1:
+                # With a single column, the schema may be a bare type rather than a record.
                 bare = json_values.write_object([(field_name(relation, every[0].name), text)])
                 is_record = every[0].type.startswith("STRUCT") and formats.is_bare(relation, what)
                 text = bare if is_record else f"if(typeof(decoded_{what}) LIKE 'STRUCT%)', {text}, {bare})"
@@ -178,7 +194,8 @@ class Decoder:
         fields_read = json_values.shape(every[0].type).parts if layout == "json" else every
         has_mark = any(name.lower() == "__deleted" for name, _ in every)
         twins = {field_name(relation, name).lower() for name in relation.renamed}
-        has_bytes = is_printed and getattr(relation, f"{what}_format") != "json_sr"  # JSON has them in Base64
+        # JSON has no bytes of its own, and encodes them in Base64.
+        has_bytes = is_printed and getattr(relation, f"{what}_format") != "json_sr"
         fields = [_field(field_name(relation, name), type, has_bytes) for name, type in columns]
         row = Field("", "structure", parts=[it._replace(minds_case=it.name.lower() in twins) for it in fields])
         is_row = layout == "object" or (layout == "json" and every[0].type.startswith("STRUCT"))
@@ -222,7 +239,8 @@ class Decoder:
         for at, ((name, type), field) in enumerate(zip(columns, fields)):
             given = f"_{what}{at}"
             self._values[name] = f"{given}::{type}"
-            if any(part.kind in ("digits", "string", "json") for part in field.walk()):  # DuckDB reads these
+            if any(part.kind in ("digits", "string", "json") for part in field.walk()):
+                # DuckDB converts values of these kinds, so its cast may fail.
                 self._values[name] = f"try({given}::{type})"
                 self._check(self._values[name], given, _expects(name, type))
 
@@ -266,7 +284,8 @@ class _Decoded:
 
     def __init__(self, db: Connection, records: Any, printed: dict[str, str], payloads: list[Payload]) -> None:
         self._db, self._records, self._printed, self._payloads = db, records, printed, payloads
-        self._cursors: list[Connection] = []  # a cursor has one open result
+        # Each reader needs its own cursor, because a cursor has only one open result.
+        self._cursors: list[Connection] = []
 
     def __arrow_c_stream__(self, requested_schema: Any = None) -> Any:
         records, payloads = self._records, self._payloads
@@ -294,7 +313,9 @@ def _record_columns(relation: Relation, time: str) -> dict[str, str]:
     """The pseudocolumns, and the columns that come from headers or from the window at the end of a key."""
     key = f'CASE WHEN "key" = {NULL} THEN NULL WHEN "key"[1:10] = {NULL} || {NULL} THEN "key"[6:] ELSE "key" END'
     identity = '"key"'
-    if relation.kind == "table" and not relation.key:  # a row stays the same when the schema in its key changes
+    if relation.kind == "table" and not relation.key:
+        # A row is identified by the payload of a Connect key, so that it stays the same row when the key's schema
+        # changes.
         payload = r"""regexp_replace(decode("key"), '^\{"schema":\{"type":.*?\},"payload":(.*)\}$', '\1')"""
         identity = f"""if("key"[1:11] = '{{"schema":{{'::BLOB, coalesce(try(encode({payload})), "key"), "key")"""
     found = {
@@ -333,7 +354,8 @@ def _time_of(type: str, value: str, pattern: str | None, unit: Unit | None) -> s
     text = f"{value}::VARCHAR"
     if pattern is not None:
         return f"try({patterns.parsing(pattern, may_raise=False).format(text, literal('UTC'))})"
-    iso = r"\d{4,}-\d\d-\d\d([T ]\d\d:\d\d(:\d\d(\.\d*)?)?"  # DuckDB's casts accept much else, and TIMESTAMPTZ is slow
+    # The text is matched first, because DuckDB's casts accept many other forms, and the cast to TIMESTAMPTZ is slow.
+    iso = r"\d{4,}-\d\d-\d\d([T ]\d\d:\d\d(:\d\d(\.\d*)?)?"
     return f"""CASE WHEN regexp_full_match({text}, '{iso}Z?)?') THEN try_cast({text} AS TIMESTAMP)
         WHEN regexp_full_match({text}, '{iso}[-+]\\d\\d(:?\\d\\d)?)') THEN try({text}::TIMESTAMPTZ::TIMESTAMP)
         WHEN regexp_full_match({text}, '-?\\d+') THEN {_time_of("BIGINT", text, None, unit)} END"""

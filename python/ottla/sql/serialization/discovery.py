@@ -25,20 +25,26 @@ from ottla.sql.serialization import connect
 from ottla.sql.serialization.json_values import shape
 from ottla.sql.serialization.widening import follows, widens
 
-_SAMPLE_MAX = 500  # records from the beginning, and as many from the end
-_SAMPLE_SIZE_MAX = 4 << 20  # bytes, likewise
-_TOMBSTONES_MAX = 100_000  # that are passed over, likewise
-_PAIRS_MAX = 100  # records whose typed keys and values are compared
-_COLUMNS_MAX = 1000  # with more, the value is one column of JSON
-_FIELDS_MAX = 50  # with more, a nested object is JSON
-DEPTH_MAX = 4  # and so is anything deeper
-_WIDENED_SCALE_MAX = 18  # with more places, the sums that a query already has might not fit 38 digits
+# These three limits apply to the sample from the beginning of a topic, and again to the one from its end.
+_SAMPLE_MAX = 500
+_SAMPLE_SIZE_MAX = 4 << 20
+_TOMBSTONES_MAX = 100_000
+# The typed keys and values of this many records are compared.
+_PAIRS_MAX = 100
+# A value with more fields than this becomes one column of JSON.
+_COLUMNS_MAX = 1000
+# A nested object becomes JSON if it has more fields than this, or is nested deeper than `DEPTH_MAX`.
+_FIELDS_MAX = 50
+DEPTH_MAX = 4
+# With more decimal places than this, the sums that a query already has might not fit into 38 digits.
+_WIDENED_SCALE_MAX = 18
 
 FORMATS: dict[str, Format] = {"AVRO": "avro", "PROTOBUF": "protobuf", "JSON": "json_sr"}
 _TIME = re.compile(r"\d{4}-\d\d-\d\d([T ]\d\d:\d\d:\d\d(?:\.(\d{1,9}))?(?:Z|[-+]\d\d(?::?\d\d)?)?)?", re.ASCII)
 
 
-_Sample = list[tuple[bytes, Any]]  # values, each with its record
+# A sample has values, each with its record.
+_Sample = list[tuple[bytes, Any]]
 
 
 def discover(
@@ -125,7 +131,8 @@ def widened(relation: Relation, values: Iterable[bytes], reader: Any = None) -> 
     values = list(values)
     if (found := holding(values)) == relation or reader is None:
         return found
-    return holding(values + [value for value, _ in _sample(reader, relation.topic)])  # each read again is costly
+    # The types are widened for a new sample, too, because each restart of the read is costly.
+    return holding(values + [value for value, _ in _sample(reader, relation.topic)])
 
 
 def _holding_fields(columns: Sequence[Column], values: list[Any], *, rereads: bool) -> tuple[Column, ...]:
@@ -147,7 +154,8 @@ def _holding(old: str, values: list[Any], *, rereads: bool) -> str:
     if rereads and old == "BIGINT" and type_of(numbers, 0) == "DOUBLE":
         return "DOUBLE"
     if rereads and old == "DOUBLE" and not all(map(is_double, numbers)):
-        new = _exact_type([*numbers, decimal.Decimal("0.5")])  # it has had a fraction
+        # The 0.5 keeps the type fractional, because the column has had a fraction.
+        new = _exact_type([*numbers, decimal.Decimal("0.5")])
         return old if new == "JSON" else new
     numbers = [number for number in numbers if rereads or _places(number) <= _WIDENED_SCALE_MAX]
     return new if numbers and follows(old, new := _exact_type(numbers)) else old
@@ -192,7 +200,8 @@ def _sample(connection: Any, topic: str) -> _Sample:
 
     ending = last(max(1, _SAMPLE_MAX // len(starts)))
     is_cut = sum(len(value) for value, _ in ending) >= _SAMPLE_SIZE_MAX
-    return [*some(starts), *ending, *(last(3) if is_cut else ())]  # a tombstone and a marker may follow the newest
+    # The last three offsets are read, because a tombstone and a marker may follow the newest value.
+    return [*some(starts), *ending, *(last(3) if is_cut else ())]
 
 
 def _is_framed(record: Any) -> bool:
@@ -240,7 +249,8 @@ def _pairs(connection: Any, topic: str, value_format: Format, sample: _Sample) -
         return serde.decode(data, serde.header_in(record.headers))
 
     for value, record in sample[:_PAIRS_MAX]:
-        with contextlib.suppress(ValueError):  # a query reports it as bad
+        # A record that cannot be decoded is skipped here. A query will report it as bad.
+        with contextlib.suppress(ValueError):
             key = decode(serdes.typed_key, record.key or b"", record)
             yield key, _parsed(value) if value_format == "json" else decode(serdes.typed_value, value, record)
 
@@ -333,7 +343,8 @@ def _keyed(
         if isinstance(key, dict) and isinstance(value, dict):
             shared = {name: column for name, column in shared.items() if key.get(name) == value.get(name)}
     first = [key for key in keys if key.name.lower() not in taken]
-    last = [key for key in keys if key not in first and key.name not in shared]  # these get a number
+    # These key columns have the name of a different value column, so their names get a number.
+    last = [key for key in keys if key not in first and key.name not in shared]
     fields = [*first, *(shared.get(column.name, column) for column in values), *last]
     relation = _relation(topic, kind, fields, value_format, key_format=key_format)
     names = tuple(column.name for column, field in zip(relation.columns, fields) if any(field is key for key in keys))
@@ -370,7 +381,8 @@ def _fields(objects: Sequence[dict[str, Any]]) -> dict[str, list[Any]]:
     spellings: dict[str, str] = {}
     fields: dict[str, list[Any]] = {}
     for name, value in itertools.chain.from_iterable(document.items() for document in objects):
-        if not re.search("[\0\ud800-\udfff]", name):  # SQL cannot name the others
+        # SQL cannot name a field that contains a NUL or a lone surrogate.
+        if not re.search("[\0\ud800-\udfff]", name):
             fields.setdefault(name if name.lower() in apart else spellings.setdefault(name.lower(), name), []).append(
                 value
             )
@@ -396,7 +408,8 @@ def type_of(found: Sequence[Any], depth: int) -> str:
         times = {_time_type(value) for value in values}
         if "VARCHAR" in times or ("DATE" in times and len(times) > 1):
             return "VARCHAR"
-        return max(times)  # TIMESTAMP_NS if one needs it
+        # The maximum is TIMESTAMP_NS if any value needs nanoseconds.
+        return max(times)
     if kinds == {list} and depth < DEPTH_MAX:
         return type_of([item for value in values for item in value], depth + 1) + "[]"
     if kinds == {dict} and depth < DEPTH_MAX:
@@ -423,7 +436,8 @@ def _places(number: int | decimal.Decimal) -> int:
 def is_double(value: Any) -> bool:
     if type(value) is int:
         return value.bit_length() < 1024 and float(value) == value
-    if type(value) is decimal.Decimal:  # a DOUBLE may have printed it, in its shortest form or with 17 digits
+    if type(value) is decimal.Decimal:
+        # A decimal counts if it could be a printed DOUBLE, in its shortest form or with 17 digits.
         number = float(str(value))
         return value in (decimal.Decimal(repr(number)), decimal.Decimal(f"{number:.17g}"))
     return type(value) is float or value in ("NaN", "Infinity", "-Infinity")

@@ -24,9 +24,11 @@ from ottla.sql.serialization.json_values import Form
 if TYPE_CHECKING:
     from ottla._client.topic import Topic
 
-NULL = r"'\x00null'::BLOB"  # NULL in the format kafka. A value that begins with these bytes gets them once more.
+# The format kafka writes NULL as these bytes. A value that begins with them is escaped by repeating them.
+NULL = r"'\x00null'::BLOB"
 NUMBER_SIZES = {"INTEGER": 4, "BIGINT": 8, "FLOAT": 4, "DOUBLE": 8}
-_VERSIONS_MAX = 100  # the newest versions of an Avro subject, whose fields are read
+# Fields are read from at most this many of the newest versions of an Avro subject.
+_VERSIONS_MAX = 100
 
 
 def parts_of(relation: Relation, what: str) -> list[Column]:
@@ -106,7 +108,8 @@ def check(relation: Relation, *, writes: bool = True) -> None:
             json_values.write(type, "x", "json")
         except SqlError as error:
             raise SqlError(f"column {column}: {error.reason}") from None
-    for what in ("key", "value") if writes else ():  # the struct of a union is read with names that no field may have
+    # Only a writer needs a valid schema. A union is read as a struct whose field names Avro would not allow.
+    for what in ("key", "value") if writes else ():
         if is_typed(relation, what) and _format(relation, what) == "avro":
             _own_schema(relation, what, None)
 
@@ -153,7 +156,8 @@ def _write(relation: Relation, what: str, values: dict[Column, str]) -> str:
         for (name, type), it in values.items()
     ]
     text = json_values.write_object(fields) if layout == "object" else fields[0][1]
-    if layout == "json" and not is_ksqldb:  # it would be a tombstone
+    if layout == "json" and not is_ksqldb:
+        # A NULL is written as JSON's null, because a record without a value would be a tombstone.
         text = f"coalesce({text}, 'null')"
     return text if typed else f"encode({text})"
 
@@ -167,7 +171,8 @@ def _write_key(relation: Relation, unnamed: Column | None) -> str:
     key = _write(relation, "key", {it: f"struct_extract_at(_key, {at})::{it.type}" for at, it in enumerate(parts, 1)})
     if relation.dialect == "ksqldb" and len(parts) == 1:
         key = f"CASE WHEN struct_extract_at(_key, 1) NOTNULL THEN {key} END"
-    if relation.window is not None:  # as Kafka Streams has it: the start, and before it the end of a session
+    if relation.window is not None:
+        # As in Kafka Streams, the key ends with the window's start. For a session, the window's end comes before that.
         bounds = [len(parts) + 1] if relation.window else [len(parts) + 2, len(parts) + 1]
         key += "".join(f" || struct_extract_at(_key, {at})::BIGINT::BIT::BLOB" for at in bounds)
     return key
@@ -227,7 +232,8 @@ class _WithSchemas:
     def __init__(self, records: Any, schemas: dict[str, str]) -> None:
         self._records = records
         self._items = ", ".join(f"{sql} AS decoded_{what}_schema" for what, sql in schemas.items())
-        self._cursors: list[Connection] = []  # a cursor has one open result
+        # Each reader needs its own cursor, because a cursor has only one open result.
+        self._cursors: list[Connection] = []
 
     def __len__(self) -> int:
         return len(self._records)
@@ -245,7 +251,8 @@ class _WithOlderValues:
 
     def __init__(self, records: Any, older: list[tuple[set[bytes], Any]]) -> None:
         self._records, self._older = records, older
-        self._cursors: list[Connection] = []  # a cursor has one open result
+        # Each reader needs its own cursor, because a cursor has only one open result.
+        self._cursors: list[Connection] = []
 
     def __len__(self) -> int:
         return len(self._records)
@@ -297,9 +304,12 @@ class Codec:
         self._read: Topic[Any, Any] | None = None
         self._written: Topic[Any, Any] | None = None
         self._readers: dict[str, Any] = dict(self._serdes)
-        self._latest: dict[str, Schema] = {}  # the versions that `_read` was made for
-        self._connect_schemas: dict[str, str] = {}  # for Debezium's Avro: the SQL that gives a record's own schema
-        self._older: list[tuple[set[bytes], Topic[Any, Any]]] = []  # for the values that `_read` cannot convert
+        # `_read` was created for these schema versions.
+        self._latest: dict[str, Schema] = {}
+        # For Debezium's Avro, this has the SQL that gives each record's own Connect schema.
+        self._connect_schemas: dict[str, str] = {}
+        # These topics decode the values that `_read` cannot convert.
+        self._older: list[tuple[set[bytes], Topic[Any, Any]]] = []
         self._followed = [what for what in ("key", "value") if is_typed(relation, what)]
 
     def prepare(self, records: Any) -> Any:
@@ -307,7 +317,8 @@ class Codec:
         relation = self._relation
         if "registry" not in self._serdes.values():
             return records
-        for what in list(self._followed):  # these records may have a newer schema
+        # Look up the latest schemas, because these records may have been written with a newer one.
+        for what in list(self._followed):
             latest = latest_schema(self._connection, f"{relation.topic}-{what}")
             if latest is not None and latest != self._latest.get(what):
                 self._readers[what] = self._reader(what, latest)
@@ -347,7 +358,8 @@ class Codec:
         found = {name.lower(): type for name, type in schema_columns(self._connection, relation.topic, what)}
         types = [(type, found.get(name.lower())) for name, type in fields]
         if all(has == type for type, has in types):
-            self._followed.remove(what)  # no later version can read these columns better
+            # Stop looking for new versions, because none could read these columns better.
+            self._followed.remove(what)
         return "registry"
 
     def check_subjects(self, *, may_widen: bool = False) -> None:
@@ -378,14 +390,17 @@ class Codec:
                     reasons = [] if is_widened else subject.check(wanted)
                 except SqlError as error:
                     reasons = [error.reason]
-            elif format != "json_sr" and not is_bare(relation, what):  # which may allow any field
+            elif format != "json_sr" and not is_bare(relation, what):
+                # A JSON schema is not checked here, because it may allow any field.
                 described = json.loads(self._registry.codec(subject.name, found).describe(None))[0]
                 fields = {child.get("name") for child in described.get("children", ())}
                 names = [field_name(relation, name) for name, _ in written(relation, what)]
-                if format == "protobuf":  # it also takes the JSON name myId for my_id
+                if format == "protobuf":
+                    # The Protobuf encoder also accepts a field's JSON name, such as myId for my_id.
                     plain = {str(field).replace("_", "").lower() for field in fields}
                     fields.update(name for name in names if name.lower() in plain)
-                is_union = found.text.lstrip().startswith("[")  # its branch depends on the row
+                # The fields of a union cannot be checked, because its branch depends on the row.
+                is_union = found.text.lstrip().startswith("[")
                 reasons = [f"it has no field {name}" for name in names if name not in fields and not is_union]
             else:
                 reasons = []

@@ -15,8 +15,10 @@ Form = Literal["json", "key", "typed"]
 schema. In both, a value of the type JSON is a string."""
 
 _STRING = r'"(?:[^"\\]|\\.)*"'
-_STRICT = ("protobuf", "json_sr")  # their timestamps need a zone, and their integers have 64 bits
-_TEXTS = ("VARCHAR", "UUID", "ENUM", "BIT", "INTERVAL", "DATE", "TIME")  # and the types whose names begin so
+# In these formats, timestamps need a zone, and integers have at most 64 bits.
+_STRICT = ("protobuf", "json_sr")
+# These types, and those whose names begin like them, are written as strings.
+_TEXTS = ("VARCHAR", "UUID", "ENUM", "BIT", "INTERVAL", "DATE", "TIME")
 
 
 class Shape(NamedTuple):
@@ -24,7 +26,8 @@ class Shape(NamedTuple):
 
     kind: str
     parts: tuple[Column, ...] = ()
-    size: int | None = None  # the length of an array, or the scale of a decimal
+    # The size is the length of an array, or the scale of a decimal.
+    size: int | None = None
 
 
 def shape(type: str) -> Shape:
@@ -114,7 +117,8 @@ def write(
         items = " || ',' || ".join(f"coalesce({text}, 'null')" for _, text in fields)
         text = write_object(fields) if kind == "STRUCT" else f"'[' || {items} || ']'"
         return f"CASE WHEN {value} IS NOT NULL THEN {text} END"
-    if format == "protobuf" and kind.startswith("TIMESTAMP"):  # its encoder would take a number as nanoseconds
+    if format == "protobuf" and kind.startswith("TIMESTAMP"):
+        # A timestamp stays a string, because the Protobuf encoder would take a number as nanoseconds.
         value = f"date_trunc('millisecond', {value})" if is_ksqldb else value
     elif is_ksqldb and (kind in ("DATE", "TIME") or kind.startswith("TIMESTAMP")):
         is_wrong = f"{value} = TIME '24:00'" if kind == "TIME" else f"isinf({value})"
@@ -122,7 +126,8 @@ def write(
         number = f"{value} - DATE '1970-01-01'" if kind == "DATE" else number
         return f"CASE WHEN {is_wrong} THEN error('ksqlDB has no time ' || {value}) ELSE ({number})::VARCHAR END"
     if format == "avro" and kind.startswith(("DATE", "TIMESTAMP")):
-        most = 2**31 - 1 if kind == "DATE" else 2**63 - 1  # DuckDB reads these numbers as infinite
+        # DuckDB reads these numbers as infinity.
+        most = 2**31 - 1 if kind == "DATE" else 2**63 - 1
         finite = write(type, value, form, depth)
         return f"CASE {value} WHEN 'infinity' THEN '{most}' WHEN '-infinity' THEN '{-most}' ELSE {finite} END"
     if form == "key":
@@ -133,14 +138,16 @@ def write(
     text = f"{value}::VARCHAR"
     if is_integer(kind) or kind == "BOOLEAN":
         return text
-    if kind == "DECIMAL":  # DuckDB prints DECIMAL(2,2) as .25
+    if kind == "DECIMAL":
+        # DuckDB prints a DECIMAL(2,2) as .25, which is not valid JSON.
         return f"replace(replace({text}, '.', '0.'), '00.', '0.')" if type == f"DECIMAL({size},{size})" else text
     if kind in ("FLOAT", "DOUBLE"):
         return (
             f"CASE WHEN isfinite({value}) THEN {text} WHEN isnan({value}) THEN '\"NaN\"' "
             f"WHEN {value} > 0 THEN '\"Infinity\"' WHEN {value} < 0 THEN '\"-Infinity\"' END"
         )
-    if kind == "JSON":  # DuckDB's type also allows NaN and a comma at the end
+    if kind == "JSON":
+        # DuckDB's JSON type also allows NaN and trailing commas, which are not valid JSON.
         wrong = r"'(?i)nan|inf|,\s*[\]}]'"
         return (
             f"CASE WHEN NOT regexp_matches({text}, {wrong}) THEN {text} "
@@ -163,9 +170,11 @@ def write(
 def _checked(kind: str, value: str, format: Format) -> str:
     """The same value. It raises where the schema's encoder would, so that only its row fails."""
     if kind.startswith(("DATE", "TIMESTAMP")):
-        years = "1678 AND 2261" if format == "protobuf" and kind != "DATE" else "1 AND 9999"  # as they can be read
+        # Only times within these years can be read back.
+        years = "1678 AND 2261" if format == "protobuf" and kind != "DATE" else "1 AND 9999"
         wrong = f"error('a schema cannot hold the time ' || {value})"
-        time = f"{value}::TIMESTAMPTZ" if kind == "TIMESTAMPTZ_NS" else value  # DuckDB has few functions for that type
+        # DuckDB has few functions for TIMESTAMPTZ_NS.
+        time = f"{value}::TIMESTAMPTZ" if kind == "TIMESTAMPTZ_NS" else value
         return f"(CASE WHEN NOT isfinite({time}) OR year({time}) NOT BETWEEN {years} THEN {wrong} ELSE {value} END)"
     if kind in ("HUGEINT", "UHUGEINT", "BIGNUM"):
         return f"{value}::VARCHAR::{'BIGINT' if format in _STRICT else 'DECIMAL(38,0)'}"

@@ -18,8 +18,10 @@ _LETTERS = dict(
 )
 _ONLY_PARSED = {"z": "%z", "zz": "%z", "zzz": "%z", "S": "%g", "SS": "%g"}
 _ABBREVIATION = "|".join(sorted(ZONES, key=len, reverse=True))
-_REGION = r"[a-z]+/[\w/+-]+|[a-z]\w{4,}"  # ICU also knows shorter names, but with other meanings: BST is Bangladesh
-_MATCHES = {"%": "%", "z": r"\S+", "p": "[ap]m", **dict.fromkeys("AaBb", "[a-z]+")}  # other specifiers are numbers
+# ICU also knows shorter zone names, but gives them other meanings: its BST is Bangladesh.
+_REGION = r"[a-z]+/[\w/+-]+|[a-z]\w{4,}"
+# All other specifiers match numbers.
+_MATCHES = {"%": "%", "z": r"\S+", "p": "[ap]m", **dict.fromkeys("AaBb", "[a-z]+")}
 _OFFSETS = ("X", "XX", "XXX", "x", "xx", "xxx", "Z", "ZZ", "ZZZ")
 
 
@@ -65,7 +67,8 @@ def parsing(pattern: str, *, has_zone: bool = False, is_local: bool = False, may
     parts = [_ONLY_PARSED.get(piece, "%z") if at % 2 else piece for at, piece in enumerate(pieces)]
     specifiers = re.findall("%.", format := "".join(parts))
     text, named = "{0}", None
-    for at in (at for at in range(1, len(parts), 2) if parts[at] == "%z"):  # strptime gets +00 in place of a name
+    # Zone names are replaced by +00 before strptime sees them.
+    for at in (at for at in range(1, len(parts), 2) if parts[at] == "%z"):
         start, zones = _start("".join(parts[:at])), "Z"
         if pieces[at][0] == "z":
             zones = f"{_REGION}|{_ABBREVIATION}" if may_raise else _ABBREVIATION
@@ -74,11 +77,13 @@ def parsing(pattern: str, *, has_zone: bool = False, is_local: bool = False, may
         if is_local:
             zones += r"|[-+]\d\d(:?\d\d)?"
         text = rf"regexp_replace({text}, {_text(f'{start}({zones})')}, '\1+00')"
-    if not {"%Y", "%y"} & {*specifiers}:  # strptime would take 1900
+    if not {"%Y", "%y"} & {*specifiers}:
+        # A pattern without a year means 1970, but strptime would assume 1900.
         text, format = f"regexp_replace({text}, '^', '1970 ')", f"%Y {format}"
     time = f"strptime({text}, {_text(format)})"
     time = f"make_timestamp(epoch_ns({time}) // 1000)" if "%n" in specifiers else f"{time}::TIMESTAMP"
-    if "%y" in specifiers:  # Java counts from 2000
+    if "%y" in specifiers:
+        # Java counts two-digit years from 2000.
         time = f"({time} + to_years(100 * (year({time}) < 2000)::INTEGER))"
     if named and not is_local:
         return f"zoned_time({time}, {named})"

@@ -19,7 +19,8 @@ _TIMESTAMP = "google.protobuf.Timestamp"
 _SCALARS = {
     **dict.fromkeys(("TINYINT", "SMALLINT", "INTEGER"), "int32"),
     **dict.fromkeys(("UTINYINT", "USMALLINT", "UINTEGER"), "uint32"),
-    **dict.fromkeys(("FLOAT", "DOUBLE"), "double"),  # a float could not be widened
+    # FLOAT is written as a double, because a float field could not be widened later.
+    **dict.fromkeys(("FLOAT", "DOUBLE"), "double"),
     **{"UBIGINT": "uint64", "BOOLEAN": "bool", "BLOB": "bytes"},
 }
 _FIELD = r"\s*((?:optional|repeated) [\w.]+|map<string, [\w.]+>) (\w+) = (\d+);"
@@ -28,7 +29,8 @@ _FILE = rf'syntax = "proto3";\s*package {NAMESPACE};(?:\s*import "google/protobu
 
 
 class _Field(NamedTuple):
-    type: str  # with its label
+    # The type includes its label, such as "repeated".
+    type: str
     number: int
 
 

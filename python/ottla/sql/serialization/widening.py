@@ -69,7 +69,8 @@ def differences(old: str, new: str) -> Iterator[tuple[str, str]]:
     if old == new:
         return
     before, after = Shape(old), Shape(new)
-    with contextlib.suppress(SqlError):  # no record can hold one of them
+    # `shape` raises for a type that no record can hold. The two types are then compared as a whole.
+    with contextlib.suppress(SqlError):
         before, after = shape(old), shape(new)
     if before.kind == after.kind == "STRUCT":
         had, has = dict(before.parts), dict(after.parts)
@@ -79,7 +80,8 @@ def differences(old: str, new: str) -> Iterator[tuple[str, str]]:
         for had_part, has_part in zip(before.parts, after.parts):
             yield from differences(had_part.type, has_part.type)
     elif before.parts and before._replace(parts=before.parts[:-1]) == after._replace(parts=after.parts[:-1]):
-        yield from differences(before.parts[-1].type, after.parts[-1].type)  # of a list, or the values of a map
+        # Compare the items of two lists, or the values of two maps.
+        yield from differences(before.parts[-1].type, after.parts[-1].type)
     else:
         yield old, new
 
