@@ -342,16 +342,18 @@ def test_once_gives_up_on_a_target_that_keeps_failing(kafka, monkeypatch):
     monkeypatch.setattr(command, "_FAILURE_SECONDS", 2)
     monkeypatch.setattr("ottla.sql.runtime.task._BACKOFF_SECONDS", (0.2, 0.2))
     send(kafka, [1])
+    sink = kafka.sink("orders", post)
     with pytest.raises(ottla.Error, match="has failed for 2 s.*the line is down"):
-        command.run(kafka.sink("orders", post), once=True)
+        command.run(sink._context, sink._definition, once=True)
 
 
 def test_once_gives_up_on_a_query_that_nobody_runs(kafka, monkeypatch):
     monkeypatch.setattr(command, "_FAILURE_SECONDS", 0.5)
     kafka.sql("CREATE STREAM orders (id BIGINT); CREATE STREAM copied AS SELECT * FROM orders", run=False)
     send(kafka, [1])
+    sink = kafka.sink("copied", len)
     with pytest.raises(ottla.Error, match="query copied has not caught up: no worker is running it"):
-        command.run(kafka.sink("copied", len), once=True)
+        command.run(sink._context, sink._definition, once=True)
 
 
 def test_an_outage_that_may_have_lost_tombstones_pauses_it(kafka):
