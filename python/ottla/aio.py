@@ -148,7 +148,7 @@ class Delivery:
 
     def __init__(self, state: LoopDelivery) -> None:
         self._state = state
-        self.topic = state.topic
+        self.topic: str = state.topic
 
     def done(self) -> bool:
         """Whether the record is stored or has failed."""

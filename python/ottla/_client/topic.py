@@ -63,6 +63,7 @@ class Topic[K, V](BaseTopic, Displayable):
         super().__init__(topic)
         self.connection = connection
         self._client = topic.client
+        self._serdes = topic.serdes
         # The extension's fast path of send() reads these two.
         self._connection_state = topic.send_cache
         self._encoding = topic.encoding
@@ -92,7 +93,7 @@ class Topic[K, V](BaseTopic, Displayable):
         if headers is None and partition is None and timestamp is None:
             return producer.send(producer, self._encoding, value, key, None, None, None)
         return producer.send(
-            producer, self._encoding, value, key, *record_options(self._topic.serdes, headers, partition, timestamp)
+            producer, self._encoding, value, key, *record_options(self._serdes, headers, partition, timestamp)
         )
 
     @keyword_hints
@@ -221,7 +222,7 @@ class Topic[K, V](BaseTopic, Displayable):
         ['tea', 'milk']
         """
         await prepare_group(self._client, self.name, group, follow)
-        return Consumption(GroupReader(self._client, self._topic.serdes, group, follow, auto_ack))
+        return Consumption(GroupReader(self._client, self._serdes, group, follow, auto_ack))
 
     @keyword_hints
     def queue(
@@ -258,7 +259,7 @@ class Topic[K, V](BaseTopic, Displayable):
         options = QueueOptions(group, follow, auto_ack, prefetch, attempts, backoff, dead_letters)
         options.check(self.name)
         run_blocking(options.apply(self._client, self.name))
-        return Queue(QueueWorker(self._client, self._topic.serdes, options, Job))
+        return Queue(QueueWorker(self._client, self._serdes, options, Job))
 
     @blocking
     async def partitions(self) -> list[PartitionState]:
@@ -281,14 +282,13 @@ class Topic[K, V](BaseTopic, Displayable):
         ]
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return _unpickled_topic, (self.name, *self._topic.serdes.specs)
+        return _unpickled_topic, (self.name, *self._serdes.specs)
 
     def _page(self) -> Page:
         return run_blocking(topic_page(self._client, self.name))
 
     def __repr__(self) -> str:
-        serdes = self._topic.serdes
-        return f"<ottla.Topic {self.name}, key={serdes.key.name}, value={serdes.value.name}>"
+        return f"<ottla.Topic {self.name}, key={self._serdes.key.name}, value={self._serdes.value.name}>"
 
 
 def _unpickled_topic(name: str, key: SerdeSpec, value: SerdeSpec) -> Topic[Any, Any]:

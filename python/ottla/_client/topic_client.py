@@ -425,7 +425,7 @@ class BaseTopic(NamedTopic):
     """What the topics of the blocking client and of `ottla.aio` share."""
 
     def __init__(self, topic: TopicClient) -> None:
-        self.name = topic.name
+        self.name: str = topic.name
         self._topic = topic
 
 
