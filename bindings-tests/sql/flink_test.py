@@ -6,6 +6,7 @@ import pathlib
 import re
 import threading
 import types
+from unittest import mock
 
 import ottla
 import pytest
@@ -38,7 +39,9 @@ def define(connection, text):
 
 
 def script(definition, settings=SETTINGS):
-    return flink.script(types.SimpleNamespace(_settings=list(settings.items())), definition)
+    client = types.SimpleNamespace(settings=list(settings.items()))
+    with mock.patch.object(flink, "client_of", return_value=client):
+        return flink.script(None, definition)
 
 
 @pytest.mark.parametrize("name", QUERIES)
