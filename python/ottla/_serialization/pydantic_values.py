@@ -136,16 +136,17 @@ class Json[T](tuple[Callable[[object], bytes], Callable[[bytes], T]]):
     [(Order(total_cents=1990), b'{"totalCents":1990}')]
     """
 
+    _hint: Any
+
     @overload
     def __new__(cls, model: type[T]) -> Json[T]: ...
     @overload
     def __new__(cls, model: Any) -> Json[Any]: ...
     def __new__(cls, model: Any) -> Json[Any]:
         used = Model(model)
-        return tuple.__new__(cls, (used.to_json, _json_reader(used.adapter)))
-
-    def __init__(self, model: Any) -> None:
-        self._hint = model
+        made: Json[Any] = tuple.__new__(cls, (used.to_json, _json_reader(used.adapter)))
+        made._hint = model
+        return made
 
     def __reduce__(self) -> tuple[Any, ...]:
         return Json, (self._hint,)
