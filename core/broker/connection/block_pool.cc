@@ -8,8 +8,9 @@
 namespace ottla {
 
 struct BlockPool::Block : BytesBlock {
-  std::shared_ptr<Shared> pool;  // while it is out
-  Block* next = nullptr;         // while it is in
+  // The pool pointer is set only while the block is in use.
+  std::shared_ptr<Shared> pool;
+  Block* next = nullptr;
   size_t size_class = 0;
 
   static void destroy(Block* block) {
@@ -19,12 +20,14 @@ struct BlockPool::Block : BytesBlock {
 };
 
 struct BlockPool::FreeList {
-  // Any thread pushes here. The loop takes the whole list at once and never pops a single block, so a block that is
-  // pushed again in between can do no harm.
+  // Any thread may push a block onto this list. The event loop always takes the whole list and never pops a single
+  // block, so there is no ABA problem.
   std::atomic<Block*> returned{nullptr};
-  Block* free = nullptr;  // touched by the loop alone
+  // Only the event loop accesses this list.
+  Block* free = nullptr;
   size_t free_count = 0;
-  size_t min_free_count = 0;  // since the last trim
+  // This is the lowest value that free_count has had since the last trim().
+  size_t min_free_count = 0;
 };
 
 struct BlockPool::Shared {
@@ -79,8 +82,8 @@ BlockPool::BlockPool() : shared_(std::make_shared<Shared>()) {}
 BlockPool::~BlockPool() { shared_->open.store(false, std::memory_order_relaxed); }
 
 BytesBlock* BlockPool::take(size_t size) {
-  const auto at =
-      std::ranges::find_if(kSizes, [size](size_t block_size) { return size <= block_size; });  // most are small
+  // Most requested sizes are small, so a linear search is fastest.
+  const auto at = std::ranges::find_if(kSizes, [size](size_t block_size) { return size <= block_size; });
   if (at == kSizes.end()) return BytesBlock::allocate(size);
   const auto size_class = static_cast<size_t>(at - kSizes.begin());
   FreeList& list = shared_->free_lists[size_class];

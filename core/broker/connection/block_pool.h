@@ -1,9 +1,9 @@
-// Blocks of bytes that are used again, for what connections receive and send. A fresh page costs more than a whole
-// small request, so a busy broker must not ask the heap for any.
+// A pool of reusable blocks for the bytes that connections receive and send. Touching a fresh page costs more than
+// serving a small request, so a busy broker must not allocate these blocks from the heap.
 //
-// Only the loop takes blocks. A block comes back when its last slice goes, on any thread, even after the pool is gone.
-// There are a few sizes, and the larger ones leave space for a frame's header beside a power of two. A request for more
-// than the largest size goes to the heap.
+// Only the event loop takes blocks. A block is returned when its last slice is destroyed, which may happen on any
+// thread and even after the pool is gone. The pool has a few block sizes, and the larger ones fit a power of two plus a
+// frame header. Anything above the largest size is allocated from the heap.
 #pragma once
 
 #include <algorithm>
@@ -27,18 +27,19 @@ class BlockPool {
   BlockPool(const BlockPool&) = delete;
   BlockPool& operator=(const BlockPool&) = delete;
 
-  // The capacity of the block that take() returns.
+  // Returns the capacity of the block that take() would return for `size`.
   static size_t capacity_for(size_t size) {
     const auto at = std::ranges::lower_bound(kSizes, size);
     return at == kSizes.end() ? size : *at;
   }
-  // A block of at least `size` bytes, with one reference.
+  // Returns a block of at least `size` bytes, with a reference count of 1.
   BytesBlock* take(size_t size);
   [[nodiscard]] BytesBuffer buffer(size_t size) { return BytesBuffer::adopt(take(size)); }
 
-  // Returns the blocks to the heap that were not used since the last call. Meant to be called every second or so.
+  // Frees the blocks that have not been used since the last call. Call this about once a second.
   void trim();
-  [[nodiscard]] size_t kept() const;  // bytes that are free
+  // Returns the total size of the unused blocks in the pool, in bytes.
+  [[nodiscard]] size_t kept() const;
 
  private:
   struct Block;

@@ -8,9 +8,10 @@
 namespace ottla {
 namespace {
 
-// What request_percentage is charged. Core has no clock, so these are estimates of the loop's time.
+// These times are charged to the request_percentage quota. Core has no clock, so they are estimates of the time that
+// the event loop spends.
 constexpr Duration kTimeOfRequest = Duration::from_us(20);
-constexpr Duration kTimeOfRecordByte = Duration::from_ns(1);  // of a message that carries records
+constexpr Duration kTimeOfRecordByte = Duration::from_ns(1);
 constexpr Duration kTimeOfOtherByte = Duration::from_ns(10);
 
 Duration time_of_bytes(size_t size, bool are_records) {
@@ -86,7 +87,8 @@ void ClientThrottle::charge(QuotaType type, double amount) {
   wait_for(type);
 }
 
-// This quota delays heartbeats, too. So its debt is one window at most, and no session ends because of it.
+// The request quota also delays heartbeats. Its debt is therefore capped at one quota window, so that throttling does
+// not make a group member's session expire.
 void ClientThrottle::charge_time(Duration time) {
   QuotaBucket* found = bucket(QuotaType::request);
   if (found == nullptr) return;

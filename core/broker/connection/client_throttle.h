@@ -1,10 +1,11 @@
-// Charges the requests of one connection to its client's quotas, and says until when the connection has to wait.
+// Charges the requests of one connection to its client's quotas, and computes how long the connection has to wait.
 //
-// A request is served first and paid for afterwards (KIP-219). Its response is sent at once and names the throttle time.
-// No further request of the connection begins during that time, whether or not the client waits by itself.
+// A request is served first and charged afterwards (KIP-219). Its response is sent at once and contains the throttle
+// time. The broker begins no further request of the connection during that time, even if the client does not wait.
 //
-// A new connection has not waited for anything, so a client could reconnect for each request. Therefore its first fetch
-// gets no records while the bucket is in debt. Its first Produce is served as in Kafka, but only up to kDebtMax.
+// A new connection starts out unthrottled, so a client could evade its quota by reconnecting for each request. To
+// prevent that, a connection's first fetch gets no records while the bucket is in debt. Its first Produce request is
+// served as in Kafka, but only if the debt is at most kDebtMax.
 #pragma once
 
 #include <array>
@@ -20,33 +21,34 @@ namespace ottla {
 
 class ClientThrottle {
  public:
-  // This bound is above the default delivery.timeout.ms: a producer with such a debt has failed already.
+  // This limit is above the default delivery.timeout.ms, so a producer with a higher debt has already timed out.
   static constexpr Duration kDebtMax = Duration::from_s(300);
 
-  // The manager and the user's name outlive this object.
+  // The quota manager and the user name must outlive this object.
   ClientThrottle(QuotaManager& quotas, std::string_view user) : quotas_(quotas), user_(user) {}
 
   // Looks up the buckets, if the client id or the quotas have changed. Returns whether any quota applies.
   bool select(std::string_view client_id);
-  // Shortens the wait to what the changed quotas demand.
+  // Shortens the throttle time if the changed quotas allow that.
   void on_quotas_changed();
   [[nodiscard]] Instant until() const { return until_; }
 
-  // Produce is charged here, because further requests could begin while it waits for the replicas. Returns false if
-  // the request must not be served.
+  // Charges a request when it begins, and returns false if the request must not be served. Produce bytes are charged
+  // this early because further requests could begin while the Produce request waits for the replicas.
   [[nodiscard]] bool charge_request(const RequestContext& context);
-  // Returns the response with its throttle time.
+  // Charges a response, and returns it with the throttle time filled in.
   OutgoingResponse charge_response(const RequestContext& context, OutgoingResponse response);
 
-  // For MutationCharge. The bucket may be null, and the connection does not wait for its debt by itself.
+  // Returns the bucket that MutationCharge charges, or null if there is none. Debt in this bucket throttles the
+  // connection only after a call to wait_for_mutations().
   [[nodiscard]] std::shared_ptr<QuotaBucket> mutation_bucket() const {
     return buckets_[static_cast<size_t>(QuotaType::mutation)];
   }
   void wait_for_mutations() { wait_for(QuotaType::mutation); }
 
-  // Call it once for each fetch. If it returns false, the fetch must be answered at once and without records.
+  // Call this once per fetch. If it returns false, the fetch must be answered at once and without records.
   static bool admit_fetch(const RequestContext& context);
-  // The most that a fetch should return to the request's client, so that it does not wait long afterwards.
+  // Returns the most bytes that a fetch should return, so that the client is not throttled for long afterwards.
   static int64_t fetch_size_max(const RequestContext& context);
 
  private:
@@ -59,7 +61,8 @@ class ClientThrottle {
   QuotaManager& quotas_;
   std::string_view user_;
   std::string client_id_;
-  std::optional<uint64_t> generation_;  // of the buckets
+  // The buckets were looked up in this generation of the quotas.
+  std::optional<uint64_t> generation_;
   std::array<std::shared_ptr<QuotaBucket>, kQuotaTypes.size()> buckets_;
   Instant until_;
   bool has_produced_ = false;

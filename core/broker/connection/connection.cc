@@ -16,18 +16,22 @@ namespace {
 
 constexpr size_t kKeyAndVersion = sizeof(int16_t) + sizeof(wire::Version);
 
-// Work in units of TurnBudget. Large requests and responses are decoded and encoded in one piece, and their size
-// stands for that. Most bytes of a Produce request are records, which its handler counts.
+// These costs are in units of TurnBudget. Requests and responses are decoded and encoded in one piece, so their size is
+// a measure of that work. The size of a Produce request is not charged here, because its handler charges for the
+// records.
 constexpr int64_t kCostOfRequest = 4;
 constexpr int64_t kCostOfResponse = 3;
 constexpr size_t kDecodedPerUnit = 64;
 constexpr size_t kEncodedPerUnit = 256;
 constexpr int16_t kProduceKey = 0;
-constexpr Duration kReauthenticationInterval = Duration::from_s(1);  // of one connection, at least
+// A connection may re-authenticate at most once in this interval.
+constexpr Duration kReauthenticationInterval = Duration::from_s(1);
 
 constexpr size_t kConnectionSize = 2 * limits::kKiB;
-constexpr size_t kTlsSessionSize = 32 * limits::kKiB;  // with a record that has arrived in part
-constexpr size_t kTlsWriteSize = 64 * limits::kKiB;    // what it keeps encrypted while the socket is full
+// This estimate for a TLS session includes a partly received TLS record.
+constexpr size_t kTlsSessionSize = 32 * limits::kKiB;
+// The host buffers up to this many encrypted bytes while the socket is full.
+constexpr size_t kTlsWriteSize = 64 * limits::kKiB;
 
 }  // namespace
 
@@ -78,7 +82,7 @@ std::span<uint8_t> Connection::free_space() {
   if (frame_left > 0 && whole > std::max(admitted_size_, limits::kReceiveBufferMin) && !admit_frame(whole)) return {};
 
   if (!has_space) {
-    // The last step is larger, so that no copy takes more than half of the frame.
+    // The last growth step is larger than the others, so that no step copies more than half of the frame.
     size_t capacity = std::max(limits::kReceiveBufferMin,
                                size > limits::kMiB && whole <= 4 * size ? std::max(whole, 2 * size) : 2 * size);
     if (reads_ahead || admitted_size_ > 0)
@@ -87,16 +91,19 @@ std::span<uint8_t> Connection::free_space() {
     if (header_ == Header::first_unchecked) capacity = std::min(capacity, limits::kReceivedBeforeHeaderMax);
     OTTLA_ASSERT(capacity > size, capacity, size);
     receive_.move_to(capacity, all_.blocks_);
-    if (capacity > limits::kReceiveBufferMin) count_memory();  // a small buffer is counted at the end of the turn
+    // A small buffer need not be counted here, because it is counted at the end of the turn.
+    if (capacity > limits::kReceiveBufferMin) count_memory();
   }
   if (reads_ahead) return receive_.free_space();
-  constexpr size_t kSmallRead = BlockPool::kSizes[0] - wire::kFramePrefixSize;  // what waits fits the smallest block
+  // The read is kept small, so that the bytes of a frame that has to wait fit into the smallest block.
+  constexpr size_t kSmallRead = BlockPool::kSizes[0] - wire::kFramePrefixSize;
   return receive_.free_space().first(std::min(receive_.free_size(), std::max(frame_left, kSmallRead)));
 }
 
 bool Connection::admit_frame(size_t size) {
   const size_t block_size = BlockPool::capacity_for(size);
-  // Clients that have not authenticated never wait. So they cannot make the share scarce, or cause an eviction.
+  // Unauthenticated clients never wait for memory, and are disconnected if they hold too much. So they cannot make
+  // memory scarce or cause other connections to be evicted.
   if (authenticator_ != nullptr && user_->busy_size() + block_size > all_.memory_.size_max() / 8) {
     close_for_memory();
     return false;
@@ -246,12 +253,13 @@ bool Connection::begin_next() {
   return true;
 }
 
-// As in Kafka, an idle connection outlives its session: Java's client re-authenticates only when it has a request.
+// As in Kafka, an idle connection stays open after its SASL session has expired, because the Java client
+// re-authenticates only when it has a request to send.
 bool Connection::check_session(int16_t key, wire::Version version) {
   constexpr int16_t kSaslHandshakeKey = 17;
   if (authenticator_ != nullptr) return true;
   if (key == kSaslHandshakeKey && version > 0) {
-    // No quota counts the work of an authentication.
+    // No quota covers the work of an authentication, so re-authentications have their own rate limit.
     blocked_ = all_.now_ < next_reauthentication_;
     if (blocked_) {
       throttle_until(next_reauthentication_);
@@ -268,7 +276,7 @@ bool Connection::check_session(int16_t key, wire::Version version) {
   return false;
 }
 
-// The response has its size in front, as the message has.
+// A raw SASL token has only a length prefix and no Kafka header, and so does the response.
 void Connection::take_raw_token(size_t size) {
   const Bytes message = receive_.take(wire::kFramePrefixSize, size, all_.blocks_);
   admitted_size_ = 0;
@@ -321,7 +329,7 @@ void Connection::end_authentication(const SaslStep& step) {
   } else if (all_.options_.failed_authentication_delay == Duration()) {
     close(LogLevel::debug, "authentication failed");
   } else {
-    // The connection still counts as a pending authentication, so their limits hold for it meanwhile.
+    // The connection still counts as a pending authentication during the delay, so their limits still apply to it.
     authentication_ = Authentication::failed;
     all_.failed_authentications_.emplace_back(
         all_.now_ + std::min(all_.options_.failed_authentication_delay, PendingAuthentications::kTimeout), id_);
@@ -347,7 +355,7 @@ void Connection::unmute(RequestContext&) {
 
 // --- Quotas
 
-// A client has no user before it has authenticated. Its few requests until then are not charged.
+// A client has no user until it has authenticated, so its few requests before that are not charged to any quota.
 ClientThrottle* Connection::throttle(const RequestContext& context) {
   if (!all_.quotas_.has_quotas() || authenticator_ != nullptr) return nullptr;
   if (throttle_ == nullptr) throttle_ = std::make_unique<ClientThrottle>(all_.quotas_, principal_.name);
@@ -405,7 +413,8 @@ void Connection::respond(RequestContext& context, const OutgoingResponse& respon
   waiting_size_ += slot.size;
   waiting_memory_ += slot.memory_size;
   if (first) release_completed();
-  // One event can answer thousands of requests, so a large response is not left to the end of the turn.
+  // One event can answer thousands of requests, so the memory of a large response is counted now and not at the end of
+  // the turn.
   if (out_.capacity() + waiting_memory_ > BlockPool::kSizes[2]) {
     count_memory();
     if (all_.memory_.is_exceeded() && user_->memory.size() > all_.memory_.half()) return close_for_memory();
@@ -442,7 +451,8 @@ bool Connection::encode(RequestContext& context, const OutgoingResponse& respons
   return true;
 }
 
-// The first request was answered into out_. The requests after it may have been answered before, and follow now.
+// The response to the oldest request is already in out_. This appends the responses to later requests that were
+// completed before it.
 void Connection::release_completed() {
   while (in_flight() > 0 && slots_[first_slot_]->responded) {
     Slot* slot = slots_[first_slot_];
@@ -515,9 +525,10 @@ void Connection::sent(size_t size) {
 
 // --- Stopping, resuming, closing
 
-// While requests can begin at once, everything is received. While a request is blocked, only half a small buffer is.
-// Nothing is while the broker itself holds the request back: a producer with acks=0 may have closed its socket already,
-// and its requests would be dropped if the host read a reset, or if they waited too long after the end.
+// The host reads everything while requests can begin at once. While a request is blocked, it reads at most half of a
+// small buffer. It reads nothing while the broker itself is holding the request back, because a producer with acks=0
+// may already have closed its socket. That producer's requests would be dropped if the host saw a reset, or if they
+// waited too long after the end of the stream.
 void Connection::update_reading() {
   if (!open()) return;
   const bool output_full = output_size() > limits::kOutputUnsentMax;
@@ -529,7 +540,8 @@ void Connection::update_reading() {
     reading_ = reading_ == Reading::active ? Reading::pausing : Reading::paused;
   } else {
     reading_ = reading_ == Reading::paused ? Reading::resuming : Reading::active;
-    all_.mark_active(*this);  // the pause was not the client's
+    // The broker caused the pause, so it must not count as idle time of the client.
+    all_.mark_active(*this);
   }
 }
 
@@ -543,7 +555,8 @@ void Connection::report_reading(ConnectionEffects& effects) {
   }
 }
 
-// Looks at the connection at the end of the turn: it may have output, a request that can begin, or a change of reading.
+// Marks the connection to be checked at the end of the turn. It may then have output to send, a request that can begin,
+// or a reason to stop or resume reading.
 void Connection::touch() {
   if (std::exchange(touched_, true)) return;
   all_.touched_.push_back(shared_from_this());
@@ -630,7 +643,8 @@ void Connection::forget(State next) {
   if (!processing_) receive_.clear();
   count_idle_memory();
   if (authenticator_ != nullptr) all_.pending_.erase(id_);
-  authenticator_.reset();  // it may hold a request, which holds this connection
+  // The authenticator may hold a request, which holds this connection. Resetting it breaks that cycle.
+  authenticator_.reset();
   all_.unlink(*this);
 }
 

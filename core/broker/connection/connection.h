@@ -3,11 +3,11 @@
 //   received bytes -> frame -> header -> request -> (handler) -> response, in the order of requests -> output
 //
 // Memory. Until it has sent a valid header, a connection may hold at most limits::kReceivedBeforeHeaderMax. After that
-// its buffer doubles as bytes come in. It never grows because a frame merely claims to be large; but a connection that
-// has sent large frames gets a large buffer at once. Between two requests a connection holds no buffer at all. Small
-// frames are copied out of the buffer, so that a request that waits does not keep it; large ones are slices of it.
-// While memory is short, a connection reads only a little beyond the present frame. So it holds little when the next
-// frame has to wait.
+// its buffer doubles as bytes arrive. The buffer never grows just because a frame claims to be large, but a connection
+// that has sent large frames before gets a large buffer at once. Between two requests a connection holds no buffer.
+// Small frames are copied out of the buffer, so that a waiting request does not keep the buffer alive. Large frames are
+// slices of the buffer. While memory is scarce, a connection reads only a little beyond the current frame, so it holds
+// little memory if the next frame has to wait.
 //
 // Overload. The broker stops reading a connection, and begins no more of its requests, while kRequestsInFlightMax of
 // them are in flight (more if they are small Produce requests), or while more than limits::kOutputUnsentMax bytes of
@@ -15,8 +15,8 @@
 // (connection_memory.h), and while a quota throttles it.
 //
 // Half-close. As in Kafka, a client that shuts down its sending side still gets the responses to its complete requests.
-// It cannot be told from a client that is gone, so its long polls end at once, and its connection closes after
-// Connections::kHalfClosedMax at the latest.
+// The broker cannot tell such a client from one that is gone. So it ends the client's long polls at once, and closes
+// the connection after Connections::kHalfClosedMax at the latest.
 #pragma once
 
 #include <cstdint>
@@ -71,39 +71,50 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
  private:
   friend class Connections;
 
-  static constexpr size_t kGapsRetainedMax = 128;  // places that a list keeps for the next response
+  // A list of gaps is reused for the next response only if its capacity is at most this large.
+  static constexpr size_t kGapsRetainedMax = 128;
 
   enum class State : uint8_t {
     open,
-    closing,  // by the broker; this turn's effects send the last output and close the socket
-    closed,   // by the client, or because the broker is destroyed
+    // The broker has closed the connection. This turn's effects send the last output and close the socket.
+    closing,
+    // The client has closed the connection, or the broker is being destroyed.
+    closed,
   };
   enum class Authentication : uint8_t {
-    not_required,   // the listener has no SASL
-    pending,        // only ApiVersions and the SASL requests are served
-    failed,         // no request begins, and the error response is held back until the connection closes
-    authenticated,  // also while it re-authenticates
-    revoked,        // the user's password has changed; the connection closes after the response in flight
+    // The listener does not use SASL.
+    not_required,
+    // Only ApiVersions and the SASL requests are served.
+    pending,
+    // No further request begins, and the error response is held back until the connection closes.
+    failed,
+    // The connection stays in this state while it re-authenticates.
+    authenticated,
+    // The user's password has changed. The connection closes after the response to the request in flight.
+    revoked,
   };
-  // Whether the host reads the socket. It learns of a change from the effects at the end of the turn.
+  // This says whether the host reads the socket. The host learns of a change from the effects at the end of the turn.
   enum class Reading : uint8_t { active, pausing, paused, resuming };
-  // The header of the frame that is being received. Until the first one is valid, the buffer stays small.
+  // This says whether the header of the incoming frame has been checked. The receive buffer stays small until the
+  // connection's first header has proved valid.
   enum class Header : uint8_t { first_unchecked, unchecked, valid };
 
   // Keeps the response of a request until all earlier requests are answered.
   struct Slot {
     BytesBuffer out;
     std::vector<ResponseGap> gaps;
-    size_t size = 0;  // including the gaps
+    // The size includes the gaps.
+    size_t size = 0;
     size_t memory_size = 0;
     size_t request_size = 0;
     bool responded = false;
   };
-  // The memory of the outputs that the host has not sent. It is kept as two sums, and the older one is released when its
-  // last byte is sent.
+  // Tracks the memory of the outputs that the host has not sent yet. The outputs are counted in an older and a newer
+  // group, and the older group's memory is released when its last byte has been sent.
   struct UnsentMemory {
     size_t older = 0;
-    size_t older_left = 0;  // bytes to send
+    // This many bytes of the older group are still unsent.
+    size_t older_left = 0;
     size_t newer = 0;
 
     void sent(size_t size, size_t unsent);
@@ -111,59 +122,64 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   };
 
   std::span<uint8_t> free_space();
-  // Whether a frame of this size, with its prefix, may be received. If not, the connection waits for memory, or has closed.
+  // Returns whether a frame of `size` bytes, including its length prefix, may be received. If not, the connection is
+  // now waiting for memory or has been closed.
   bool admit_frame(size_t size);
   void received(size_t size);
   void sent(size_t size);
-  void forget(State next);  // ends State::open, and drops the requests in flight
+  // Leaves State::open for `next`, and drops the requests in flight.
+  void forget(State next);
 
   void process();
   bool begin_next();
   void take_raw_token(size_t size);
   void revoke_session();
-  // Begins a re-authentication if this request asks for one. False: the request has to wait, or the session has expired
-  // and the connection is closed.
+  // Begins a re-authentication if the request asks for one. Returns false if the request has to wait, or if the session
+  // has expired and the connection was closed.
   bool check_session(int16_t key, wire::Version version);
   [[nodiscard]] size_t frame_size_max() const;
   [[nodiscard]] bool may_begin(const SupportedApi& api) const;
   bool check_header_so_far(BytesView frame);
   bool encode(RequestContext& context, const OutgoingResponse& response, BytesBuffer& out,
               std::vector<ResponseGap>& gaps);
-  bool charge_request(const RequestContext& context);  // false: it has closed the connection
+  // Returns false if the client is so far above its quota that the connection was closed.
+  bool charge_request(const RequestContext& context);
   OutgoingResponse charge_response(const RequestContext& context, const OutgoingResponse& response);
-  // Mutes the connection until `end`, which replaces an earlier throttle. If `end` is not in the future, the connection
-  // is unmuted.
+  // Mutes the connection until `end`, replacing any earlier throttle. If `end` is not in the future, the throttle is
+  // lifted.
   void throttle_until(Instant end);
   void release_completed();
-  // Hands the responses to the host: the bytes in pieces, with the slices of files between them.
+  // Hands the pending responses to the host, as pieces of the output buffer with file slices between them.
   void flush(ConnectionEffects& effects);
   void push(ConnectionEffects& effects, Output output);
-  // The level is debug if the client has ended the connection, or if another line of the log already gives the reason.
+  // Pass LogLevel::debug if the client has ended the connection, or if another log line already gives the reason.
   void close(LogLevel level, std::string_view reason, const wire::RequestHeader* request = nullptr,
              std::initializer_list<LogField> details = {});
   // Closes the connection, and counts a rejected frame.
   void fail(std::string_view reason, const wire::RequestHeader* request = nullptr,
             std::initializer_list<LogField> details = {});
-  // Like fail(), for a frame of which at least the API key and the version have arrived.
+  // Like fail(), but takes the raw frame, of which at least the API key and the version must have arrived.
   void reject(BytesView frame, std::string_view reason, std::initializer_list<LogField> details = {});
   void reject_size();
-  // Returns the frame's API. If that or its version is not served, it closes the connection and returns null.
+  // Returns the frame's API. If the broker does not serve that API or version, closes the connection and returns null.
   const SupportedApi* find_served(BytesView frame);
-  // Bytes of responses that the client does not have yet.
+  // Returns the number of response bytes that have not been sent to the client yet.
   [[nodiscard]] size_t output_size() const { return unsent_ + out_.size() + gap_bytes_ + waiting_size_; }
   [[nodiscard]] bool owes_responses() const { return in_flight() > 0 || blocked_ || output_size() > 0; }
   [[nodiscard]] bool is_paused() const { return reading_ == Reading::pausing || reading_ == Reading::paused; }
   void update_reading();
-  // Adds a change of reading_ to the effects.
+  // Tells the host to stop or resume reading the socket, if that has changed in this turn.
   void report_reading(ConnectionEffects& effects);
-  // Returns the SASL user, even if the client has only claimed the name and not yet proved it. Nothing if the listener
-  // has no SASL.
+  // Returns the SASL user name, even if the client has only claimed it and not yet authenticated. Returns nullopt if
+  // the listener does not use SASL.
   [[nodiscard]] std::optional<std::string_view> sasl_user() const;
   void touch();
   void count_memory();
-  // The same, after the connection has begun or ceased to wait for memory, or to be open.
+  // Updates both the total and the idle memory of the connection. Call this when the connection starts or stops waiting
+  // for memory, and when it opens or closes.
   void count_idle_memory();
-  // Whether the connection holds much for a client that does not finish its request, or does not read its responses.
+  // Returns whether the connection holds much memory because its client has not finished sending a request or is not
+  // reading its responses.
   [[nodiscard]] bool waits_for_client() const;
   void close_for_memory();
   void stop_waiting_for_memory();
@@ -173,52 +189,74 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   const ListenerId listener_;
   const std::string host_;
   Principal principal_;
-  std::shared_ptr<SaslAuthenticator> authenticator_;  // while the client authenticates
-  Instant session_end_ = Instant::never();            // later requests need a re-authentication
-  Instant next_reauthentication_;                     // none begins earlier
+  // The authenticator exists only while the client is authenticating.
+  std::shared_ptr<SaslAuthenticator> authenticator_;
+  // After this time the client must re-authenticate before it sends another request.
+  Instant session_end_ = Instant::never();
+  // A re-authentication cannot begin before this time.
+  Instant next_reauthentication_;
   ConnectionMemory::User* user_;
-  MemoryAccount memory_;       // of its requests, and buffers_size_
-  MemoryAccount idle_memory_;  // a part of that
+  // This account is charged for the connection's requests and for buffers_size_.
+  MemoryAccount memory_;
+  // This account tracks the part of memory_ that waiting cannot free (see connection_memory.h).
+  MemoryAccount idle_memory_;
   size_t buffers_size_ = 0;
-  size_t fixed_size_;  // what it costs the broker and the host while it is idle
+  // This is the memory that the broker and the host need for the connection even while it is idle.
+  size_t fixed_size_;
   const bool is_encrypted_;
   State state_ = State::open;
   Authentication authentication_ = Authentication::not_required;
   Reading reading_ = Reading::active;
   Header header_ = Header::first_unchecked;
-  ApiOrder order_in_flight_ = ApiOrder::pipelined;  // `exclusive`: the request in flight lets no other begin
+  // While an exclusive request is in flight, no other request may begin.
+  ApiOrder order_in_flight_ = ApiOrder::pipelined;
   int16_t last_api_key_ = -1;
-  bool blocked_ = false;           // a whole frame waits for the requests in flight
-  bool waits_for_budget_ = false;  // listed in Connections::waiting_
-  bool processing_ = false;        // process() is on the stack
-  bool touched_ = false;           // listed in Connections::touched_
+  // The flag is set while a received request has to wait before it can begin.
+  bool blocked_ = false;
+  // The flag is set while the connection is listed in Connections::waiting_.
+  bool waits_for_budget_ = false;
+  // The flag guards process() against re-entry.
+  bool processing_ = false;
+  // The flag is set while the connection is listed in Connections::touched_.
+  bool touched_ = false;
 
   ReceiveBuffer receive_;
-  size_t admitted_size_ = 0;  // of the block for the large frame that is being received
-  size_t awaited_size_ = 0;   // the same for a frame that waits for memory; 0: none does
+  // This much memory has been granted for the large frame that is being received.
+  size_t admitted_size_ = 0;
+  // The connection is waiting for this much memory to receive a large frame. The size is 0 if it is not waiting.
+  size_t awaited_size_ = 0;
   size_t last_frame_size_ = 0;
-  size_t counted_capacity_ = 0;  // its share of Connections::received_capacity_
+  // This connection has added this many bytes to Connections::received_capacity_.
+  size_t counted_capacity_ = 0;
   uint32_t mute_count_ = 0;
-  uint64_t first_sequence_ = 0;  // RequestContext::Start::sequence of the first slot
+  // This is the sequence number of the oldest request in flight.
+  uint64_t first_sequence_ = 0;
   std::vector<Slot*> slots_;
   size_t first_slot_ = 0;
 
-  std::unique_ptr<ClientThrottle> throttle_;  // null until a request finds quotas in the cluster
-  std::optional<Instant> throttled_until_;    // set: listed in Connections::throttled_, and counted in mute_count_
-  Instant close_at_;                          // with is_half_closed, its key in Connections::half_closed_
-  bool is_refused_ = false;                   // by connection_creation_rate; it closes when its throttle ends
+  // The throttle is null until a request arrives while the cluster has quotas.
+  std::unique_ptr<ClientThrottle> throttle_;
+  // While this time is set, the connection is listed in Connections::throttled_ and adds 1 to mute_count_.
+  std::optional<Instant> throttled_until_;
+  // A half-closed connection is closed at this time, which is also its key in Connections::half_closed_.
+  Instant close_at_;
+  // A connection that exceeds connection_creation_rate is refused. It is closed when its throttle ends.
+  bool is_refused_ = false;
 
   BytesBuffer out_;
   std::vector<ResponseGap> gaps_;
   size_t gap_bytes_ = 0;
   size_t out_expected_ = 0;
-  size_t in_flight_size_ = 0;  // of the frames of the requests in flight
-  size_t waiting_size_ = 0;    // bytes of responses in slots
-  size_t unsent_ = 0;          // bytes that the host has and has not sent
+  // This is the total frame size of the requests in flight.
+  size_t in_flight_size_ = 0;
+  // This many response bytes wait in slots for earlier responses.
+  size_t waiting_size_ = 0;
+  // This many bytes were handed to the host and have not been sent yet.
+  size_t unsent_ = 0;
   size_t waiting_memory_ = 0;
   UnsentMemory unsent_memory_;
 
-  // The list of all connections by their last activity.
+  // Open connections form a linked list, ordered by the time of their last activity.
   Instant active_;
   Connection* older_ = nullptr;
   Connection* newer_ = nullptr;

@@ -1,18 +1,21 @@
-// The connections' share of the memory budget, by user. A connection is charged for its buffers, for its requests until
-// they end, and for its responses until they are sent.
+// Tracks the connections' share of the memory budget per user. A connection is charged for its buffers, for its
+// requests until they end, and for its responses until they are sent. What happens depends on how much of the share is
+// in use:
 //
-//   up to half     every frame is read
-//   above half     a large frame waits, and users take turns. A connection has one small request in flight at a time.
-//                  Neither applies to a user who stays within an equal part of a further quarter
-//   above all      the user who holds most loses his unused connections, and then his largest ones
+//   up to half     Every frame is read.
+//   above half     Large frames wait, and users take turns. Each connection has one small request in flight at a time.
+//                  A user is exempt while it stays within its equal part of a further quarter.
+//   above all      The user with the most memory loses its unused connections, and then its largest ones.
 //
-// "Half" means half of what idle memory leaves. Idle is what waiting cannot free: the fixed cost of each connection, and
-// the buffers of the connections that wait here. A large frame is charged whole before it is read. So every frame that
-// was admitted can end and free memory for the next, and producers that send too much at once only wait.
+// "Half" means half of what is left after idle memory. Idle memory is what waiting cannot free: the fixed cost of each
+// connection, and the buffers of the connections that wait for memory. A large frame is charged in full before it is
+// read. So every admitted frame can complete and free memory for the next, and producers that send too much at once
+// only have to wait.
 //
-// The share is stalled when a user has waited for kWaitMax. Then connections close whose clients have stopped in the
-// middle of a request or a response. Other connections wait for the broker, such as for a slow disk, and closing them
-// could lose or repeat records. They close only if their user holds more than all others together, or after kBacklogMax.
+// The share is stalled when a user has waited for kWaitMax. The broker then closes connections whose clients have
+// stopped in the middle of a request or a response. Other connections are waiting for the broker, for example for a
+// slow disk, and closing them could lose or duplicate records. They are closed only if their user holds more than all
+// other users together, or after kBacklogMax.
 #pragma once
 
 #include <algorithm>
@@ -30,7 +33,8 @@ namespace ottla {
 class ConnectionMemory {
  public:
   static constexpr Duration kWaitMax = Duration::from_s(5);
-  static constexpr Duration kBacklogMax = Duration::from_s(60);  // twice the time in which a follower leaves the ISR
+  // This is twice the time after which a lagging follower leaves the ISR by default.
+  static constexpr Duration kBacklogMax = Duration::from_s(60);
 
   struct User {
     User(MemoryAccount& all, MemoryAccount& all_idle) : memory(&all), idle(&all_idle) {}
@@ -38,12 +42,14 @@ class ConnectionMemory {
 
     std::string_view name;
     MemoryAccount memory;
-    MemoryAccount idle;           // a part of `memory`
-    size_t connection_count = 0;  // also closed ones whose requests have not ended
+    // Idle memory is also counted in `memory`.
+    MemoryAccount idle;
+    // The count includes closed connections whose requests have not ended yet.
+    size_t connection_count = 0;
     size_t waiting_count = 0;
     Instant waits_since;
   };
-  // The connections of this user have to free so many bytes.
+  // An eviction says that connections of `user` must be closed until `size` bytes are freed.
   struct Eviction {
     const User* user;
     size_t size;
@@ -52,18 +58,19 @@ class ConnectionMemory {
 
   explicit ConnectionMemory(size_t size_max) : size_max_(size_max) {}
 
-  // The result is valid until leave() was called as often.
+  // The returned user stays valid until every join() has been matched by a leave().
   User& join(const std::string& name);
   void leave(User& user);
 
-  // Whether the connection may read a frame that takes this much memory. If not, it waits until admit_next() returns it.
+  // Returns whether the connection may read a frame that needs `size` bytes of memory. If not, the connection must wait
+  // until admit_next() returns it.
   bool admit(User& user, ConnectionId connection, size_t size, Instant now);
-  // The caller charges the frame before the next call.
+  // Returns a waiting connection that may now read its frame. The caller must charge the frame before the next call.
   std::optional<ConnectionId> admit_next(Instant now);
   void stop_waiting(User& user, ConnectionId connection);
   [[nodiscard]] bool has_waiting() const { return !waiting_.empty(); }
 
-  // As of the last admit_next().
+  // The result reflects the state at the last call of admit_next().
   [[nodiscard]] bool is_stalled() const { return has_waiting() && stalled_size_.has_value(); }
   [[nodiscard]] std::optional<Eviction> eviction() const;
 
@@ -71,9 +78,10 @@ class ConnectionMemory {
   [[nodiscard]] size_t size_max() const { return size_max_; }
   [[nodiscard]] size_t half() const { return size_max_ / 2; }
   [[nodiscard]] bool is_scarce() const { return size() > scarce_size(); }
-  // Whether the user may take this much more although memory is scarce.
+  // Returns whether the user may take `size` more bytes even though memory is scarce.
   [[nodiscard]] bool is_within_part(const User& user, size_t size) const;
-  // Such a user begins no request. Otherwise he could add more and more that outlive their connections.
+  // A user that is locked out may not begin requests. Otherwise it could pile up requests that outlive their
+  // connections.
   [[nodiscard]] bool is_locked_out(const User& user) const { return user.memory.size() > size_max_ + half() / 2; }
   [[nodiscard]] bool is_exceeded() const { return size() > size_max_; }
 
@@ -90,7 +98,8 @@ class ConnectionMemory {
   MemoryAccount idle_;
   std::map<std::string, User, std::less<>> users_;
   FairQueue<Frame> waiting_;
-  // The least that a user who has waited for kWaitMax would hold with his frame. It is 0 after kBacklogMax.
+  // Among the users that have waited for kWaitMax, this is the least memory that one would hold if its frame were
+  // admitted. The size is 0 once a user has waited for kBacklogMax.
   std::optional<size_t> stalled_size_;
 };
 

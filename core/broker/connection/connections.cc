@@ -14,7 +14,8 @@ namespace {
 
 constexpr Duration kTrimInterval = Duration::from_s(1);
 constexpr Duration kStuckCheckInterval = Duration::from_s(1);
-constexpr Duration kMemoryCheckInterval = Duration::from_ms(5);  // memory is also freed between two turns
+// Memory can also be freed between turns, so connections that wait for it are checked at this interval.
+constexpr Duration kMemoryCheckInterval = Duration::from_ms(5);
 constexpr size_t kCloseReasonsMax = 64;
 constexpr size_t kLoggedClientIdSizeMax = 128;
 
@@ -107,7 +108,8 @@ void Connections::evict_unauthenticated(ConnectionEffects& effects) {
       (*found)->close(is_late ? "it did not authenticate in time" : kTooMany);
     } else {
       log_close(LogLevel::info, is_late ? "it did not finish its TLS handshake in time" : kTooMany, client);
-      effects.close.push_back(*id);  // it is still in its handshake
+      // The connection is still in its TLS handshake, so only the host knows it.
+      effects.close.push_back(*id);
     }
   }
 }
@@ -116,7 +118,8 @@ std::span<uint8_t> Connections::receive_buffer(ConnectionId id) {
   const auto* connection = connections_.find(id);
   if (connection == nullptr) return {};
   const std::span<uint8_t> buffer = (*connection)->free_space();
-  if (!buffer.empty()) (*connection)->touch();  // the buffer is given back at the end of the turn if nothing comes
+  // Touching the connection releases the buffer at the end of the turn if no bytes arrive.
+  if (!buffer.empty()) (*connection)->touch();
   return buffer;
 }
 
@@ -193,7 +196,7 @@ void Connections::admit_waiting() {
 
 void Connections::collect(ConnectionEffects& effects) {
   evict_unauthenticated(effects);
-  // This comes before the turn's outputs, which no client has had time to read.
+  // Stuck connections are found before this turn's outputs are added, because no client has had time to read those.
   if (memory_.is_stalled() && now_ >= next_stuck_check_) close_stuck();
   collect_touched(effects);
   if (!memory_.has_waiting() && !memory_.is_exceeded()) return;
@@ -220,8 +223,8 @@ void Connections::close_stuck() {
   }
 }
 
-// The requests of closed connections end soon, so they count as freed. But they cannot be freed here, and if they are
-// many, their user loses all his connections.
+// The requests of closed connections will end soon, so their memory counts as freed, but only up to a limit. This
+// function cannot free that memory, so a user with many such requests loses all its connections.
 void Connections::close_largest(const ConnectionMemory::Eviction& eviction) {
   const auto size_of = [&](const Connection* at) {
     return at->memory_.size() - (eviction.counts_idle ? 0 : at->idle_memory_.size());
@@ -234,8 +237,8 @@ void Connections::close_largest(const ConnectionMemory::Eviction& eviction) {
     of_closed -= at->memory_.size();
   }
   size_t excess = eviction.size - std::min({eviction.size, of_closed, memory_.half() / 4});
-  // Unused connections go first, because their clients lose nothing. Otherwise they could leave no memory for a large
-  // request, and its connection would close on each try.
+  // Unused connections are closed first, because their clients lose nothing. Otherwise they could leave no memory for a
+  // large request, whose connection would be closed on every attempt.
   const auto rank = [&](const Connection* at) {
     const bool is_unused = at->memory_.size() == at->fixed_size_ && !at->is_paused() && !at->throttled_until_ &&
                            now_ >= at->active_ + ConnectionMemory::kWaitMax;
@@ -282,7 +285,8 @@ void Connections::apply_quotas(const MetadataDelta& delta) {
   if (!delta.client_quotas_changed()) return;
   for (const auto& [end, id] : std::vector(throttled_.begin(), throttled_.end())) {
     Connection& connection = **connections_.find(id);
-    if (connection.throttle_ == nullptr) continue;  // it is new, and waits for one window at most
+    // Only connection_creation_rate is throttling this connection, and that lasts at most one quota window.
+    if (connection.throttle_ == nullptr) continue;
     connection.throttle_->on_quotas_changed();
     shorten_throttle(connection, connection.throttle_->until());
   }
@@ -318,7 +322,8 @@ void Connections::tick(Instant now) {
         ->close("its client has closed it, and the responses take too long");
   while (next_idle_deadline() <= now) {
     Connection& connection = *oldest_;
-    if (connection.in_flight() > 0 || connection.throttled_until_) {  // the client waits for the broker
+    // A connection is not idle while its client is waiting for the broker.
+    if (connection.in_flight() > 0 || connection.throttled_until_) {
       mark_active(connection);
       continue;
     }
@@ -332,7 +337,7 @@ void Connections::tick(Instant now) {
   }
 }
 
-// When the connection that has been idle for longest has to be closed.
+// Returns the time at which the longest-idle connection has to be closed.
 Instant Connections::next_idle_deadline() const {
   if (oldest_ == nullptr || !options_.idle_max.has_value()) return Instant::never();
   return oldest_->active_ + *options_.idle_max;

@@ -1,5 +1,5 @@
-// All client connections of a broker, with what they share: pools, the turn's outputs, and the order of their last
-// activity.
+// Owns all client connections of a broker and the state that they share: the pools, the outputs of the current turn,
+// and a list of the connections ordered by last activity.
 #pragma once
 
 #include <deque>
@@ -26,35 +26,37 @@ namespace ottla {
 
 class Metrics;
 
-// Takes the requests that connections read. The broker's sink passes them to the handlers of served.inc.
+// Receives the requests that connections read. The broker's implementation passes them to the handlers in served.inc.
 class RequestSink {
  public:
   virtual ~RequestSink() = default;
-  // Null: the API is not served.
+  // Returns null if the API is not served.
   [[nodiscard]] virtual const SupportedApi* find(int16_t key) const = 0;
   virtual void begin(const SupportedApi& api, RequestContextPtr context) = 0;
   // Reports the error codes of a response. If the handler has encoded the body itself, `body` is given instead, and may
   // contain errors.
   virtual void on_errors(RequestContext&, std::span<const int16_t> /*codes*/, std::span<const Bytes> /*body*/) {}
-  // A SASL authentication has ended.
+  // Called when a SASL authentication has succeeded or failed.
   virtual void on_login(const RequestOwner&, const SaslAuthenticator&, bool /*has_succeeded*/) {}
 };
 
 class Connections {
  public:
-  // The default of request.timeout.ms, after which clients do not expect a response any more.
+  // This is the default of request.timeout.ms, after which clients no longer expect a response.
   static constexpr Duration kHalfClosedMax = Duration::from_s(30);
 
   struct Options {
     size_t frame_size_max = limits::kFrameSizeMax;
-    std::optional<Duration> idle_max = Duration::from_ms(600'000);  // nothing: they may be idle forever
+    // If this is nullopt, connections may stay idle forever.
+    std::optional<Duration> idle_max = Duration::from_ms(600'000);
     size_t unauthenticated_frame_size_max = limits::kUnauthenticatedFrameSizeMax;
-    Duration failed_authentication_delay{};  // until the client gets the response, and its connection is closed
+    // After a failed authentication the broker waits this long before it responds and closes the connection.
+    Duration failed_authentication_delay{};
     QuotaOptions quotas{};
     size_t memory_max = MemoryBudget().of(MemoryShare::connections);
   };
 
-  // Without a budget every request begins as soon as its connection allows.
+  // If `budget` is null, every request begins as soon as its connection allows.
   Connections(const Options& options, RequestSink& requests, LogSink& sink, Metrics* metrics,
               TurnBudget* budget = nullptr)
       : options_(options),
@@ -67,7 +69,7 @@ class Connections {
   Connections(const Connections&) = delete;
   Connections& operator=(const Connections&) = delete;
 
-  // These do the work of Broker's client_ functions.
+  // These functions implement the client_*() functions of Broker.
   void arrived(ConnectionId id, const std::string& host) { pending_.add(id, host, now_); }
   void opened(ConnectionId id, ListenerId listener, std::string host, Principal principal, bool requires_sasl = false,
               bool is_encrypted = false);
@@ -83,26 +85,26 @@ class Connections {
   void tick(Instant now);
   [[nodiscard]] Instant next_deadline() const;
 
-  // Whether requests are begun. Until the first call with true, everything that comes in waits.
+  // Sets whether requests may begin. All incoming requests wait until this is first called with true.
   void set_running(bool running);
   [[nodiscard]] bool is_running() const { return running_; }
-  // Goes on with connections that were blocked by earlier requests. True if a request was begun.
+  // Resumes the connections that were blocked by earlier requests. Returns true if a request has begun.
   bool run();
   // Resumes the connections that wait for the turn's budget. They begin one request each until the budget is used up
-  // again. Users take turns, and so do the connections of each.
+  // again. Users take turns, and so do the connections of each user.
   void admit_waiting();
-  // Adds the turn's outputs, closed connections and changes of reading to `effects`.
+  // Adds this turn's outputs to `effects`, along with the connections that the host must close, pause or resume.
   void collect(ConnectionEffects& effects);
   void close_all(std::string_view reason);
-  // Ends the connections of these users, also those that are still authenticating.
+  // Closes the connections of the matching users, including connections that are still authenticating.
   void revoke_sessions(const std::function<bool(std::string_view user)>& matches);
-  // Takes the quotas of a new image. A quota that was raised or removed shortens the throttles that it has caused.
+  // Applies the quotas of a new metadata image. Raising or removing a quota shortens the throttles that it has caused.
   void apply_quotas(const MetadataDelta& delta);
 
-  // A turn has something to do here.
+  // Returns whether any connection needs attention in the next turn.
   [[nodiscard]] bool has_work() const { return !touched_.empty(); }
 
-  // Whether a connection has closed or half-closed with requests in flight, since the last call.
+  // Returns whether any connection has closed or half-closed with requests in flight since the last call.
   bool take_abandoned() { return std::exchange(has_abandoned_, false); }
 
   [[nodiscard]] size_t memory_size() const { return memory_.size(); }
@@ -113,7 +115,7 @@ class Connections {
   [[nodiscard]] bool all_sent() const { return unsent_ == 0 && touched_.empty(); }
   [[nodiscard]] BlockPool& blocks() { return blocks_; }
   [[nodiscard]] RequestPool& requests() { return request_pool_; }
-  // The bytes of a connection's buffers, without its requests. For tests and metrics.
+  // Returns the capacity of a connection's buffers, not counting its requests. Tests and metrics use this.
   [[nodiscard]] size_t memory(ConnectionId id) const;
 
  private:
@@ -131,11 +133,11 @@ class Connections {
   void admit_frames();
   void close_stuck();
   void close_largest(const ConnectionMemory::Eviction& eviction);
-  // Whether a connection may receive much more than the frame that it has begun.
+  // Returns whether connections may read far beyond their current frame.
   [[nodiscard]] bool may_read_ahead() const {
     return received_capacity_ < read_ahead_size_max_ && !memory_.is_scarce() && !memory_.has_waiting();
   }
-  // Whether the connection's next request may begin. If not, the connection waits behind the others.
+  // Returns whether the turn's budget lets the connection begin its next request. If not, the connection is queued.
   bool admit(Connection& connection);
   [[nodiscard]] Instant next_idle_deadline() const;
   void append_newest(Connection& connection);
@@ -147,7 +149,8 @@ class Connections {
   Options options_;
   ConnectionMemory memory_{options_.memory_max};
   const size_t frame_size_max_ = std::min(options_.frame_size_max, memory_.half());
-  // A block may hold four frames, and each of their requests is charged for all of it.
+  // Read-ahead gets only a small part of the memory, because up to four requests may share a block and each is charged
+  // for the whole block.
   const size_t read_ahead_size_max_ = std::min(limits::kReceiveBuffersExpectedMax, options_.memory_max / 16);
   RequestSink& requests_;
   LogSink& sink_;
@@ -155,10 +158,14 @@ class Connections {
   TurnBudget unlimited_{INT64_MAX};
   TurnBudget& budget_;
   QuotaManager quotas_;
-  std::set<std::pair<Instant, ConnectionId>> throttled_;    // open connections, by the end of their throttle
-  std::set<std::pair<Instant, ConnectionId>> half_closed_;  // open connections, by the time at which they close
-  FairQueue<ConnectionId> waiting_;                         // for the budget; some may have closed
-  const Connection* admitted_ = nullptr;                    // it has left that queue, and may begin one request
+  // Throttled connections are ordered by the end of their throttle. All of them are open.
+  std::set<std::pair<Instant, ConnectionId>> throttled_;
+  // Half-closed connections are ordered by the time at which the broker will close them.
+  std::set<std::pair<Instant, ConnectionId>> half_closed_;
+  // These connections wait for the turn's budget. Some of them may have closed in the meantime.
+  FairQueue<ConnectionId> waiting_;
+  // This connection has just left the queue for the budget, and may begin one request.
+  const Connection* admitted_ = nullptr;
   bool running_ = false;
   bool has_abandoned_ = false;
   Instant now_;
@@ -173,13 +180,14 @@ class Connections {
   Connection* newest_ = nullptr;
   PendingAuthentications pending_;
   LogRateLimiter failure_log_;
-  // Each reason has its own rate, so that a flood of one does not hide the others.
+  // Each reason for closing a connection has its own log rate limit, so that a flood of one does not hide the others.
   std::map<std::string, LogRateLimiter, std::less<>> close_logs_;
-  std::deque<std::pair<Instant, ConnectionId>>
-      failed_authentications_;  // each with the end of its delay, the earliest first
+  // Connections that failed to authenticate are listed with the time at which they will be closed, earliest first.
+  std::deque<std::pair<Instant, ConnectionId>> failed_authentications_;
   size_t in_flight_ = 0;
   size_t unsent_ = 0;
-  size_t received_capacity_ = 0;  // bytes of all receive buffers
+  // This is the total capacity of all receive buffers, in bytes.
+  size_t received_capacity_ = 0;
   Instant next_trim_;
   Instant next_stuck_check_;
 };

@@ -1,5 +1,6 @@
-// Checks passwords off the event loop. A check takes milliseconds, and unauthenticated clients decide how many there
-// are. So only one runs at a time, which leaves the other threads to the disks, and the clients' addresses take turns.
+// Checks passwords off the event loop. A check takes milliseconds, and unauthenticated clients can cause any number of
+// them. So only one check runs at a time, which leaves the other threads free for disk work. Client addresses take
+// turns.
 #pragma once
 
 #include <memory>
@@ -18,9 +19,9 @@ class PasswordVerifier {
  public:
   explicit PasswordVerifier(Jobs& jobs) : jobs_(jobs) {}
 
-  // Runs the authenticator's work when its turn comes, unless the authenticator is gone by then.
+  // Queues the authenticator's password check. The check is skipped if the authenticator is gone when its turn comes.
   void add(const std::string& address, std::weak_ptr<SaslAuthenticator> authenticator);
-  // False: the job is somebody else's.
+  // Returns false if the job is not this verifier's password check.
   bool completed(JobId id, const Job& job);
 
   PasswordCache known;
@@ -29,9 +30,11 @@ class PasswordVerifier {
   void begin_next();
 
   Jobs& jobs_;
-  FairQueue<std::weak_ptr<SaslAuthenticator>> waiting_;  // by address
+  // The queue takes turns between client addresses.
+  FairQueue<std::weak_ptr<SaslAuthenticator>> waiting_;
   std::optional<JobId> job_;
-  std::weak_ptr<SaslAuthenticator> checked_;  // by that job
+  // The running job checks this authenticator's password.
+  std::weak_ptr<SaslAuthenticator> checked_;
 };
 
 }  // namespace ottla

@@ -1,8 +1,8 @@
-// The connections that have not authenticated yet: from the accept, through the TLS handshake, to the end of the SASL
-// exchange. Anybody can open them, so each has a deadline and their number has a limit.
+// Tracks the connections that have not authenticated yet, from the accept through the TLS handshake to the end of the
+// SASL exchange. Anybody can open such connections, so each has a deadline and their number is limited.
 //
-// At the limit, the older half are kept. Otherwise clients that try again would push each other out,
-// and none would finish. Of the younger half, the address with the most connections loses its oldest one.
+// At the limit, the older half of the connections is always kept. Otherwise retrying clients would evict each other,
+// and none would finish. In the younger half, the address with the most connections loses its oldest one.
 #pragma once
 
 #include <map>
@@ -19,9 +19,9 @@ class PendingAuthentications {
  public:
   static constexpr Duration kTimeout = Duration::from_s(10);
 
-  // A connection that is here already keeps its position and its deadline.
+  // A connection that was already added keeps its position and its deadline.
   void add(ConnectionId connection, const std::string& address, Instant now);
-  // Does nothing for a connection that is not here.
+  // Does nothing if the connection is not pending.
   void erase(ConnectionId connection);
   // Removes and returns a connection that has to be closed, because its deadline has passed or the limit is exceeded.
   // Its address is written to `address`, unless that is null.
@@ -45,7 +45,8 @@ class PendingAuthentications {
   Iterator find(ConnectionId connection);
   ConnectionId remove(Iterator at, std::string* address = nullptr);
 
-  std::vector<Entry> entries_;  // the oldest first
+  // The entries are ordered from oldest to newest.
+  std::vector<Entry> entries_;
   Counts by_address_;
 };
 

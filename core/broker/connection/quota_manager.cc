@@ -9,7 +9,7 @@
 namespace ottla {
 namespace {
 
-// A digest, because clients choose their ids, and those may be long.
+// A bucket's key is a hash, because clients choose their own ids and could make them very long.
 std::string bucket_key(const ClientQuota& quota, QuotaEntity client) {
   for (const QuotaEntityType& type : kQuotaEntityTypes) {
     if (!(quota.entity.*type.part)) client.*type.part = std::nullopt;
@@ -18,7 +18,7 @@ std::string bucket_key(const ClientQuota& quota, QuotaEntity client) {
   return std::string(sha2(Sha2::sha256, BytesView::of(key)).view().text());
 }
 
-// The amount that the bucket owes stays the same, and is paid at the new rate.
+// Changes a bucket's rate. The amount that the bucket owes stays the same, and is paid off at the new rate.
 void change_rate(QuotaBucket& bucket, double rate, Instant now) {
   const double owed = static_cast<double>(bucket.tokens.debt(now).ns()) / 1e9 * bucket.rate;
   if (owed > 0) bucket.tokens.set_debt(TokenBucket::cost(owed, rate), now);
@@ -48,7 +48,8 @@ std::shared_ptr<QuotaBucket> QuotaManager::find_bucket(QuotaType type, const Quo
   forget_full_buckets();
   std::string key = bucket_key(*quota, client);
   if (buckets_.size() >= options_.buckets_max && !buckets_.contains(key)) {
-    // All further clients of a default share one bucket. No debt is forgotten, and no client goes unlimited.
+    // At the limit, all further clients of a default quota share one bucket. That way no debt is forgotten, and no
+    // client escapes its quota.
     report_limit(sink_, Limit::quota_buckets, quota->key);
     key = bucket_key(*quota, quota->entity);
   }
@@ -61,7 +62,8 @@ std::shared_ptr<QuotaBucket> QuotaManager::find_bucket(QuotaType type, const Quo
   return bucket;
 }
 
-// Each lookup visits a few buckets in turn. So they go faster than they come, and no timer is needed.
+// Each lookup checks the next few buckets and removes the unused ones. So buckets are removed faster than they are
+// created, and no timer is needed.
 void QuotaManager::forget_full_buckets() {
   constexpr int kVisitCount = 4;
   auto at = buckets_.upper_bound(last_visited_);
@@ -73,7 +75,7 @@ void QuotaManager::forget_full_buckets() {
   }
 }
 
-// A refused connection is not charged, or a client that keeps trying would never get in.
+// A refused connection is not charged. Otherwise a client that keeps retrying would never be admitted.
 QuotaManager::Admission QuotaManager::admit_connection(std::string_view address) {
   const std::string ip = canonical_ip_address(address).value_or(std::string(address));
   const std::shared_ptr<QuotaBucket> bucket = find_bucket(QuotaType::connection, {.ip = ip});

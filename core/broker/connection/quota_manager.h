@@ -1,7 +1,9 @@
-// The token buckets of a broker's clients. Each node enforces the quotas by itself, so their rates hold for each node.
+// Holds the token buckets of a broker's clients. Each node enforces the quotas on its own, so a quota is a rate per
+// node.
 //
-// Clients share a bucket if they agree in the parts that their quota names. A default gives each name its own bucket. A
-// bucket outlives its connections until it is full again, so a client cannot shed its debt by reconnecting.
+// Clients share a bucket if they have the same user, client id or address, whichever of these their quota specifies. A
+// default quota gives each name its own bucket. A bucket outlives its connections until it is full again, so a client
+// cannot shed its debt by reconnecting.
 #pragma once
 
 #include <array>
@@ -25,14 +27,16 @@ struct QuotaOptions {
   static QuotaOptions of(const SettingValues& node);
 
   Duration window{};
-  Duration burst{};  // the capacity of a bucket, as time at its rate
+  // A full bucket holds as many tokens as it gains in this time.
+  Duration burst{};
   Duration mutation_burst{};
   size_t buckets_max = limits::kQuotaBucketsMax;
 };
 
 struct QuotaBucket {
   QuotaType type;
-  double rate;  // for each second
+  // The rate is per second.
+  double rate;
   Duration capacity;
   TokenBucket tokens{};
   Instant next_log{};
@@ -43,8 +47,8 @@ struct QuotaBucket {
 
 class QuotaManager {
  public:
-  // The decision about a new connection. Even a refused connection waits first, so that its client cannot retry at
-  // once.
+  // An admission says how long a new connection is delayed and whether it is refused. Even a refused connection is
+  // delayed first, so that its client cannot retry at once.
   struct Admission {
     Duration delay{};
     bool is_refused = false;
@@ -58,10 +62,10 @@ class QuotaManager {
   // The generation changes with the quotas. The holder of a bucket must then look the bucket up again.
   [[nodiscard]] uint64_t generation() const { return generation_; }
 
-  // Null if no quota of this type applies to the client.
+  // Returns null if no quota of this type applies to the client.
   std::shared_ptr<QuotaBucket> find_bucket(QuotaType type, const QuotaEntity& client);
   Admission admit_connection(std::string_view address);
-  // For the metrics and the log.
+  // Records in the metrics and the log that a client was throttled for `time`.
   void count_throttle(QuotaBucket& bucket, const QuotaEntity& client, Duration time);
 
   [[nodiscard]] Instant now() const { return now_; }
@@ -76,10 +80,12 @@ class QuotaManager {
   QuotaOptions options_;
   LogSink& sink_;
   Instant now_;
-  ImagePtr image_;  // null while it has no quotas
+  // The image is null while the cluster has no quotas.
+  ImagePtr image_;
   uint64_t generation_ = 0;
   std::map<std::string, std::shared_ptr<QuotaBucket>> buckets_;
-  std::string last_visited_;  // by forget_full_buckets()
+  // The next call of forget_full_buckets() continues after this key.
+  std::string last_visited_;
   std::array<Duration, kQuotaTypes.size()> throttled_times_{};
   uint64_t refused_connection_count_ = 0;
   LogRateLimiter throttle_log_;

@@ -16,7 +16,7 @@ class ReceiveBuffer {
   ReceiveBuffer(const ReceiveBuffer&) = delete;
   ReceiveBuffer& operator=(const ReceiveBuffer&) = delete;
 
-  // The bytes that were received and not taken yet.
+  // Returns the bytes that have been received and not yet taken.
   [[nodiscard]] BytesView view() const { return whole_.view().slice(begin_, size()); }
   [[nodiscard]] size_t size() const { return end_ - begin_; }
   [[nodiscard]] size_t capacity() const { return whole_.size(); }
@@ -25,20 +25,21 @@ class ReceiveBuffer {
   [[nodiscard]] std::span<uint8_t> free_space() const { return {block_->data + end_, free_size()}; }
   void received(size_t size);
 
-  // Drops the first `skip` bytes and takes the next `size`. A frame that is small, or a small part of the block, is
-  // copied, so that it does not keep the block. Others are slices.
+  // Drops the first `skip` bytes and takes the next `size`. A frame that is small, or fills only a small part of the
+  // block, is copied so that it does not keep the block alive. Other frames are returned as slices of the block.
   Bytes take(size_t skip, size_t size, BlockPool& pool);
 
-  // Moves the bytes into a block of `capacity`, which must leave space for more.
+  // Moves the buffered bytes into a new block. `capacity` must be greater than size().
   void move_to(size_t capacity, BlockPool& pool);
-  // Moves the bytes into the smallest block that leaves space for more, unless they are in it already.
+  // Moves the buffered bytes into the smallest block that has room for more, unless they are already in such a block.
   void shrink(BlockPool& pool);
-  // Gives the block back if it is empty.
+  // Returns the block to the pool if no bytes are buffered.
   void release_if_empty();
   void clear();
 
  private:
-  BytesBlock* block_ = nullptr;  // the block that whole_ holds
+  // This pointer does not own the block. whole_ holds the reference.
+  BytesBlock* block_ = nullptr;
   Bytes whole_;
   size_t begin_ = 0;
   size_t end_ = 0;

@@ -150,7 +150,7 @@ bool ResponseEncoder::encode(const RequestContext& context, const OutgoingRespon
       OTTLA_ASSERT(gap.records.size() == static_cast<size_t>(slice.size), gap.records.size(), slice.size);
       gaps.push_back({.position = gap.position, .bytes = {}, .slice = slice});
     } else {
-      // The bytes lie in the request's arena, which is reused before the response is sent.
+      // The bytes must be copied, because the request's arena is reused before the response is sent.
       gaps.push_back({.position = gap.position, .bytes = Bytes::copy_of(gap.records.view()), .slice = {}});
     }
   }
@@ -158,7 +158,7 @@ bool ResponseEncoder::encode(const RequestContext& context, const OutgoingRespon
   return true;
 }
 
-// The handler's response is constant, and its pieces may be shared. So the time is written into a shallow copy.
+// The handler's response is const, and its pieces may be shared. So the throttle time is written into a shallow copy.
 bool ResponseEncoder::encode_throttled(const RequestContext& context, OutgoingResponse response, BytesBuffer& out,
                                        std::vector<ResponseGap>& gaps) {
   const int32_t time_ms = std::exchange(response.throttle_time_ms, 0);

@@ -12,13 +12,14 @@ namespace ottla {
 
 class RequestInterceptor {
  public:
-  // All connections are closed by then.
+  // All connections are closed before the interceptor is destroyed.
   virtual ~RequestInterceptor() = default;
-  // Takes the place of `api.handle`, and has a handler's duties.
+  // Called instead of `api.handle`. Like a handler, the interceptor must make sure that the request is answered.
   virtual void begin(const SupportedApi& api, RequestContextPtr context) = 0;
-  // As RequestSink::on_errors().
+  // Reports the error codes of a response, like RequestSink::on_errors().
   virtual void on_errors(RequestContext& context, std::span<const int16_t> codes, std::span<const Bytes> body) = 0;
-  // Continues the requests that it holds, and returns whether it did anything. It calls no handler unless `is_running`.
+  // Continues the requests that the interceptor holds, and returns whether it did anything. No handler may be called
+  // unless `is_running` is true.
   virtual bool turn(bool is_running) = 0;
   [[nodiscard]] virtual Instant next_deadline() const = 0;
 };

@@ -1,5 +1,5 @@
-// One SASL authentication of a connection: its first, or a re-authentication (KIP-368). Until it completes, the
-// connection accepts only ApiVersions, SaslHandshake and SaslAuthenticate, in small frames.
+// Runs one SASL authentication of a connection, either the first one or a re-authentication (KIP-368). Until it
+// completes, the connection accepts only ApiVersions, SaslHandshake and SaslAuthenticate, in small frames.
 //
 // SaslHandshake names the mechanism, whose messages follow in SaslAuthenticate. Old clients send them without Kafka's
 // headers (`raw_tokens`).
@@ -20,7 +20,7 @@ namespace ottla {
 
 class SaslAuthenticator final : public SaslWaiter, public std::enable_shared_from_this<SaslAuthenticator> {
  public:
-  // A re-authentication names the user that the connection has.
+  // For a re-authentication, `previous_user` is the user that the connection is authenticated as.
   explicit SaslAuthenticator(std::string address, std::optional<std::string> previous_user = std::nullopt)
       : address_(std::move(address)), previous_user_(std::move(previous_user)) {}
 
@@ -35,22 +35,22 @@ class SaslAuthenticator final : public SaslWaiter, public std::enable_shared_fro
   [[nodiscard]] bool has_begun() const { return server_ != nullptr; }
   [[nodiscard]] bool takes_raw_tokens() const { return has_begun() && raw_tokens_; }
 
-  // `reply` gets the step to send to the client: at once, or after the password check or the fetch of the issuer's keys.
-  // It may end the authentication.
+  // `reply` is called with the step to send to the client, which may end the authentication. The call happens at once,
+  // or after the password has been checked or the token issuer's keys have been fetched.
   using Reply = std::function<void(const SaslStep&)>;
   void evaluate(std::string_view message, Reply reply);
-  // Whether a reply is outstanding. The client's next message must wait until it is sent.
+  // Returns whether a reply is outstanding. The client's next message must wait until that reply has been sent.
   [[nodiscard]] bool waits() const { return reply_ != nullptr; }
-  // For PasswordVerifier.
+  // PasswordVerifier takes the password check from here, and passes its result to resume().
   std::function<std::string()> take_work() { return std::move(work_); }
   void resume(std::string_view result) override { evaluate(result, std::exchange(reply_, nullptr)); }
 
   [[nodiscard]] const std::string& mechanism() const { return mechanism_; }
   [[nodiscard]] std::string_view user() const { return has_begun() ? server_->user() : std::string_view(); }
 
-  // Whether an unauthenticated client may send this request.
+  // Returns whether an unauthenticated client may use this API.
   static bool is_allowed_api(int16_t api_key) { return api_key == 17 || api_key == 18 || api_key == 36; }
-  // Counts a request. False: the client has sent too many.
+  // Counts a request, and returns false if the client has sent too many before authenticating.
   [[nodiscard]] bool count_request() { return ++request_count_ <= limits::kUnauthenticatedRequestsMax; }
 
  private:

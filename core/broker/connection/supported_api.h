@@ -11,13 +11,14 @@ namespace ottla {
 
 struct Services;
 
-// Whether a request may be in flight together with others of its connection. Pipelined requests are begun and answered
-// in their order, so a producer's batches are appended as they were sent. An exclusive request begins when all
-// earlier ones are answered, and holds up all later ones.
+// This says whether a request may be in flight together with others of its connection. Pipelined requests are begun and
+// answered in order, so a producer's batches are appended in the order in which they were sent. An exclusive request
+// begins only when all earlier ones are answered, and blocks all later ones.
 //
-// A request that only reads is exclusive. Its response has to wait for the earlier ones anyway, and would be older than
-// they are. Kafka Streams stalls if ListOffsets names an end below the records of the Fetch before it. Metadata and
-// FindCoordinator are the exceptions: they may wait for the controller, and clients expect their responses to be stale.
+// A read-only request is exclusive. Its response has to wait for the earlier ones anyway, and would otherwise show an
+// older state than they do. For example, Kafka Streams stalls if ListOffsets returns an end offset below the records of
+// the preceding Fetch. Metadata and FindCoordinator are exceptions, because they may wait for the controller and
+// clients expect their responses to be stale.
 enum class ApiOrder : uint8_t { pipelined, exclusive };
 
 struct SupportedApi {
@@ -27,7 +28,7 @@ struct SupportedApi {
   void (*handle)(Services&, RequestContextPtr);
 
   [[nodiscard]] const wire::ApiInfo& api() const { return *wire::find_api(key); }
-  // ApiVersions is taken in any version: a client that sends it does not know our versions yet.
+  // ApiVersions is accepted in any version, because a client that sends it does not know the broker's versions yet.
   [[nodiscard]] bool takes(wire::Version version) const {
     return api().versions().contains(version) || (key == kApiVersionsKey && version >= 0);
   }
