@@ -28,25 +28,35 @@ struct BrokerState {
   BrokerState& operator=(const BrokerState&) = delete;
 
   const BrokerId self;
-  SettingValues* const settings;  // of the node
+  SettingValues* const settings;
   LimitMonitor limit_monitor;
-  LogSink* const sink = &limit_monitor;  // passes lines on to the host's sink
+  // This sink counts reports of limits, and passes log lines on to the host's sink.
+  LogSink* const sink = &limit_monitor;
   Entropy* const entropy;
   const std::vector<BrokerListener>* listeners = nullptr;
   MemoryBudget memory;
   std::string cluster_id;
-  std::string sasl_secret;           // see BrokerOptions
-  bool fetch_from_follower = false;  // replica.selector.class
+  // The secret seeds the fake salts for unknown users (see BrokerOptions).
+  std::string sasl_secret;
+  // The setting replica.selector.class turns this on.
+  bool fetch_from_follower = false;
 
-  ImagePtr image;                                // the newest; a request that waits must copy it to keep this version
-  std::shared_ptr<const Authorizer> authorizer;  // null: every operation is allowed
-  Instant now;                                   // of the last tick
+  // This is the newest metadata image. A waiting request must copy the pointer if it needs to keep this version.
+  ImagePtr image;
+  // If the authorizer is null, every operation is allowed.
+  std::shared_ptr<const Authorizer> authorizer;
+  // The time is updated at each tick.
+  Instant now;
   Timestamp wall;
-  TurnBudget budget;                   // for requests; Broker::tick() explains when it is renewed
-  int64_t broker_epoch = -1;           // -1: not registered yet
-  BrokerId quorum_leader = kNoBroker;  // the controller; kNoBroker if this node knows none
-  int64_t voter_count = 1;             // of the metadata quorum
-  int64_t fetch_size_max = INT32_MAX;  // fetch.max.bytes, which every fetch needs
+  // This budget limits the work on requests in one turn. Broker::tick() explains when it is renewed.
+  TurnBudget budget;
+  // The epoch is -1 until the broker has registered.
+  int64_t broker_epoch = -1;
+  // The leader of the metadata quorum is the controller. The id is kNoBroker if this node knows of no leader.
+  BrokerId quorum_leader = kNoBroker;
+  int64_t voter_count = 1;
+  // This caches fetch.max.bytes, because every fetch needs it.
+  int64_t fetch_size_max = INT32_MAX;
 };
 
 }  // namespace ottla

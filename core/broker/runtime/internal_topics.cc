@@ -45,7 +45,7 @@ Plan internal_topic_spec(const BrokerState& state, std::string_view topic) {
              {"unclean.leader.election.enable", "false"}}};
   }
   if (topic == kAuditTopic) {
-    // It has a value of its own for each default of the brokers that could refuse or delete its entries.
+    // The audit topic overrides every broker default that could reject or delete its entries.
     return {2,
             capped(settings::kOffsetsTopicReplicationFactor),
             {{"cleanup.policy", "delete"},
@@ -86,7 +86,8 @@ int64_t usable_machine_count(const MetadataImage& image, const std::function<boo
   return count;
 }
 
-// The voters tell the size of a cluster whose brokers are still starting. But separate controllers may be fewer.
+// The number of voters indicates the size of a cluster whose brokers are still starting. But a cluster with dedicated
+// controllers may have more brokers than voters.
 int64_t internal_topic_replicas_max(const BrokerState& state) {
   return std::max({int64_t{1}, state.voter_count, usable_machine_count(*state.image)});
 }
@@ -123,7 +124,8 @@ ForwardedRequest make_internal_topic_request(const BrokerState& state, std::stri
   forwarded.api_key = Creation::kApi.key;
   forwarded.api_version = kVersion;
   forwarded.body = body.freeze();
-  forwarded.is_internal = true;  // the topic is the cluster's, whoever needs it first
+  // An internal topic belongs to the cluster, and not to the client that happens to need it first.
+  forwarded.is_internal = true;
   forwarded.client_id = client_id;
   forwarded.timeout_ms = kInternalTopicWait.ms();
   return forwarded;

@@ -64,7 +64,8 @@ void JobQueue::take(std::vector<std::pair<JobId, std::unique_ptr<Job>>>& out) {
     const std::optional<JobId> id = turns_.pop_if([&](const std::string&, JobId next) {
       const auto waiting = waiting_.find(next);
       if (waiting == waiting_.end()) return true;
-      // A read may wait for a slow disk. So reads leave a place to the batches, of the node and of each user.
+      // A read may block on a slow disk. So reads must leave a slot free for jobs that check batches, both on the node
+      // and for each user.
       const bool is_read = waiting->second.job->is_throttled();
       size_t of_user = 0;
       size_t read_count = 0;

@@ -1,10 +1,12 @@
 // Takes the jobs of all modules of a broker, gives them ids, and keeps them until the end of the turn.
 //
-// A fetch may start a read for each of thousands of partitions. Only a few such jobs (Job::is_throttled()) go to the
-// host at a time. So they hold few files open, and other jobs of their priority do not wait behind all of them.
+// A fetch may start a read for each of thousands of partitions. Only a few such jobs (Job::is_throttled()) are passed
+// to the host at a time. So they keep few files open, and other jobs of the same priority do not wait behind all of
+// them.
 //
-// A job whose work a client decides is started for its user. Users take turns, and one cannot hold all threads. Such a
-// job bounds its own work and memory, and is cancelled when its request is gone.
+// A job whose amount of work depends on a client's request is started on behalf of that client's user. Users take
+// turns, and no user can occupy all threads. Such a job limits its own work and memory, and is cancelled when its
+// request is gone.
 #pragma once
 
 #include <array>
@@ -25,7 +27,7 @@ namespace ottla {
 
 class JobQueue final : public Jobs {
  public:
-  // Cancels its job when it is destroyed, unless the job has ended. The queue outlives it.
+  // Destroying a handle cancels its job, unless the job has ended. The queue must outlive the handle.
   class Handle {
    public:
     Handle() = default;
@@ -51,16 +53,17 @@ class JobQueue final : public Jobs {
   JobId start(std::unique_ptr<Job> job) override;
   // `user` is a Principal::account_name(). The owner of a cancelled job gets no result.
   [[nodiscard]] Handle start_for(std::string user, std::unique_ptr<Job> job);
-  // Makes the throttled job that was started last a user's. If it is cancelled, it still goes back to its owner.
+  // Assigns the most recently started throttled job to `user`. Such a job is returned to its owner even if it is
+  // cancelled.
   [[nodiscard]] Handle assign_to(std::string user, JobId id);
 
   // Appends the jobs that may run now to `out`.
   void take(std::vector<std::pair<JobId, std::unique_ptr<Job>>>& out);
   void ended(const Job& job);
-  // The host may have destroyed the jobs that run, so no handle touches them from now on.
+  // Call this when the host may have destroyed the running jobs, so that no handle touches them afterwards.
   void forget_running() { running_.clear(); }
 
-  // The jobs that have not ended, whether they wait or run.
+  // Returns the number of waiting and running jobs of this priority.
   [[nodiscard]] int64_t count(JobPriority priority) const { return counts_[static_cast<size_t>(priority)]; }
   [[nodiscard]] size_t running_for_users() const { return running_.size(); }
 
@@ -80,8 +83,10 @@ class JobQueue final : public Jobs {
 
   std::vector<std::pair<JobId, std::unique_ptr<Job>>> started_;
   std::deque<std::pair<JobId, std::unique_ptr<Job>>> throttled_;
-  std::map<JobId, Waiting> waiting_;  // the jobs of users
-  FairQueue<JobId> turns_;            // the same, and some that were cancelled
+  // These jobs belong to users and have not started yet.
+  std::map<JobId, Waiting> waiting_;
+  // This queue decides which user's job starts next. It may still contain the ids of cancelled jobs.
+  FairQueue<JobId> turns_;
   std::vector<Running> running_;
   size_t throttled_running_ = 0;
   size_t throttled_max_ = 16;

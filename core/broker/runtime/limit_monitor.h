@@ -1,5 +1,6 @@
-// The sink of all modules of a broker. It counts their reports of limits (core/foundation/model/limit_report.h), and logs one
-// report a minute for each limit, with the count. All other lines go to the host's sink unchanged.
+// The log sink of all modules of a broker. It counts how often each limit is reported as reached
+// (core/foundation/model/limit_report.h), and logs at most one report per limit and minute, with the count. All other
+// lines go to the host's sink unchanged.
 #pragma once
 
 #include <algorithm>
@@ -24,12 +25,12 @@ class LimitMonitor final : public LogSink {
   void tick(Instant now) { now_ = now; }
   [[nodiscard]] uint64_t count(Limit limit) const { return counters_[static_cast<size_t>(limit)].count; }
 
-  // Reports are counted even if the host wants no warnings.
+  // Warnings are always enabled here, so that reports of limits are counted even if the host does not log them.
   [[nodiscard]] bool is_enabled(LogLevel level) const override {
     return level == LogLevel::warn || sink_.is_enabled(level);
   }
   bool set_level(LogLevel level) override { return sink_.set_level(level); }
-  // The lowest level that the host writes.
+  // Returns the lowest level that the host logs.
   [[nodiscard]] LogLevel level() const {
     for (const LogLevel level : {LogLevel::debug, LogLevel::info, LogLevel::warn}) {
       if (sink_.is_enabled(level)) return level;

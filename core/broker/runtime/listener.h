@@ -20,15 +20,22 @@ using ListenerId = StrongId<struct ListenerIdTag, uint32_t>;
 
 struct BrokerListener {
   std::string name;
-  std::string advertised_host;  // clients get this address in metadata
+  // Clients get this address in Metadata responses.
+  std::string advertised_host;
   uint16_t advertised_port = 0;
-  bool is_controller_listener = false;             // Kafka's tools reach the controller here (--bootstrap-controller)
-  std::vector<std::string> mechanisms{};           // the enabled SASL mechanisms; none: no authentication
-  std::shared_ptr<const TokenValidator> tokens{};  // for OAUTHBEARER
-  std::optional<Duration> session_max{};           // connections.max.reauth.ms
-  // ssl.principal.mapping.rules: the user of a certificate's subject, or nothing if no rule matches. Null: the subject.
+  // Kafka's tools reach the controller through such a listener (--bootstrap-controller).
+  bool is_controller_listener = false;
+  // These are the enabled SASL mechanisms. If there are none, the listener does not use SASL.
+  std::vector<std::string> mechanisms{};
+  // The validator checks OAUTHBEARER tokens.
+  std::shared_ptr<const TokenValidator> tokens{};
+  // This is the value of connections.max.reauth.ms.
+  std::optional<Duration> session_max{};
+  // Applies ssl.principal.mapping.rules to a certificate's subject, and returns the user name, or nullopt if no rule
+  // matches. If this function is null, the subject itself is the user name.
   std::function<std::optional<std::string>(const std::string& subject)> map_subject{};
-  std::shared_ptr<const JaasUsers> jaas_users{};  // for PLAIN; null: the settings name none
+  // These are the users that the JAAS settings define for PLAIN. The pointer is null if they define none.
+  std::shared_ptr<const JaasUsers> jaas_users{};
 };
 
 }  // namespace ottla

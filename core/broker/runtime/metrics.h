@@ -1,5 +1,6 @@
-// The counters of a broker: plain numbers that only the loop writes, and histograms with fixed buckets. Counting costs
-// an addition, and rates are left to the reader. monitoring/metrics_page.h writes them as Prometheus' text.
+// The metrics of a broker are plain counters that only the event loop writes, and histograms with fixed buckets.
+// Counting costs one addition, and whoever reads the metrics computes the rates. monitoring/metrics_page.h writes them
+// in Prometheus' text format.
 //
 // The numbers mean the same as Kafka's: bytes in are counted as clients sent them, bytes out as they were returned, and
 // a request's time ends when its response was handed to the system.
@@ -32,7 +33,7 @@ class Histogram {
   void add(Duration took);
   [[nodiscard]] uint64_t count() const { return count_; }
   [[nodiscard]] int64_t sum_ns() const { return sum_ns_; }
-  // Returns how many durations were at most kBoundsUs[at]; `at` may be one beyond the last, which has no bound.
+  // Returns how many durations were at most kBoundsUs[at]. If `at` is one past the last bound, returns the total count.
   [[nodiscard]] uint64_t at_most(size_t at) const;
 
  private:
@@ -45,14 +46,16 @@ struct ApiMetrics {
   uint64_t requests = 0;
   uint64_t request_bytes = 0;
   uint64_t response_bytes = 0;
-  Histogram time;  // from the turn in which the frame was complete to the end of the turn that responded
+  // A request's time runs from the turn in which its frame was complete to the end of the turn that responded.
+  Histogram time;
 };
 
 struct TopicMetrics {
   uint64_t bytes_in = 0;
   uint64_t records_in = 0;
   uint64_t bytes_out = 0;
-  uint64_t failed_produces = 0;  // partitions of requests
+  // Failures are counted per partition, not per request.
+  uint64_t failed_produces = 0;
   uint64_t failed_fetches = 0;
 };
 
@@ -62,22 +65,24 @@ struct PartitionChangeMetrics {
   uint64_t isr_shrinks = 0;
   uint64_t isr_expands = 0;
   uint64_t elections = 0;
-  uint64_t unclean_elections = 0;  // they are among the elections
+  // Unclean elections are also counted in `elections`.
+  uint64_t unclean_elections = 0;
 };
 
 class Metrics {
  public:
-  // A request's header was read; its frame is `size` bytes.
+  // Counts a request whose frame has `size` bytes.
   void request(int16_t api_key, size_t size);
-  // The request was answered in `size` bytes, or needs no response. Its time is taken at the end of the turn.
+  // Counts a response of `size` bytes, or the end of a request that needs no response. The request's time is measured
+  // at the end of the turn.
   void responded(int16_t api_key, Instant received, size_t size);
-  // A response has these error codes: its own, and those of its topics and partitions.
+  // Counts the error codes of a response, including those of its topics and partitions.
   void count_errors(int16_t api_key, std::span<const int16_t> codes) {
     for (const int16_t code : codes) ++errors_[{api_key, code}];
   }
-  // A fetch was answered. `since` is when it arrived, or when it last waited for records.
+  // Counts an answered fetch. `since` is the time at which the fetch arrived or its last wait for records ended.
   void fetch_served(Instant since) { served_fetches_.push_back(since); }
-  // The host has begun to send the turn's responses.
+  // Call this when the host has begun to send the turn's responses.
   void turn_ended(Instant now);
   void turn_took(Duration took) {
     turns_.add(took);
@@ -87,30 +92,31 @@ class Metrics {
 
   void connection_opened() { ++connections_opened_, ++connections_; }
   void connection_closed() { --connections_; }
-  // The broker closed a connection: because of a frame that it could not take, or because it was idle.
+  // These functions count connections that the broker closed because of an invalid frame or because they were idle.
   void frame_rejected() { ++frames_refused_; }
   void closed_idle() { ++closed_idle_; }
-  // A client has re-authenticated, or has sent a request after the end of its session.
+  // These functions count re-authentications, and connections that were closed because their SASL session had expired.
   void reauthenticated() { ++reauthentications_; }
   void closed_expired() { ++closed_expired_; }
 
-  // The counters of a topic, made at their first use. The reference is valid until forget(). The topics beyond
-  // limits::kTopicsWithMetricsMax share those of kOtherTopics.
+  // Returns the counters of a topic, and creates them on first use. The reference is valid until forget(). Topics
+  // beyond limits::kTopicsWithMetricsMax share the counters of kOtherTopics.
   TopicMetrics& topic(std::string_view name);
-  void forget(std::string_view name);  // the topic was deleted
+  // Drops the counters of a deleted topic.
+  void forget(std::string_view name);
 
   void count_partition_changes(const MetadataDelta& delta, BrokerId self, bool is_controller);
 
   void sync_round(Duration took) { sync_rounds_.add(took); }
-  // A fetch read a partition.
+  // Counts one read of a partition by a fetch.
   void fetch_read() { ++fetch_reads_; }
   void share_partition_loaded() { ++share_loads_; }
 
   [[nodiscard]] const ApiMetrics& api(int16_t key) const { return apis_.at(index_of(key)); }
   [[nodiscard]] const std::map<std::string, TopicMetrics, std::less<>>& topics() const { return topics_; }
-  // The bytes and records of all topics, those that were deleted included.
+  // Returns the total bytes and records of all topics, including deleted ones.
   [[nodiscard]] TopicMetrics of_all_topics() const;
-  // By API key and error code.
+  // Returns the error counts by API key and error code.
   [[nodiscard]] const std::map<std::pair<int16_t, int16_t>, uint64_t>& errors() const { return errors_; }
   [[nodiscard]] const PartitionChangeMetrics& partition_changes() const { return partition_changes_; }
   [[nodiscard]] const Histogram& fetch_service() const { return fetch_service_; }
@@ -126,7 +132,8 @@ class Metrics {
   [[nodiscard]] uint64_t fetch_reads() const { return fetch_reads_; }
   [[nodiscard]] uint64_t share_loads() const { return share_loads_; }
 
-  static constexpr std::string_view kOtherTopics = "(other)";  // no topic can have this name
+  // No real topic can have this name.
+  static constexpr std::string_view kOtherTopics = "(other)";
 
  private:
   struct Completed {
@@ -134,7 +141,7 @@ class Metrics {
     Instant received;
   };
 
-  // Of an API that is served. Kafka's come first, and then our own.
+  // In apis_, Kafka's APIs come first and Ottla's own follow.
   static constexpr size_t kKafkaApisMax = 127;
   static constexpr size_t kOttlaApisMax = 5;
   static size_t index_of(int16_t key);
@@ -142,8 +149,9 @@ class Metrics {
   std::array<ApiMetrics, kKafkaApisMax + kOttlaApisMax> apis_{};
   std::map<std::string, TopicMetrics, std::less<>> topics_;
   TopicMetrics of_deleted_topics_;
-  std::vector<Completed> completed_;     // in this turn
-  std::vector<Instant> served_fetches_;  // the same
+  // The entries of these two lists are timed and removed at the end of each turn.
+  std::vector<Completed> completed_;
+  std::vector<Instant> served_fetches_;
   std::map<std::pair<int16_t, int16_t>, uint64_t> errors_;
   PartitionChangeMetrics partition_changes_;
   Histogram fetch_service_;

@@ -1,4 +1,5 @@
-// What is sent on a connection. Clients use it too, so it is apart from effects.h, which includes all peer messages.
+// The types that describe what is sent on a connection. Clients use them too, so they are kept apart from effects.h,
+// which includes all peer messages.
 #pragma once
 
 #include <utility>
@@ -12,8 +13,8 @@ namespace ottla {
 
 using ConnectionId = StrongId<struct ConnectionIdTag, uint64_t>;
 
-// Bytes from memory or a slice of a file: in that case slice.file is set and `bytes` is empty. Either stays valid while
-// the output is kept.
+// An output is either bytes in memory or a slice of a file. For a slice, slice.file is set and `bytes` is empty. The
+// data stays valid as long as the output exists.
 struct Output {
   ConnectionId connection;
   Bytes bytes;
@@ -28,10 +29,11 @@ struct ConnectionEffects {
   std::vector<Output> outputs;
   // The host stops or resumes reading these connections. Bytes that it has read already are still taken.
   std::vector<std::pair<ConnectionId, ReadingChange>> reading;
-  // The host closes these once their outputs are sent. The broker has forgotten them, so client_closed() must not
-  // follow.
+  // The host closes these connections once their outputs are sent. The broker has already forgotten them, so the host
+  // must not call client_closed() for them.
   std::vector<ConnectionId> close;
-  // A subset of `close`. Their outputs hold much memory, so the host drops what it cannot send at once.
+  // These connections are also in `close`. Their outputs hold much memory, so the host drops what it cannot send at
+  // once.
   std::vector<ConnectionId> discard;
 };
 

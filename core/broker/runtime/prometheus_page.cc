@@ -7,7 +7,7 @@
 
 namespace ottla {
 
-// Prometheus drops the whole page if one label is not UTF-8, and any client can name a group.
+// Prometheus drops the whole page if one label is not valid UTF-8, and any client can put such bytes into a group name.
 std::string PrometheusPage::label(std::string_view name, std::string_view value) {
   std::string text = std::string(name).append("=\"");
   while (!value.empty()) {

@@ -1,4 +1,4 @@
-// Writes Prometheus' text format 0.0.4. The caller describes a name once, before its samples.
+// Writes Prometheus' text format 0.0.4. The caller describes each metric once, before writing its samples.
 #pragma once
 
 #include <charconv>
@@ -15,23 +15,24 @@ class Histogram;
 
 class PrometheusPage {
  public:
-  // Appends to `text`.
+  // The page is appended to `text`.
   explicit PrometheusPage(std::string& text) : text_(text) {}
 
-  // name="value". The value may have any bytes: one that is not UTF-8 becomes the text \xNN.
+  // Formats a label as name="value". The value may contain any bytes, and a byte that is not valid UTF-8 is written as
+  // \xNN.
   static std::string label(std::string_view name, std::string_view value);
 
   void describe(std::string_view name, std::string_view type, std::string_view help) {
     add({"# HELP ", name, " ", help, "\n# TYPE ", name, " ", type, "\n"});
   }
-  // `labels` are results of label(), with commas between them. A Duration is written in seconds.
+  // `labels` is a comma-separated list of results of label(). A Duration is written in seconds.
   template <class T>
   void value(std::string_view name, std::string_view labels, T number) {
     add({name, labels.empty() ? "" : "{", labels, labels.empty() ? " " : "} "});
     add_number(number);
     text_ += '\n';
   }
-  // A name with a single sample.
+  // Describes and writes a metric that has a single sample.
   template <class T>
   void one(std::string_view name, std::string_view type, std::string_view help, T number) {
     describe(name, type, help);

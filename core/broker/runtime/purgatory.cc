@@ -16,7 +16,8 @@ struct alignas(std::max_align_t) Origin {
   size_t size;
 };
 
-constexpr size_t kWatchedKeptMax = 4096;  // logs that are remembered though no request watches them
+// Entries for logs that no request watches are dropped only when there are more than this many.
+constexpr size_t kWatchedKeptMax = 4096;
 constexpr Duration kSweepInterval = Duration::from_s(5);
 constexpr Duration kSweepIntervalMin = Duration::from_ms(20);
 
@@ -48,7 +49,8 @@ void DelayedOperationPool::release_to_pool(void* memory, size_t size) {
   ::operator delete(memory);
 }
 
-// Not inlined: g++ 12 would see that the memory comes from ::operator new, and warn about our operator delete.
+// This must not be inlined. g++ 12 would see that the memory comes from ::operator new, and warn about our operator
+// delete.
 [[gnu::noinline]] void* DelayedOperation::operator new(size_t size) {
   return new (::operator new(sizeof(Origin) + size)) Origin{nullptr, sizeof(Origin) + size} + 1;
 }
@@ -203,7 +205,7 @@ void Purgatory::on_log_advanced(LogNumber log) {
   for (uint32_t at = watched->first; at != kNone; at = watches_[at].after) {
     const uint32_t slot = watches_[at].entry;
     const DelayedId id(uint64_t{entries_[slot].generation} << 32 | slot);
-    // A request that watches the log twice has both entries in a row.
+    // If a request watches the log twice, its two watches are adjacent in the list.
     if (waking.empty() || waking.back() != id) waking.push_back(id);
   }
   for (const DelayedId id : waking) wake(id, DelayedOperation::Wake::advanced, log);
@@ -307,7 +309,7 @@ void Purgatory::drop_abandoned() {
       const std::unique_ptr<DelayedOperation> gone = std::move(entry.parked);
       free(id);
     } else if (entry.parked->ends_early()) {
-      // As a deadline, it keeps to the budget of a turn.
+      // The request is woken through a deadline, so that the turn's budget applies.
       deadlines_.push_back({.at = now_, .sequence = next_sequence_++, .id = id});
       std::push_heap(deadlines_.begin(), deadlines_.end(), std::greater<>());
     }

@@ -1,7 +1,8 @@
 // Holds the delayed operations of a broker. It knows what each one waits for, and until when.
 //
-// A request that is woken may park other requests, or itself again. It is taken out of its slot meanwhile, so nothing
-// moves under it. Requests that wait for the same thing are woken in the order in which they were parked.
+// A woken request may park other requests, or park itself again. It is taken out of its slot while it runs, so it is
+// not affected if the slots move. Requests that wait for the same event are woken in the order in which they were
+// parked.
 #pragma once
 
 #include <deque>
@@ -18,13 +19,13 @@ namespace ottla {
 
 class Purgatory {
  public:
-  // The budget outlives the purgatory. Once it is used up, operations are woken in a later turn.
+  // The budget must outlive the purgatory. Once the budget is used up, operations are woken in a later turn.
   explicit Purgatory(TurnBudget& budget) : budget_(budget) {}
   ~Purgatory();
   Purgatory(const Purgatory&) = delete;
   Purgatory& operator=(const Purgatory&) = delete;
 
-  // Must be called before send_to_controller(). The channel must outlive the last call of that.
+  // Call this before send_to_controller(). The channel must outlive the last call of send_to_controller().
   void set_controller(ControllerChannel& controller) { controller_ = &controller; }
   [[nodiscard]] DelayedOperationPool& memory() { return memory_; }
 
@@ -38,25 +39,26 @@ class Purgatory {
   DelayedId await_job(JobId job, std::unique_ptr<DelayedOperation> parked, Instant deadline);
   // Wakes the operation if it is still parked.
   void wake(DelayedId id, DelayedOperation::Wake why, LogNumber log = LogNumber(0));
-  // Wakes it with Wake::advanced in a later turn. An operation that has used up the budget continues this way.
+  // Wakes the operation with Wake::advanced in a later turn. An operation that has used up the budget continues this
+  // way.
   void wake_later(DelayedId id, LogNumber log = LogNumber(0));
 
   // --- For the broker
 
   void on_log_advanced(LogNumber log);
-  // Calls wake_later() for each request and each log that it watches.
+  // Calls wake_later() once for each pair of a parked request and a log that it watches.
   void wake_watchers();
   void job_ended(JobId id, const Job& job);
-  // The controller has answered. The request is woken when the image has caught up with the response.
+  // Delivers the controller's response. The request is woken once the metadata image has caught up with the response.
   void on_response(ControllerReply reply, Offset image_end);
   void image_reached(Offset image_end);
-  // Wakes the requests that were left to a later turn, as far as the budget goes.
+  // Wakes the requests that were deferred to a later turn, until the budget is used up.
   void wake_deferred();
   void tick(Instant now);
-  // A client has gone, so some requests may be abandoned.
+  // Schedules an early search for abandoned requests. Call this when a client has disconnected.
   void sweep_soon();
   [[nodiscard]] Instant next_deadline() const;
-  // Makes all requests respond now, or only those that read.
+  // stop() makes all parked requests respond now. complete_read_only() does that only for read-only requests.
   void stop() {
     stop([](const DelayedOperation&) { return true; });
   }
@@ -69,12 +71,13 @@ class Purgatory {
  private:
   static constexpr uint32_t kNone = UINT32_MAX;
 
-  // An entry watches a log. Linked into the entry's list and into the log's.
+  // A watch records that an entry waits for a log. It is linked into both the entry's list and the log's list.
   struct Watch {
     LogNumber log{0};
     uint32_t entry = kNone;
     uint32_t next_of_entry = kNone;
-    uint32_t before = kNone;  // in the log's list
+    // `before` and `after` link the watches of the same log.
+    uint32_t before = kNone;
     uint32_t after = kNone;
   };
   struct Watched {
@@ -82,16 +85,19 @@ class Purgatory {
     uint32_t last = kNone;
   };
   struct Entry {
-    std::unique_ptr<DelayedOperation> parked;  // null while it is being woken
+    // The pointer is null while the operation is being woken.
+    std::unique_ptr<DelayedOperation> parked;
     uint32_t generation = 1;
     uint32_t first_watch = kNone;
     bool used = false;
-    JobId job{0};  // that it waits for. One that is cancelled never ends
+    // The operation waits for this job. The end of a cancelled job may never be reported.
+    JobId job{0};
     Instant deadline;
   };
   struct Deadline {
     Instant at;
-    uint64_t sequence;  // equal deadlines come in the order of parking
+    // The sequence makes equal deadlines expire in the order in which their requests were parked.
+    uint64_t sequence;
     DelayedId id;
     friend bool operator>(const Deadline& a, const Deadline& b) {
       return a.at != b.at ? a.at > b.at : a.sequence > b.sequence;
@@ -118,26 +124,31 @@ class Purgatory {
   static uint32_t slot_of(DelayedId id) { return static_cast<uint32_t>(id.value()); }
   [[nodiscard]] bool is_parked(DelayedId id) { return find(id) != nullptr; }
 
-  DelayedOperationPool memory_;  // declared first, so that it outlives the operations
+  // The pool is declared first, so that it outlives the operations.
+  DelayedOperationPool memory_;
   ControllerChannel* controller_ = nullptr;
   TurnBudget& budget_;
-  // Requests that have used up a budget themselves, and those that found it used up. The two go first in turn, so a
-  // small request does not wait behind all large ones.
+  // paused_ holds requests that used up a budget themselves, and deferred_ holds those that found it already used up.
+  // The two queues take turns at going first, so a small request does not wait behind all large ones.
   std::deque<std::pair<DelayedId, LogNumber>> paused_;
   std::deque<std::pair<DelayedId, LogNumber>> deferred_;
   bool are_paused_first_ = false;
-  std::set<std::pair<DelayedId, LogNumber>> deferred_set_;  // both, so that none is listed twice
+  // This set holds the entries of both queues, so that none is queued twice.
+  std::set<std::pair<DelayedId, LogNumber>> deferred_set_;
   std::vector<Entry> entries_;
   std::vector<uint32_t> free_entries_;
   std::vector<Watch> watches_;
   std::vector<uint32_t> free_watches_;
-  CounterMap<LogNumber, Watched> by_log_;  // keeps logs that are not watched now: most will be again
+  // A log keeps its entry when nobody watches it, because most logs will be watched again.
+  CounterMap<LogNumber, Watched> by_log_;
   size_t watched_count_ = 0;
-  std::vector<Deadline> deadlines_;  // a heap with the nearest on top; some are of requests that have gone since
+  // The deadlines form a min-heap. Some of them belong to requests that are no longer parked.
+  std::vector<Deadline> deadlines_;
   uint64_t next_sequence_ = 0;
   HashMap<ControllerRequestId, DelayedId> controller_requests_;
   CounterMap<JobId, DelayedId> jobs_;
-  std::vector<ImageWaiter> wait_for_image_;  // in the order of responses
+  // The waiters are in the order in which their responses arrived.
+  std::vector<ImageWaiter> wait_for_image_;
   std::vector<DelayedId> waking_;
   size_t count_ = 0;
   Instant now_;

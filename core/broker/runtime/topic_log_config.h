@@ -14,13 +14,14 @@
 
 namespace ottla {
 
-// How the subject of a key or a value is named: TOPIC-key or TOPIC-value, RECORD, or TOPIC-RECORD.
+// The strategy names the schema subject of a key or a value: TOPIC-key or TOPIC-value, RECORD, or TOPIC-RECORD.
 enum class SubjectStrategy : uint8_t { unchecked, topic, record, topic_and_record };
 
 struct SchemaRules {
   SubjectStrategy key = SubjectStrategy::unchecked;
   SubjectStrategy value = SubjectStrategy::unchecked;
-  bool decodes = false;  // the payloads are checked, too
+  // If this is set, payloads are also decoded and checked against their schemas.
+  bool decodes = false;
 
   [[nodiscard]] bool is_on() const { return key != SubjectStrategy::unchecked || value != SubjectStrategy::unchecked; }
   [[nodiscard]] bool needs_parsed_schemas() const {
@@ -29,15 +30,20 @@ struct SchemaRules {
 };
 
 struct TopicLogConfig {
-  size_t batch_size_max = 0;            // max.message.bytes
-  int32_t record_size_max = INT32_MAX;  // max.decompressed.message.bytes
+  // This limit comes from max.message.bytes.
+  size_t batch_size_max = 0;
+  // This limit comes from max.decompressed.message.bytes.
+  int32_t record_size_max = INT32_MAX;
   TimestampType timestamp_type = TimestampType::create_time;
   int64_t timestamp_before_max_ms = 0;
   int64_t timestamp_after_max_ms = 0;
-  bool compacted = false;  // records must have keys
-  bool deletes = false;    // records may be deleted
-  bool is_mirror = false;  // only a copier appends (core/metadata/mirror_topics.h)
-  // compression.type and its level. Nothing: batches are stored as producers send them.
+  // The records of a compacted topic must have keys.
+  bool compacted = false;
+  // This is true if cleanup.policy includes "delete".
+  bool deletes = false;
+  // Only a copier may append to a mirror topic (core/metadata/mirror_topics.h).
+  bool is_mirror = false;
+  // The codec comes from compression.type. If it is nullopt, batches are stored as producers send them.
   std::optional<CompressionType> compression;
   std::optional<int32_t> compression_level;
   SchemaRules schemas;
@@ -50,7 +56,7 @@ class TopicConfigCache {
   TopicConfigCache(const SettingValues& node, SettingProfile profile, LogSink& sink)
       : node_(node), profile_(profile), sink_(sink) {}
 
-  // The references are valid until the next call of any of these functions: the cache is bounded.
+  // The cache is bounded, so a returned reference is valid only until the next call of any member function.
   const SettingValues& values(const MetadataImage& image, const TopicImage& topic) { return of(image, topic).values; }
   const TopicLogConfig& rules(const MetadataImage& image, const TopicImage& topic) { return of(image, topic).rules; }
 
@@ -71,7 +77,8 @@ class TopicConfigCache {
   SettingProfile profile_;
   LogSink& sink_;
   HashMap<TopicId, std::shared_ptr<const Topic>> topics_;
-  std::shared_ptr<const Topic> defaults_;  // shared by all topics that set nothing
+  // All topics without settings of their own share this entry.
+  std::shared_ptr<const Topic> defaults_;
 };
 
 }  // namespace ottla
