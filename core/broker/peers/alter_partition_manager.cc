@@ -8,7 +8,7 @@ namespace ottla {
 
 namespace {
 
-// A broker that returns joins the ISRs of all its partitions at once.
+// These limits are needed because a restarted broker joins the ISRs of all its partitions at once.
 constexpr size_t kAlteredPerRequestMax = 500;
 constexpr size_t kAlterRequestsInFlightMax = 4;
 

@@ -16,10 +16,10 @@ class AlterPartitionManager {
   AlterPartitionManager(BrokerId self, ReplicaManager& replicas, ControllerChannel& controller)
       : self_(self), replicas_(replicas), controller_(controller) {}
 
-  // Sends pending proposals, in requests of bounded size and a few at a time. `broker_epoch`: this broker's
-  // registration.
+  // Sends pending proposals in requests of limited size, with only a few requests in flight. `broker_epoch` is the
+  // epoch of this broker's registration.
   void turn(int64_t broker_epoch);
-  // False: the response is for another sender.
+  // Returns false if the response is not for a request that this object sent.
   bool on_response(const ControllerReply& reply);
 
  private:
@@ -27,7 +27,8 @@ class AlterPartitionManager {
   ReplicaManager& replicas_;
   ControllerChannel& controller_;
   std::map<ControllerRequestId, std::vector<AlterIsrRequest>> in_flight_;
-  std::deque<AlterIsrRequest> waiting_;  // at most one for each partition and leader epoch
+  // There is at most one waiting proposal per partition and leader epoch.
+  std::deque<AlterIsrRequest> waiting_;
 };
 
 }  // namespace ottla

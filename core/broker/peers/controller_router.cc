@@ -7,7 +7,8 @@
 namespace ottla {
 namespace {
 
-// The backoff after NOT_CONTROLLER. The node may just have been elected.
+// A request is retried after this delay when it gets NOT_CONTROLLER, because the receiver may only just have been
+// elected.
 constexpr Duration kRetryDelay = Duration::from_ms(20);
 // A broker's own requests are safe to retry, so it need not wait long for a response that may be lost.
 constexpr Duration kInternalTimeout = Duration::from_s(2);
@@ -54,7 +55,8 @@ void ControllerRouter::tick(Instant now) {
   }
 }
 
-// A request without a backoff waits for a leader, and that comes with a turn of its own.
+// A request that waits for a controller to be elected needs no retry deadline, because the election itself causes a
+// turn.
 Instant ControllerRouter::next_deadline() const {
   Instant next = Instant::never();
   for (const auto& [id, pending] : pending_) {
@@ -110,7 +112,8 @@ void ControllerRouter::send_to(BrokerId controller, uint64_t id, PendingRequest&
   }
   const auto done = [this, id](PeerRequests::Outcome<ControllerResponse> outcome) {
     if (outcome.ok()) return take(id, std::move(*outcome));
-    if (outcome.error() == PeerFailure::timeout) return;  // tick() ends the request
+    // tick() completes a request that has timed out.
+    if (outcome.error() == PeerFailure::timeout) return;
     PendingRequest& lost = pending_.at(id);
     lost.may_be_done = is_of_client(lost.request);
     take(id, lost.may_be_done ? error_response(ErrorCode::not_controller, "") : lost_link());

@@ -1,5 +1,5 @@
-// The messages by which the coordinator of groups learns the end offsets of partitions that other nodes lead
-// (peers/log_bounds_router.h). They are sent from ottla_version::kEndOffsets on.
+// A group coordinator uses these messages to learn the end offsets of partitions that other nodes lead
+// (peers/log_bounds_router.h). They require feature level ottla_version::kEndOffsets.
 #pragma once
 
 #include <vector>
@@ -14,13 +14,16 @@ struct EndOffsetsRequest {
     PartitionIndex index;
     friend auto operator<=>(const Partition&, const Partition&) = default;
   };
-  std::vector<Partition> partitions;  // at most limits::kEndOffsetsPartitionsMax
+  // A request has at most limits::kEndOffsetsPartitionsMax partitions.
+  std::vector<Partition> partitions;
 };
 
 struct EndOffsetsResponse {
-  // The high watermarks, in the order of the request. -1: the node does not lead the partition, or does not know yet.
+  // These are the high watermarks, in the order of the request. An offset is -1 if the node does not lead the partition
+  // or does not know the offset yet.
   std::vector<Offset> ends;
-  std::vector<Offset> starts{};  // the log start offsets, in the same way
+  // These are the log start offsets, also in the order of the request and -1 if unknown.
+  std::vector<Offset> starts{};
 };
 
 }  // namespace ottla

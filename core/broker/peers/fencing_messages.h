@@ -1,5 +1,5 @@
-// A broker without a controller asks another one whether it has been fenced (isolation_check.h). These messages are
-// sent from ottla_version::kGrayFailures on.
+// A broker that cannot reach a controller asks another broker whether it has been fenced (isolation_check.h). These
+// messages require feature level ottla_version::kGrayFailures.
 #pragma once
 
 #include "core/foundation/model/ids.h"
@@ -7,11 +7,13 @@
 namespace ottla {
 
 struct FencingRequest {
-  Offset metadata_end;  // of the sender's image
+  // The sender's metadata image ends at this offset.
+  Offset metadata_end;
 };
 
 struct FencingResponse {
-  bool is_fenced = false;  // in newer metadata than the sender has
+  // This is true if the receiver has newer metadata than the sender, in which the sender is fenced or unregistered.
+  bool is_fenced = false;
 };
 
 }  // namespace ottla

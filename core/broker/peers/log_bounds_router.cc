@@ -40,8 +40,8 @@ EndOffsetsResponse LogBoundsRouter::serve(const EndOffsetsRequest& request) {
   return response;
 }
 
-// A log without other replicas may be dormant. Then its end is its high watermark. After a crash that end is unknown,
-// so the log is loaded for the next request.
+// A log without other replicas may be dormant, and its high watermark is then its log end. After a crash the log end is
+// unknown, so the log is loaded in order to answer the next request.
 std::pair<Offset, Offset> LogBoundsRouter::local_bounds(const EndOffsetsRequest::Partition& partition) {
   constexpr std::pair kUnknown{Offset(-1), Offset(-1)};
   const PartitionImage* image = broker_.image->find_partition(partition.topic, partition.index);
@@ -53,7 +53,8 @@ std::pair<Offset, Offset> LogBoundsRouter::local_bounds(const EndOffsetsRequest:
   const TopicImage* topic = broker_.image->find_topic(partition.topic);
   const Log* log = replicas_.logs().find(*topic, partition.index);
   if (image->replicas().size() > 1) return kUnknown;
-  if (log == nullptr) return {Offset(0), Offset(0)};  // it is created at its first use
+  // A log is created on first use, so a missing log is empty.
+  if (log == nullptr) return {Offset(0), Offset(0)};
   if (log->ends_known()) return {log->log_start(), log->log_end()};
   (void)replicas_.find(*topic, partition.index);
   return kUnknown;

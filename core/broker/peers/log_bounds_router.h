@@ -1,5 +1,5 @@
-// Asks the leaders of partitions for their log start offsets and high watermarks, and responds to such requests. The
-// coordinators of groups need them for the lag. No log is read for this.
+// Asks the leaders of partitions for their log start offsets and high watermarks, and responds to such requests. Group
+// coordinators need these offsets to compute the lag. No records are read for this.
 #pragma once
 
 #include <functional>
@@ -14,7 +14,8 @@ class ReplicaManager;
 
 class LogBoundsRouter {
  public:
-  // Both lists have an entry for each partition, or are empty if the leader has not responded within a second.
+  // Both lists in the response have one entry per partition. They are empty if the leader has not responded within a
+  // second.
   using Callback = std::function<void(const EndOffsetsResponse&)>;
 
   // All arguments must outlive this object.

@@ -5,7 +5,8 @@
 namespace ottla {
 
 void NodeLiveness::apply(const MetadataDelta& delta, Instant now) {
-  // A node that starts does not know when the fenced ones were fenced. It may be one of them itself.
+  // A starting node does not know when the fenced brokers were fenced, so it treats them as just fenced. It may be one
+  // of them itself.
   const bool is_first = delta.before()->end() == Offset(0);
   for (const BrokerId id : delta.brokers()) {
     const BrokerImage* before = delta.before()->find_broker(id);

@@ -1,13 +1,13 @@
 // The messages between nodes. A message is a value without pointers into either side: the simulator passes it on as
 // it is, and cluster/transport/rpc serializes it.
 //
-// A request has a correlation id, which its sender chooses, and a timeout. The response has the same id. Raft and
-// replication messages (core/replication/raft/messages.h, core/replication/replica/replication_messages.h) have neither, because their senders
-// retry by themselves. Requests about a transaction are split if it has many partitions, so that votes need not wait
-// behind them.
+// A request has a timeout and a correlation id, which its sender chooses. The response has the same id. Raft and
+// replication messages (core/replication/raft/messages.h, core/replication/replica/replication_messages.h) have
+// neither, because their senders retry on their own. A request about a transaction with many partitions is split, so
+// that votes need not wait behind it.
 //
-// The host carries messages over a link between two processes. Those of one channel arrive in order, or not at all.
-// When a link ends, everything in flight is lost, and nothing of it may arrive after the next link has opened.
+// The host carries messages over a link between two processes. The messages of one channel arrive in order or not at
+// all. When a link ends, all messages in flight are lost, and none of them may arrive after the next link has opened.
 #pragma once
 
 #include <cstdint>
@@ -31,25 +31,31 @@ namespace ottla {
 struct TransactionCheck {
   std::string id;
   ProducerIdAndEpoch producer;
-  bool adds = false;  // transactions v2
+  // With transactions v2, the coordinator adds the partitions instead of only verifying them.
+  bool adds = false;
   std::vector<TopicPartition> partitions;
 };
 struct TransactionCheckResult {
-  std::vector<ErrorCode> errors;                   // of each partition
-  LeaderEpoch coordinator_epoch = kNoLeaderEpoch;  // of the coordinator that responded, if one was reached
+  // There is one error code per partition of the request.
+  std::vector<ErrorCode> errors;
+  // This is the epoch of the coordinator that responded, or kNoLeaderEpoch if none was reached.
+  LeaderEpoch coordinator_epoch = kNoLeaderEpoch;
 };
 
 // A transaction's coordinator asks the leader of these partitions to write the markers.
 struct WriteMarkersRequest {
   TransactionMarkers markers;
-  std::vector<LeaderEpoch> leader_epochs;  // of each partition; a leader in another epoch refuses
+  // There is one leader epoch per partition. A leader in a different epoch refuses to write the marker.
+  std::vector<LeaderEpoch> leader_epochs;
 };
 
 struct PeerMessage {
-  uint64_t correlation_id = 0;  // 0: neither a request nor a response
-  Duration timeout{};           // of a request; 0: its sender waits as long as the link is open
-  // Of a request for the controller: the quorum epoch that it is meant for; the response repeats it.
-  // kNoLeaderEpoch: any.
+  // The id is 0 if the message is neither a request nor a response.
+  uint64_t correlation_id = 0;
+  // A request with a timeout of 0 waits for as long as the link is open.
+  Duration timeout{};
+  // A request for the controller names the quorum epoch that it is meant for, and the response repeats it.
+  // kNoLeaderEpoch matches any epoch.
   LeaderEpoch quorum_epoch = kNoLeaderEpoch;
   // A TransactionCheckResult is the response to both a TransactionCheck and WriteMarkersRequest.
   std::variant<QuorumMessage, ControllerRequest, ControllerResponse, TransactionCheck, WriteMarkersRequest,
@@ -61,7 +67,8 @@ struct PeerMessage {
 
 // A message may overtake those of another channel. So votes and heartbeats never wait behind batches or large requests.
 enum class PeerChannel : uint8_t {
-  quorum,  // and the heartbeats of brokers, with their responses
+  // The quorum channel also carries broker heartbeats and their responses.
+  quorum,
   requests,
   replication,
 };
@@ -82,8 +89,10 @@ struct PeerEnvelope {
 };
 
 enum class PeerCloseReason : uint8_t {
-  link,     // the link has ended; the process may be alive
-  process,  // the link has ended and the peer accepts no new one, so its process has probably ended
+  // The link has ended, but the peer's process may still be alive.
+  link,
+  // The link has ended and the peer accepts no new one, so its process has probably exited.
+  process,
 };
 
 }  // namespace ottla

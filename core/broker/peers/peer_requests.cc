@@ -53,7 +53,7 @@ void PeerRequests::receive(BrokerId from, PeerMessage message) {
   handlers_[kind]({from, message.correlation_id, message.timeout, message.quorum_epoch, link}, std::move(message.what));
 }
 
-// A callback may send again, and that request goes by the next link.
+// The callback of a lost request may send it again. The new request uses the next link, so it must not be aborted here.
 void PeerRequests::peer_closed(BrokerId peer) {
   if (const auto link = links_.extract(peer)) *link.mapped() = false;
   std::erase_if(outgoing_, [&](const PeerEnvelope& envelope) { return envelope.to == peer; });

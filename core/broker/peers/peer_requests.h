@@ -1,11 +1,12 @@
-// Carries all requests between this node and others, and their responses. A module sends with send(), and names the
-// handler for a kind of request with serve(). What is retried, and where, is the module's decision.
+// Carries all requests between this node and others, and their responses. A module sends a request with send(), and
+// registers the handler for a kind of request with serve(). Each module decides for itself what to retry, and on which
+// node.
 //
-// A request and its response belong to one link. When the link ends, the request fails, what was not sent yet is
-// dropped, and so is every later response to a request that came by it. So nothing reaches the peer's next process,
-// which numbers its requests anew.
+// A request and its response belong to one link. When the link ends, its pending requests fail and its unsent messages
+// are dropped. Later responses to requests that arrived over that link are dropped too. So nothing reaches the peer's
+// next process, which reuses the same correlation ids.
 //
-// Callbacks and handlers may call this object. None of them is called from inside send() or respond().
+// Callbacks and handlers may call this object. They are never called from inside send() or respond().
 #pragma once
 
 #include <array>
@@ -22,16 +23,18 @@
 
 namespace ottla {
 
-// After either of them the request may have been executed.
+// After either kind of failure, the peer may still have executed the request.
 enum class PeerFailure : uint8_t { timeout, lost };
 
-// The sender of a request that this node serves.
+// Identifies the sender of a request that this node serves.
 struct Requester {
   BrokerId node = kNoBroker;
   uint64_t correlation_id = 0;
-  Duration timeout{};  // this and the next are as in PeerMessage
+  // The timeout and the quorum epoch are copied from the request's PeerMessage.
+  Duration timeout{};
   LeaderEpoch quorum_epoch = kNoLeaderEpoch;
-  std::shared_ptr<const bool> link{};  // whether the request's link is open
+  // The shared flag is cleared when the link that carried the request ends.
+  std::shared_ptr<const bool> link{};
 
   [[nodiscard]] bool is_connected() const { return link != nullptr && *link; }
 };
@@ -42,12 +45,13 @@ class PeerRequests {
   template <class Response>
   using Outcome = Result<Response, PeerFailure>;
 
-  // `now` outlives this object.
+  // `now` must outlive this object.
   PeerRequests(BrokerId self, const Instant& now) : self_(self), now_(now) {}
 
   // --- Requests of this node
 
-  // Returns the correlation id, which it sets. `to` may be this node. `done` gets an Outcome<Response>, once.
+  // Sends a request, and returns the correlation id that was assigned to it. `to` may be this node. `done` is called
+  // once with an Outcome<Response>.
   template <class Response, class Done>
   uint64_t send(BrokerId to, PeerMessage request, Done done) {
     return send(to, std::move(request), kind_of<Response>(), [done = std::move(done)](Outcome<Body> outcome) {
@@ -55,11 +59,12 @@ class PeerRequests {
       done(Outcome<Response>(std::get<Response>(std::move(*outcome))));
     });
   }
-  // These three do nothing for a request that has ended. After the first two its callback is not called.
+  // Forgets a request without calling its callback. Like withdraw() and abort(), this does nothing if the request has
+  // already ended.
   void cancel(uint64_t correlation_id) { (void)extract(correlation_id); }
-  // The peer gets `notice` with the same correlation id, and with a timeout of zero.
+  // Cancels a request, and sends the peer `notice` with the request's correlation id and a timeout of zero.
   void withdraw(uint64_t correlation_id, Body notice);
-  // The request fails as lost, at once.
+  // Fails the request at once with PeerFailure::lost.
   void abort(uint64_t correlation_id) { complete(correlation_id, Failure(PeerFailure::lost)); }
 
   // --- Requests of others
@@ -72,7 +77,8 @@ class PeerRequests {
     };
   }
   void respond(const Requester& to, Body response);
-  // To each node that has sent a request by its current link. It arrives after the responses of its channel.
+  // Sends `notice` to each node that has sent a request over its current link. The notice arrives after the earlier
+  // responses on the same channel.
   void notify_requesters(const PeerMessage& notice);
 
   // --- For the broker
@@ -81,11 +87,11 @@ class PeerRequests {
   void peer_closed(BrokerId peer);
   void tick();
   [[nodiscard]] Instant next_deadline() const;
-  // Delivers what this node has sent to itself. Returns whether there was anything.
+  // Delivers the messages that this node has sent to itself. Returns whether there were any.
   bool turn();
-  // The broker is being destroyed. No callback is called.
+  // Drops all pending requests without calling their callbacks. The broker calls this when it is being destroyed.
   void drop_pending() { pending_.clear(), deadlines_.clear(); }
-  // Appends what has to be sent to other nodes.
+  // Appends the messages for other nodes to `messages`.
   void collect(std::vector<PeerEnvelope>& messages);
 
  private:
@@ -109,10 +115,11 @@ class PeerRequests {
   const BrokerId self_;
   const Instant& now_;
   uint64_t last_correlation_id_ = 0;
-  std::map<uint64_t, Pending> pending_;  // by correlation id
+  std::map<uint64_t, Pending> pending_;
   std::set<std::pair<Instant, uint64_t>> deadlines_;
   std::array<std::function<void(const Requester&, Body)>, std::variant_size_v<Body>> handlers_;
-  std::map<BrokerId, std::shared_ptr<bool>> links_;  // by which requests have come
+  // This has an entry for each open link over which a request has arrived.
+  std::map<BrokerId, std::shared_ptr<bool>> links_;
   std::vector<PeerEnvelope> outgoing_;
   std::vector<PeerEnvelope> local_;
 };

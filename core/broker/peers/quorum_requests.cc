@@ -14,7 +14,7 @@
 namespace ottla {
 namespace {
 
-// The controller numbers its requests from 1 on.
+// The controller numbers its requests from 1, so this handler starts its own ids high enough to avoid collisions.
 constexpr uint64_t kFirstRequest = uint64_t{1} << 63;
 constexpr Duration kRetryMax = Duration::from_s(5);
 
@@ -48,7 +48,8 @@ ErrorCode code_of(VoterChange change) {
     case VoterChange::last_voter: return ErrorCode::invalid_request;
     case VoterChange::too_many: return ErrorCode::policy_violation;
     case VoterChange::not_leader: return ErrorCode::not_controller;
-    case VoterChange::no_change: break;  // it depends on the request
+    // The error code for no_change depends on whether the request adds or removes a voter.
+    case VoterChange::no_change: break;
     case VoterChange::awaits_third_voter:
     case VoterChange::retry_later:
     case VoterChange::unreachable: return ErrorCode::request_timed_out;
@@ -56,8 +57,8 @@ ErrorCode code_of(VoterChange change) {
   return ErrorCode::none;
 }
 
-// A secure cluster has no links to a node that it has forgotten. If that were a voter, the quorum could be lost for
-// good.
+// A secure cluster accepts no links from an unregistered node. Unregistering a voter could therefore lose the quorum
+// for good.
 bool locks_out_voter(const ForwardedRequest& request, const MetadataImage& image, const Quorum& quorum) {
   const auto names_voter = [&]<class Request>(int32_t Request::* node) {
     Request body;
@@ -99,10 +100,9 @@ ControllerRequestId QuorumRequestHandler::send(ControllerRequest request) {
   return id;
 }
 
-// The lowest id that no broker, no node of the quorum and no initial voter has, and for which no removed broker has left
-// settings.
-// Registrations count before they are committed, because two new nodes may register at the same moment. A node that has
-// missed its response retries, and gets the same id.
+// Returns the lowest id that no broker, quorum node or initial voter has, and for which no removed broker has left
+// settings behind. Uncommitted registrations count too, because two new nodes may register at the same moment. A node
+// that has missed its response retries, and gets the same id.
 BrokerId QuorumRequestHandler::free_id(const Incarnation& incarnation) const {
   std::vector<BrokerId> taken;
   for (const QuorumNode& node : options_.quorum->nodes()) taken.push_back(node.node.id);
@@ -291,7 +291,7 @@ std::string QuorumRequestHandler::reason(const Change& change, VoterChange why) 
 
 // --- DescribeQuorum: the voters and observers, their log end offsets and their listeners
 
-// The node's controller listeners, or all its listeners if it has none.
+// Returns the node's controller listeners, or all its listeners if it has no controller listener.
 std::span<const wire::DescribeQuorumResponse::Listener> QuorumRequestHandler::listeners_of(const BrokerImage& broker,
                                                                                            wire::Arena& arena) const {
   const auto is_controller_listener = [&](const ListenerImage& listener) {

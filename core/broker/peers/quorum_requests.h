@@ -24,16 +24,17 @@ class QuorumRequestHandler final : public LocalController {
  public:
   struct Options {
     BrokerId self = kNoBroker;
-    const std::string* cluster_id = nullptr;  // this and the next three outlive the object
+    // Everything that these options point to must outlive the handler.
+    const std::string* cluster_id = nullptr;
     ControllerRuntime* controller = nullptr;
     Quorum* quorum = nullptr;
-    const std::vector<BrokerListener>* listeners = nullptr;  // of this node
+    const std::vector<BrokerListener>* listeners = nullptr;
   };
   QuorumRequestHandler(const Options& options, Instant now) : options_(options), now_(now) {}
 
   void tick(Instant now) { now_ = now; }
   [[nodiscard]] Instant next_deadline() const;
-  // Does what can be done now. True: the quorum has something to do.
+  // Advances the pending voter changes. Returns true if one was written, so that the quorum has work to do.
   bool turn();
 
   // --- LocalController
@@ -44,21 +45,24 @@ class QuorumRequestHandler final : public LocalController {
   std::span<const ControllerReply> take_responses() override;
 
  private:
-  // A request to change the voters.
   struct Change {
     ControllerRequestId id;
     bool adds = false;
     wire::Version version = 0;
     Voter voter;
     bool until_committed = true;
-    Instant retry_until;               // it is refused then, if nothing could be written
-    Instant deadline;                  // it is answered then in any case
-    std::optional<LeaderEpoch> epoch;  // in which the change was written
-    ControllerResponse response{};     // for when it is committed
+    // If the change could not be written by this time, the request is refused.
+    Instant retry_until;
+    // The request is answered at this time even if the change is not committed yet.
+    Instant deadline;
+    // The epoch is set once the change has been written.
+    std::optional<LeaderEpoch> epoch;
+    // This response is sent when the change is committed.
+    ControllerResponse response{};
   };
 
   [[nodiscard]] BrokerId free_id(const Incarnation& incarnation) const;
-  // Each returns a response, unless it has to wait.
+  // These two functions return the response, or nullopt if the request has to wait.
   std::optional<ControllerResponse> handle(ControllerRequestId id, const ForwardedRequest& request);
   std::optional<ControllerResponse> advance(Change& change);
   // The result points into the arena and the controller's image.

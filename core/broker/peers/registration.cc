@@ -6,7 +6,8 @@
 namespace ottla {
 
 void Registration::set_directories(std::vector<Uuid> directories, std::vector<Uuid> full, std::vector<Uuid> stalled) {
-  if (broker_.directories.empty()) return;  // the node is only a controller
+  // A node that is only a controller registers no directories.
+  if (broker_.directories.empty()) return;
   broker_.directories = std::move(directories);
   broker_.full = std::move(full);
   broker_.stalled = std::move(stalled);
@@ -38,7 +39,7 @@ void Registration::watch_controller(bool leads) {
   }
 }
 
-// A new controller elects only brokers whose heartbeat it has received, so it gets one at once.
+// A new controller elects only brokers whose heartbeat it has received, so it is sent a heartbeat at once.
 void Registration::turn(const MetadataImage& image, BrokerId controller, ReplicaManager* replicas) {
   const bool controller_leads = controller != kNoBroker;
   const bool is_new = std::exchange(last_controller_, controller) != controller;
@@ -56,7 +57,9 @@ void Registration::turn(const MetadataImage& image, BrokerId controller, Replica
   if (in_flight_.has_value() || may_stop_ || !error_.empty() || !controller_leads || now_ < next_) return;
   if (epoch_ < 0 || (!has_just_registered_ && !is_new && has_stale_directories(image))) {
     RegisterBroker request = broker_;
-    if (epoch_ < 0) request.full = request.stalled = {};  // the cluster's level is not known yet
+    // The first registration leaves out the full and stalled directories, because the cluster's feature level is not
+    // known yet.
+    if (epoch_ < 0) request.full = request.stalled = {};
     in_flight_ = controller_.send({.what = std::move(request)});
     has_just_registered_ = epoch_ >= 0;
     sent_shutdown_ = false;
@@ -90,19 +93,22 @@ void Registration::on_shutdown_response(const ControllerResponse& response) {
   // one.
   if (response.error == ErrorCode::request_timed_out) next_ = Instant();
   if (!error_.empty() || response.error == ErrorCode::broker_id_not_registered) {
-    may_stop_ = true;  // the cluster does not count on this broker
+    // The broker has been replaced or removed, so the cluster does not depend on it.
+    may_stop_ = true;
   } else if (sent_shutdown_) {
     const auto* taken = std::get_if<HeartbeatResult>(&response.what);
-    // If the controller has no disk space for this record, it has none for new leaders either, and waiting is of no
-    // use.
+    // If the controller has no disk space to record the shutdown, it cannot record new leaders either, so waiting is
+    // pointless.
     may_stop_ = (taken != nullptr && taken->may_shut_down) || response.error == ErrorCode::kafka_storage_error;
   } else if (response.error == ErrorCode::none) {
-    next_ = Instant();  // now the heartbeat with the shutdown can be sent
+    // The earlier request has completed, so the heartbeat that asks for the shutdown can be sent now.
+    next_ = Instant();
   }
 }
 
 void Registration::on_error(const ControllerResponse& response) {
-  if (shutting_down_ && response.error == ErrorCode::request_timed_out) return;  // the controller stops, too
+  // A timeout during a shutdown is expected, because the controller may be stopping too.
+  if (shutting_down_ && response.error == ErrorCode::request_timed_out) return;
   sink_.warn(epoch_ < 0 ? "the controller refused the registration" : "the controller refused a heartbeat",
              {{"error", error_name(response.error)}, {"why", response.message}});
   switch (response.error) {
@@ -111,12 +117,13 @@ void Registration::on_error(const ControllerResponse& response) {
       error_ = "another node has taken the place of this one, because both have the same node.id: " + response.message;
       break;
     case ErrorCode::duplicate_broker_registration:
-      // The other one may be an earlier process of this node, whose session has not expired yet.
+      // The node that holds the id may be an earlier process of this node, whose session has not expired yet.
       if (give_up_at_ == Instant::never()) give_up_at_ = now_ + times_.registration_timeout;
       if (now_ >= give_up_at_) error_ = "choose a different node.id: " + response.message;
       break;
     case ErrorCode::unsupported_version: error_ = response.message; break;
-    case ErrorCode::broker_id_not_registered:  // somebody has removed it from the cluster, but it is still there
+    // Somebody has unregistered this broker while it is still running, so it registers again.
+    case ErrorCode::broker_id_not_registered:
       epoch_ = -1;
       unfenced_ = false;
       break;

@@ -1,11 +1,11 @@
-// Makes a broker part of its cluster. It registers with the controller at its start, and stays fenced until its own
-// image has the registration, and until it is a voter, if it is going to become one. From then on it sends a heartbeat
-// every broker.heartbeat.interval.ms. A message that fails is repeated. Before the broker stops, it requests a
-// controlled shutdown from the controller, which gives its partitions to other leaders.
+// Makes a broker part of its cluster. The broker registers with the controller when it starts. It stays fenced until
+// its own metadata image contains the registration and, if it is going to become a voter, until it is one. From then on
+// it sends a heartbeat every broker.heartbeat.interval.ms. Failed requests are retried. Before the broker stops, it
+// requests a controlled shutdown from the controller, which moves its partitions to other leaders.
 //
-// Two nodes may have been given one id. The second is refused as long as the first sends heartbeats, and gives up after
-// a time. If it came while the first was away, it replaces the first. A replaced broker never registers again, or the
-// two would go on replacing each other.
+// Two nodes may have been given the same id. The second is refused as long as the first sends heartbeats, and gives up
+// after a timeout. If the second registers while the first is down, it replaces the first. A replaced broker never
+// registers again, or the two would keep replacing each other.
 #pragma once
 
 #include <functional>
@@ -27,7 +27,8 @@ class Registration {
   using OnClockComparison = std::function<void(const ClockComparison&, Instant sent_at)>;
   struct Times {
     Duration heartbeat_interval;
-    Duration registration_timeout;  // how long it tries to register while its id is taken
+    // The broker keeps trying to register for this long while another node has its id.
+    Duration registration_timeout;
   };
 
   Registration(RegisterBroker broker, const Times& times, ControllerChannel& controller, LogSink& sink,
@@ -39,54 +40,58 @@ class Registration {
         on_clock_(std::move(on_clock)) {}
 
   void tick(Instant now, Timestamp wall) { now_ = now, wall_ = wall; }
-  // An overdue message sets no deadline. It waits for the controller or the image, and a change of either causes a
-  // turn.
+  // An overdue request sets no deadline. It is waiting for a controller or for the metadata image, and a change of
+  // either causes a turn.
   [[nodiscard]] Instant next_deadline() const {
     const bool waits = in_flight_.has_value() || may_stop_ || !error_.empty() || next_ <= now_;
     return std::min(waits ? Instant::never() : next_, has_warned_ ? Instant::never() : warn_at_);
   }
-  // Sends what is due. `image` is the newest. `controller` is the active one, or kNoBroker. `replicas` report their
-  // logs for partitions that need an unclean recovery; null: there are none.
+  // Sends the registration or heartbeat if one is due. `image` is the newest metadata image, and `controller` is the
+  // active controller or kNoBroker. `replicas` reports the logs of partitions that need an unclean recovery, and may be
+  // null.
   void turn(const MetadataImage& image, BrokerId controller, ReplicaManager* replicas = nullptr);
-  // The controller waits for a report that this broker has read the log up to `end`, so the next heartbeat is due at
-  // once.
+  // Makes the next heartbeat due at once, because the controller is waiting to hear that this broker has read the
+  // metadata log up to `end`.
   void report(Offset end) { awaited_end_ = end; }
-  // The directories that work, and those of them that are full or stalled. The broker registers again until the image
-  // has them, and sends no heartbeat in between. So a broker whose metadata log hangs is fenced, since it can learn
-  // of no change any more.
+  // Sets the working data directories, and which of them are full or stalled. The broker keeps re-registering until its
+  // metadata image shows them, and sends no regular heartbeats in between. So a broker whose metadata log hangs gets
+  // fenced, which is right because it can no longer learn of changes.
   void set_directories(std::vector<Uuid> directories, std::vector<Uuid> full, std::vector<Uuid> stalled);
-  // The next request does not wait for the heartbeat interval, even if another one is in flight now.
+  // Sends the next request without waiting for the heartbeat interval, even if another request is in flight now.
   void hurry() { is_hurried_ = true; }
   // Sets the disk usage. It is sent with the next heartbeat, and with the first heartbeat to each new controller.
   void set_usage(DiskUsage usage) { usage_ = std::move(usage), is_usage_sent_ = false; }
-  // False: the response is for another sender.
+  // Returns false if the response is not for a request that this object sent.
   bool on_response(const ControllerReply& reply);
 
-  [[nodiscard]] int64_t epoch() const { return epoch_; }  // -1: not registered
-  // The node is registered and unfenced, and its own image says so too. Before that it would report to clients that it
-  // leads nothing.
+  // Returns the broker epoch, or -1 if the broker is not registered.
+  [[nodiscard]] int64_t epoch() const { return epoch_; }
+  // Returns whether the node is registered and unfenced, and its own metadata image says so too. Before that it would
+  // tell clients that it leads no partitions.
   [[nodiscard]] bool may_serve(const MetadataImage& image) const {
     return has_joined() && image.end() >= unfenced_end_;
   }
 
-  // When the image last had all that the controller had committed a heartbeat earlier.
+  // Returns the last time at which the metadata image caught up with the offset in a heartbeat response.
   [[nodiscard]] Instant confirmed_at() const { return confirmed_at_; }
 
-  // Why this broker cannot be part of the cluster any more; empty if it can.
+  // Returns why this broker can no longer be part of the cluster, or an empty string if it still can.
   [[nodiscard]] const std::string& error() const { return error_; }
 
-  // The broker wants to stop. One that has not registered yet may do so at once.
+  // Starts asking the controller for permission to stop. A broker that has not registered yet may stop at once.
   void begin_controlled_shutdown();
-  // The broker stops without notifying the controller.
+  // Lets the broker stop without notifying the controller.
   void skip_controlled_shutdown() { may_stop_ = true; }
-  // Whether the controller has agreed to the shutdown, cannot write its agreement, or need not be asked. Nothing more
-  // is sent.
+  // Returns whether the controller has agreed to the shutdown, cannot write its agreement, or need not be asked. No
+  // more requests are sent after that.
   [[nodiscard]] bool may_stop() const { return may_stop_; }
 
  private:
   static constexpr Duration kRetryDelay = Duration::from_ms(500);
-  static constexpr Duration kNoControllerMax = Duration::from_s(3);  // an election takes less
-  static constexpr Duration kPollDelay = Duration::from_ms(50);      // between heartbeats that ask to serve, or to stop
+  // An election takes less than this time, so a longer absence of a controller is logged as a warning.
+  static constexpr Duration kNoControllerMax = Duration::from_s(3);
+  // Heartbeats are sent at this short interval while the broker waits to be unfenced or to be allowed to stop.
+  static constexpr Duration kPollDelay = Duration::from_ms(50);
 
   // A node without directories is never unfenced.
   [[nodiscard]] bool has_joined() const { return unfenced_ || (broker_.directories.empty() && epoch_ >= 0); }
@@ -102,28 +107,36 @@ class Registration {
   const OnClockComparison on_clock_;
   std::optional<DiskUsage> usage_;
   bool is_usage_sent_ = false;
-  bool has_just_registered_ = false;  // a heartbeat comes next, so that the session lasts whatever the image says
+  // A heartbeat must follow each re-registration, so that the session stays alive even if the image is behind.
+  bool has_just_registered_ = false;
   bool is_hurried_ = false;
   BrokerId last_controller_ = kNoBroker;
   Instant now_;
   Timestamp wall_;
-  Instant sent_at_;  // of the last heartbeat
+  // The last heartbeat was sent at this time.
+  Instant sent_at_;
   Instant confirmed_at_;
-  std::optional<Offset> unconfirmed_end_;  // that a response to a heartbeat has named, and the image lacks
-  Instant next_;                           // when the next message is due
+  // A heartbeat response has named this metadata offset, and the image has not reached it yet.
+  std::optional<Offset> unconfirmed_end_;
+  // The next registration or heartbeat is due at this time.
+  Instant next_;
   std::optional<ControllerRequestId> in_flight_;
-  Instant warn_at_ = Instant::never();  // when to warn that there is no controller
+  Instant warn_at_ = Instant::never();
   bool has_warned_ = false;
   Instant give_up_at_ = Instant::never();
   std::string error_;
   int64_t epoch_ = -1;
-  Offset registered_end_;   // the image must have this before the first heartbeat
-  Offset unfenced_end_{0};  // of the records that have unfenced it
+  // The metadata image must reach this offset before the first heartbeat is sent.
+  Offset registered_end_;
+  // The metadata records that unfenced this broker end at this offset.
+  Offset unfenced_end_{0};
   Offset awaited_end_{0};
-  Offset reported_end_{0};  // by the last heartbeat
+  // The last heartbeat reported this metadata offset to the controller.
+  Offset reported_end_{0};
   bool unfenced_ = false;
   bool shutting_down_ = false;
-  bool sent_shutdown_ = false;  // the message that waits for a response has wants_shutdown
+  // This is true if the last request was a heartbeat with wants_shutdown.
+  bool sent_shutdown_ = false;
   bool may_stop_ = false;
 };
 

@@ -1,5 +1,5 @@
-// What a node asks of the leader of __schemas. Each request has one response, or none if its timeout has passed.
-// A request with a timeout of zero withdraws the earlier one with its correlation id.
+// The messages between a node and the leader of __schemas. Each request gets one response, or none if its timeout has
+// passed. A request with a timeout of zero withdraws the earlier request with the same correlation id.
 #pragma once
 
 #include <string>
@@ -12,13 +12,15 @@
 
 namespace ottla {
 
-// A view asks for the committed records from `position` on.
+// A node's view of the schema registry asks for the committed records from `position` on.
 struct RegistryFetch {
   Offset position{0};
-  Offset removed_tombstones_end{0};  // as the last response had it
+  // This repeats the value from the last response, so that the leader can tell whether tombstones were removed since.
+  Offset removed_tombstones_end{0};
 };
 
-// A client's request that may write. The sender has authenticated the client, and the leader authorizes it.
+// This is a client's HTTP request that may change the registry. The sender has authenticated the client, and the leader
+// authorizes it.
 struct RegistryWrite {
   std::string method{};
   std::string target{};
@@ -28,17 +30,21 @@ struct RegistryWrite {
 };
 
 struct RegistryRequest {
-  LeaderEpoch leader_epoch = kNoLeaderEpoch;  // a leader in a later epoch refuses
+  // A leader in a later epoch refuses the request.
+  LeaderEpoch leader_epoch = kNoLeaderEpoch;
   std::variant<RegistryFetch, RegistryWrite> what{};
 };
 
 struct RegistryRecords {
-  Bytes batches{};                   // whole ones; empty if there is none between the position and the end
-  Offset committed_end{0};           // after the request had arrived and the leadership was confirmed
-  Offset removed_tombstones_end{0};  // compaction may have removed tombstones below this offset
+  // The response holds only whole batches. It has none if no batch lies between the position and the committed end.
+  Bytes batches{};
+  // This is the high watermark, read after the request had arrived and the leadership was confirmed.
+  Offset committed_end{0};
+  // Compaction may have removed tombstones below this offset.
+  Offset removed_tombstones_end{0};
 };
 
-// The HTTP response to a write.
+// This is the HTTP response to a RegistryWrite.
 struct RegistryWriteResult {
   int32_t status = 0;
   std::string content_type{};
@@ -46,8 +52,9 @@ struct RegistryWriteResult {
 };
 
 struct RegistryResponse {
-  // request_timed_out: nobody knows whether the write has happened. offset_out_of_range: the view may have missed a
-  // tombstone, and has to begin again. After any other error nothing has happened, and the sender may try again.
+  // After request_timed_out it is unknown whether the write has happened. After offset_out_of_range the view may have
+  // missed a tombstone, and has to read the log from the start. After any other error nothing has happened, and the
+  // sender may retry.
   ErrorCode error = ErrorCode::none;
   std::variant<RegistryRecords, RegistryWriteResult> what{};
 };

@@ -1,4 +1,4 @@
-// The messages by which nodes check each other. They are sent from ottla_version::kSelfChecks on.
+// Nodes use these messages to check each other. They require feature level ottla_version::kSelfChecks.
 #pragma once
 
 #include <cstdint>
@@ -12,22 +12,22 @@
 
 namespace ottla {
 
-// A broker asks for a client that cannot reach the other node.
+// A broker asks another node for its conditions on behalf of a client that cannot reach that node.
 struct ConditionsRequest {};
 
 struct ConditionsResponse {
   std::vector<ConditionReport> conditions;
 };
 
-// A step in the comparison of a partition's replicas (core/broker/health/replica_comparisons.h). The sender repeats it
-// while the response is `pending`.
+// This request is one step in the comparison of a partition's replicas (core/broker/health/replica_comparisons.h). The
+// sender repeats it while the response is `pending`.
 struct DigestRequest {
-  // The sender numbers its comparisons. A new one ends the one before.
+  // The sender numbers its comparisons. A request with a new number ends the previous comparison.
   uint64_t comparison = 0;
   TopicId topic;
   PartitionIndex index;
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
-  // Without a range, the replica only holds its compaction, and describes its log.
+  // Without a range, the replica only pauses its compaction and describes its log.
   std::optional<DigestRange> range{};
   // This was the leader's high watermark when the range was chosen.
   Offset committed_end{0};
@@ -45,7 +45,7 @@ struct DigestResponse {
   enum class Status : uint8_t { done, pending, refused };
 
   Status status = Status::done;
-  // The reason of a refusal continues a sentence that begins with the node.
+  // The reason for a refusal is appended to the node's name to form a sentence.
   std::string reason{};
   Offset log_start{0};
   Offset last_stable_offset{0};

@@ -1,5 +1,5 @@
-// The messages that the leader of a share-partition sends (share_router.h), and their response. They are sent from
-// level 1 of share.version on, and dead letters from level 2 on.
+// The messages that the leader of a share-partition sends (share_router.h), and their response. They require
+// share.version 1, and dead letters require share.version 2.
 #pragma once
 
 #include <cstdint>
@@ -12,21 +12,24 @@
 
 namespace ottla {
 
-// Loads and saves, for groups that have the same partition of __consumer_offsets.
+// This request loads and saves share-partition state. All its groups map to the same partition of __consumer_offsets.
 struct ShareStateRequest {
   struct Operation {
     SharePartitionKey key;
-    LeaderEpoch leader_epoch = kNoLeaderEpoch;  // of a load
-    ShareToken token = kNoShareToken;           // of a save, like the members below
+    // Only a load has a leader epoch.
+    LeaderEpoch leader_epoch = kNoLeaderEpoch;
+    // Only a save has a token, a sequence and an encoded snapshot.
+    ShareToken token = kNoShareToken;
     int64_t sequence = 0;
-    std::string snapshot{};  // encoded
+    std::string snapshot{};
 
     [[nodiscard]] bool is_load() const { return token == kNoShareToken; }
   };
-  std::vector<Operation> operations;  // at most limits::kPeerPartitionsMax
+  // A request has at most limits::kPeerPartitionsMax operations.
+  std::vector<Operation> operations;
 };
 
-// One record batch, for the leader of a partition of a dead-letter topic or of the audit log.
+// This request carries one record batch to the leader of a partition of a dead-letter topic or of the audit log.
 struct DeadLettersRequest {
   TopicId topic;
   PartitionIndex partition;
@@ -36,10 +39,12 @@ struct DeadLettersRequest {
 struct ShareResponse {
   struct Outcome {
     ErrorCode error = ErrorCode::none;
-    ShareToken token = kNoShareToken;  // of a load, like the snapshot
-    std::string snapshot{};            // encoded
+    // Only the outcome of a load has a token and an encoded snapshot.
+    ShareToken token = kNoShareToken;
+    std::string snapshot{};
   };
-  std::vector<Outcome> outcomes;  // one for each operation, or one for the dead letters
+  // There is one outcome per operation. The response to a DeadLettersRequest has a single outcome.
+  std::vector<Outcome> outcomes;
 };
 
 }  // namespace ottla
