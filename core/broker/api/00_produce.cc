@@ -1,21 +1,22 @@
-// Produce, versions 3 to 13 (0 to 2 are listed and close the connection).
+// Produce, versions 3 to 13. Versions 0 to 2 are advertised, but a request in one of them closes the connection.
 //
-// Each partition's batch is checked, appended, and acknowledged when it is as safe as `acks` requires. With 1 the
-// leader's log must have it durably (what that means is the topic's ottla.durability), with -1 the high watermark must
-// have passed it. With 0 there is no response, and an error closes the connection, which is how such a producer learns
-// of it. A batch that is sent again is not stored again: the response has its original offsets.
+// Each partition's batch is validated, appended, and acknowledged when it is as safe as `acks` requires. With acks=1 it
+// must be durable in the leader's log, as defined by the topic's ottla.durability. With acks=-1 the high watermark must
+// have passed it. With acks=0 there is no response, so an error is reported by closing the connection. A duplicate
+// batch is not stored again, and the response has its original offsets.
 //
-// A partition whose log is still being recovered makes the request wait, and no later request of the same connection
-// begins before this one is appended. So a producer's batches keep their order, whatever they wait for. The same
-// holds when the request pauses because the turn's budget is used up.
+// A request waits if the log of one of its partitions is still being recovered, and no later request of the same
+// connection begins until its batches are appended. So a producer's batches keep their order, whatever they wait for.
+// That also holds when the request pauses because the turn's budget is used up.
 //
-// Small batches wait until the end of the turn, and share one write for each log (produce/append_queue.h).
+// Small batches wait until the end of the turn, and share one write per log (produce/append_queue.h).
 //
 // A topic may require that its records name registered schemas (produce/schema_check.h). A batch with a schema that
 // this broker has not seen waits in the same way, until the broker has looked it up.
 //
-// A transaction's first batch in a partition is checked with the transaction coordinator (transaction_check.h):
-// up to version 11 the producer has added the partition there, from version 12 on the broker adds it (KIP-890).
+// A transaction's first batch in a partition is checked with the transaction coordinator (transaction_check.h). Up to
+// version 11 the producer must already have added the partition to the transaction. From version 12 on the broker adds
+// it (KIP-890).
 #include <algorithm>
 #include <array>
 #include <memory>
@@ -63,30 +64,32 @@ class ProduceOperation {
 
   ProduceOperation(Services& services, RequestContextPtr context, const wire::ProduceRequest& request);
 
-  // Goes on as far as it can; true when the request is answered. With a log, only that log's partitions are looked at.
+  // Continues the request as far as possible, and returns true once it is answered. The overload with a log checks only
+  // the partitions that wait for that log.
   bool advance();
   bool advance(LogNumber log);
   // Parks the request until there is more to do.
   static void wait(ProduceOperation&& operation);
   // Responds now, with `error` for each partition that is not done.
   void fail_remaining(ErrorCode error);
-  // Takes the results of the job that checked the large batches.
+  // Takes the results of the job that validated the large batches.
   void on_batches_validated(const BatchValidationJob& job);
-  // Whether the request has to be parked again: because a job must start, or because a check or a lookup was sent
-  // and its response has no parked request to wake yet, or because it has paused and may have missed a
-  // log's notice. Never while a job runs, or during a pause.
+  // Returns whether the request has to be parked anew. That is needed to start a validation job, to be woken by a
+  // pending transaction check or schema lookup, or to watch the logs again after a pause. The result is always false
+  // while a job runs or the request is paused.
   [[nodiscard]] bool needs_repark() const {
     return !has(Stage::validating) && !is_paused_ &&
            (has_paused_ || has(Stage::needs_validation_job) || (check_ != nullptr && !check_->waiting.has_value()) ||
             (has(Stage::awaiting_schemas) && !lookup_->waiting.has_value()));
   }
-  // Nobody will learn the outcome, and the request only waits for a job or for acknowledgements. A producer with acks=0
-  // may close its connection at once, and its batches are still appended.
+  // Returns whether the client has gone while the request only waits for a job or for acknowledgements. A request with
+  // acks=0 is never abandoned, because its producer may close the connection at once and its batches must still be
+  // appended.
   [[nodiscard]] bool abandoned() const {
     return request_->acks != 0 && !context_->open() &&
            (has(Stage::validating) || count(Stage::awaiting_acks) + count(Stage::done) == parts_.size());
   }
-  // If it has paused, the parked request is woken in a later turn.
+  // If the request has paused, schedules it to be woken in a later turn.
   void resume_later(DelayedId id) const {
     if (is_paused_) services_->purgatory->wake_later(id);
   }
@@ -95,56 +98,76 @@ class ProduceOperation {
   friend class ProduceQueue;
 
   enum class Stage : uint8_t {
-    needs_append,          // its log may still be loading
-    needs_verification,    // the transaction's coordinator has to agree first
-    verifying,             // the check was sent to the coordinator
-    verified,              // the coordinator has responded
-    needs_validation_job,  // the batch is too large to be validated on the event loop
+    // The batch has not been appended yet, perhaps because its log is still loading.
+    needs_append,
+    // The transaction coordinator has to approve the partition first.
+    needs_verification,
+    verifying,
+    // The transaction coordinator has responded, possibly with an error.
+    verified,
+    // The batch is too large to be validated on the event loop.
+    needs_validation_job,
     validating,
-    validated,      // the job has ended
-    needs_schemas,  // it cannot be validated with the cached ones
+    // The validation job has ended, possibly with an error.
+    validated,
+    // The batch cannot be validated with the cached schemas.
+    needs_schemas,
     awaiting_schemas,
-    queued,         // in the AppendQueue
-    awaiting_acks,  // appended, and not yet as safe as `acks` requires
+    // The batch waits in the AppendQueue.
+    queued,
+    // The batch is appended, but not yet as safe as `acks` requires.
+    awaiting_acks,
     done,
   };
   static constexpr size_t kStageCount = static_cast<size_t>(Stage::done) + 1;
-  static constexpr int64_t kCostOfAppend = 5;  // in units of TurnBudget, for a small batch
+  // This is the cost of appending a small batch, in units of TurnBudget.
+  static constexpr int64_t kCostOfAppend = 5;
   static constexpr int64_t kNoOffset = -1;
   static constexpr wire::Version kZstdMinVersion = 7;
   static constexpr wire::Version kTopicIdsMinVersion = 13;
 
-  // One partition of the request. Lives in the request's arena.
+  // Holds the state of one partition of the request. It is allocated in the request's arena.
   struct PartitionStatus {
     const wire::ProduceRequest::Partition* request = nullptr;
     wire::ProduceResponse::Partition* response = nullptr;
-    uint32_t topic = 0;   // index into the topics of the request and of the response
-    uint32_t result = 0;  // verified, validated: index into the results of the check or of the job
+    // This index applies to the topics of both the request and the response.
+    uint32_t topic = 0;
+    // In the stages `verified` and `validated`, this is an index into verified_.errors or validated_.
+    uint32_t result = 0;
     Stage stage = Stage::needs_append;
     LogNumber log{0};
-    VerificationGuard guard{0};          // of a transaction that begins here
-    bool checked = false;                // the coordinator has agreed
-    bool unchecked = false;              // verification is disabled
-    bool has_schemas = false;            // the lookup has been answered
-    LeaderEpoch epoch = kNoLeaderEpoch;  // in which the batch was appended
-    Offset end{0};                       // after its last record; 0: not appended
+    // The guard is set only if this batch begins a transaction in the partition.
+    VerificationGuard guard{0};
+    // This is true once the transaction coordinator has approved the partition.
+    bool checked = false;
+    // This is true if transaction verification is disabled.
+    bool unchecked = false;
+    // This is true once the schema lookup for this batch has been answered.
+    bool has_schemas = false;
+    // The batch was appended in this leader epoch.
+    LeaderEpoch epoch = kNoLeaderEpoch;
+    // This is the offset after the batch's last record, or 0 if the batch has not been appended.
+    Offset end{0};
   };
   struct WatchedLog {
     LogNumber log{0};
     uint32_t part = 0;
     friend auto operator<=>(const WatchedLog&, const WatchedLog&) = default;
   };
-  // The check with the coordinator. Its response is dropped if the request has completed meanwhile.
+  // Tracks a check that was sent to the transaction coordinator. The coordinator's response is dropped if the Produce
+  // request has completed in the meantime.
   struct PendingVerification {
-    std::optional<TransactionCheckResult> result;  // on the parts verifying, in their order
+    // The result has one error code for each partition in the stage `verifying`, in their order.
+    std::optional<TransactionCheckResult> result;
     std::optional<DelayedId> waiting;
   };
-  // The query only grows, so each answer serves the partitions of the earlier ones, too.
+  // Tracks a schema lookup. Its query only grows, so each answer also covers the partitions of earlier lookups.
   struct PendingLookup {
     SchemaLookup::Query query;
     SchemaLookup::Answer answer;
     JobQueue::Handle job;
-    bool is_answered = false;  // and the partitions that await it have not been told yet
+    // This is true while an answer has arrived that the waiting partitions have not taken yet.
+    bool is_answered = false;
     std::optional<DelayedId> waiting;
   };
 
@@ -205,20 +228,31 @@ class ProduceOperation {
   const wire::ProduceRequest* request_;
   std::span<wire::ProduceResponse::Topic> topics_;
   std::span<PartitionStatus> parts_;
-  std::array<size_t, kStageCount> counts_{};  // of parts, by stage
-  std::span<WatchedLog> watched_;             // while parked: which part waits for which log, ordered by log
+  // This counts the partitions in each stage.
+  std::array<size_t, kStageCount> counts_{};
+  // While the request is parked, this lists which partition waits for which log, sorted by log.
+  std::span<WatchedLog> watched_;
   wire::ProduceResponse response_;
-  std::shared_ptr<PendingVerification> check_;  // while the check is in flight
-  std::shared_ptr<PendingLookup> lookup_;       // from the first partition that needs schemas
-  size_t record_errors_ = 0;                    // listed so far, of all partitions
+  // The pointer is set only while a transaction check is in flight.
+  std::shared_ptr<PendingVerification> check_;
+  // The lookup is created when the first partition needs schemas.
+  std::shared_ptr<PendingLookup> lookup_;
+  // This counts the record errors that the response lists so far, across all partitions.
+  size_t record_errors_ = 0;
   bool failed_ = false;
-  TransactionCheckResult verified_;                                    // for the parts in that stage
-  std::vector<Result<LeaderAppend, BatchValidationError>> validated_;  // the same
-  size_t validated_size_ = 0;                                          // charged to the request
-  size_t next_part_ = 0;                                               // where append_all() continues
-  bool is_paused_ = false;                                             // append_all() has not reached the last part
-  bool has_paused_ = false;                                            // since the request began to watch its logs
-  bool may_queue_ = false;  // the request has just arrived, and lies in the ProduceQueue
+  // These two members hold the results for the partitions in the stages `verified` and `validated`.
+  TransactionCheckResult verified_;
+  std::vector<Result<LeaderAppend, BatchValidationError>> validated_;
+  // The request's memory account is charged this many bytes for validated_.
+  size_t validated_size_ = 0;
+  // append_all() continues at this partition.
+  size_t next_part_ = 0;
+  // The request is paused if append_all() ran out of budget before the last partition.
+  bool is_paused_ = false;
+  // This is true if the request has paused since it last began to watch its logs.
+  bool has_paused_ = false;
+  // Batches may be queued only when the request has just arrived and is held by the ProduceQueue.
+  bool may_queue_ = false;
 };
 
 class ProduceQueue final : public AppendQueue {
@@ -228,7 +262,8 @@ class ProduceQueue final : public AppendQueue {
 
   // Runs a new request, and keeps it until flush() if it has queued a batch.
   void begin(ProduceOperation&& operation);
-  // Returns false if the batch has to be appended at once. All earlier batches are appended then.
+  // Queues a batch, or returns false if the caller has to append it at once. In that case all earlier batches have been
+  // appended.
   bool add(ProduceOperation& operation, ProduceOperation::PartitionStatus& part, Replica& replica,
            const TopicImage& topic, LeaderAppend& batch);
   // Appends the queued batches. Their requests continue in flush().
@@ -239,20 +274,26 @@ class ProduceQueue final : public AppendQueue {
   struct Entry {
     ProduceOperation* operation;
     ProduceOperation::PartitionStatus* part;
-    const TopicImage* topic;  // the image does not change while a batch is queued
-    size_t batch;             // in batches_, which are in the order of their arrival
+    // The pointer stays valid, because the metadata image does not change while a batch is queued.
+    const TopicImage* topic;
+    // This is an index into batches_, which is in the order of arrival.
+    size_t batch;
   };
 
-  // Appends some of the first entries, which are all of one log. Returns how many are done.
+  // Appends one or more batches from the front of `entries`, which all belong to one log. Returns how many entries were
+  // handled.
   size_t write_first(std::span<const Entry> entries);
 
   Services& services_;
-  std::vector<ProduceOperation> operations_;  // never grows, because the entries point into it
+  // This vector must never reallocate, because the entries point into it.
+  std::vector<ProduceOperation> operations_;
   std::vector<Entry> entries_;
   std::vector<LeaderAppend> batches_;
-  size_t size_ = 0;  // of the batches
+  // This is the total size of the queued batches, in bytes.
+  size_t size_ = 0;
   bool is_writing_ = false;
-  std::vector<LeaderAppend> together_;  // the batches of one write, and their offsets
+  // These two members hold the batches of one write and the offsets that they get.
+  std::vector<LeaderAppend> together_;
   std::array<AppendedBatch, limits::kBatchesInWriteMax> appended_;
 };
 
@@ -298,7 +339,7 @@ ErrorCode ProduceOperation::lookup_error(const TopicLookup& topic, ErrorCode err
   return topic.image == nullptr && context_->version() >= kTopicIdsMinVersion ? ErrorCode::unknown_topic_id : error;
 }
 
-// False: it has paused.
+// Returns false if the request has paused because the turn's budget is used up.
 bool ProduceOperation::append_all() {
   for (; next_part_ < parts_.size(); ++next_part_) {
     PartitionStatus& part = parts_[next_part_];
@@ -326,13 +367,14 @@ bool ProduceOperation::append_all() {
 }
 
 bool ProduceOperation::advance() {
+  // The loop is needed because a transaction check or a schema lookup on this node may be answered at once.
   do {
     take_verification_result();
     take_lookup_result();
     if (!append_all()) return finish();
     if (check_ == nullptr && has(Stage::needs_verification)) send_check();
     if (may_look_up()) look_up_schemas();
-  } while (has_verification_result() || has_lookup_result());  // a coordinator on this node may respond at once
+  } while (has_verification_result() || has_lookup_result());
   for (PartitionStatus& part : parts_) {
     if (part.stage == Stage::awaiting_acks) check_committed(part);
   }
@@ -394,7 +436,8 @@ void ProduceOperation::append(PartitionStatus& part) {
   if (const std::string full = services_->replicas->full_disk_of(*access.replica); !full.empty()) {
     return fail(part, ErrorCode::kafka_storage_error, context_->arena().copy(full).view());
   }
-  if (!access.replica->ready()) return;  // the log's notice wakes the request
+  // The request is woken when the log becomes ready.
+  if (!access.replica->ready()) return;
   if (part.request->records.is_null()) {
     return fail(part, ErrorCode::invalid_record, "A partition of a Produce request must have exactly one batch.");
   }
@@ -430,7 +473,7 @@ void ProduceOperation::on_not_validated(PartitionStatus& part, const TopicImage&
     return fail_for_size(part, why.code, limit, settings::kMaxMessageBytes.name, "message.max.bytes");
   }
   if (why.record_size_max.has_value()) {
-    // The first sentence has the words of Kafka's message, which users search for.
+    // The first sentence matches Kafka's error message, which users search for.
     const std::string message =
         "A decompressed record exceeds the configured maximum record size of " + std::to_string(*why.record_size_max) +
         ". Send smaller records, or raise max.decompressed.message.bytes of the topic or broker.";
@@ -445,7 +488,8 @@ void ProduceOperation::on_not_validated(PartitionStatus& part, const TopicImage&
     report_limit(*services_->sink, Limit::job_work, context_->account_name());
   if (needed.empty()) return why.schemas.violations.empty() ? fail(part, why) : fail(part, why.schemas.violations);
 
-  // Every producer retries this error. Kafka also returns it when a transaction's coordinator is not available.
+  // Every producer retries after NOT_ENOUGH_REPLICAS. Kafka also returns that error when a transaction's coordinator is
+  // not available.
   constexpr ErrorCode kRetry = ErrorCode::not_enough_replicas;
   if (part.has_schemas && lookup_->answer.is_refused)
     return fail(part, kRetry, "The waiting requests refer to more schemas than ottla.memory.budget.bytes allows.");
@@ -470,7 +514,8 @@ void ProduceOperation::look_up_schemas() {
       lookup_->query, std::shared_ptr<JobQueue::Handle>(lookup_, &lookup_->job),
       [&services = *services_, out = std::weak_ptr(lookup_)](SchemaLookup::Answer answer) {
         const std::shared_ptr<PendingLookup> pending = out.lock();
-        if (pending == nullptr) return;  // the request was answered meanwhile
+        // The Produce request may have been answered in the meantime.
+        if (pending == nullptr) return;
         pending->answer = std::move(answer);
         pending->is_answered = true;
         if (pending->waiting) services.purgatory->wake(*pending->waiting, DelayedOperation::Wake::completed);
@@ -480,7 +525,8 @@ void ProduceOperation::look_up_schemas() {
 void ProduceOperation::take_lookup_result() {
   if (!has_lookup_result()) return;
   lookup_->is_answered = false;
-  lookup_->waiting.reset();  // the next answer may come at once, while this request is awake
+  // The next lookup may be answered at once, and must not wake this request while it is running.
+  lookup_->waiting.reset();
   for (PartitionStatus& part : parts_) {
     if (part.stage != Stage::awaiting_schemas) continue;
     part.has_schemas = true;
@@ -515,7 +561,8 @@ void ProduceOperation::append_now(PartitionStatus& part, Replica& replica, const
   if (appended.error() != LogError::not_ready) {
     return fail(part, error_code(appended.error()), text(appended.error().code()));
   }
-  set_stage(part, Stage::needs_append);  // the log's notice wakes the request
+  // The request is woken when the log becomes ready.
+  set_stage(part, Stage::needs_append);
 }
 
 void ProduceOperation::on_appended(PartitionStatus& part, const Replica& replica, const TopicImage& topic,
@@ -541,7 +588,8 @@ void ProduceOperation::on_appended(PartitionStatus& part, const Replica& replica
 void ProduceQueue::begin(ProduceOperation&& operation) {
   if (operations_.size() == limits::kQueuedRequestsMax) flush();
   ProduceOperation& begun = operations_.emplace_back(std::move(operation));
-  // A producer with acks=0 may close its connection at once. Requests that wait behind queued ones would be lost.
+  // Batches with acks=0 are never queued. Their producer may close its connection at once, and requests that wait
+  // behind queued ones would then be lost.
   begun.may_queue_ = begun.request_->acks != 0;
   const bool is_answered = begun.advance();
   begun.may_queue_ = false;
@@ -623,8 +671,8 @@ bool ProduceQueue::flush() {
 void ProduceOperation::check_committed(PartitionStatus& part) {
   const Replica* replica = services_->replicas->find(part.log);
   if (replica == nullptr) return fail(part, ErrorCode::not_leader_or_follower);
-  // The epoch comes first: after a change of the leader the batch may be truncated, and the high watermark may rise
-  // past its offset nevertheless.
+  // The leader epoch is checked first. After a leader change the batch may have been truncated, and the high watermark
+  // may still rise past its offset.
   if (replica->leader_epoch() != part.epoch || !replica->is_leader()) {
     return fail(part, ErrorCode::not_leader_or_follower);
   }
@@ -654,8 +702,8 @@ BatchView batch_of(const wire::ProduceRequest::Partition& partition) {
   return *batch;
 }
 
-// False: the batch was refused, or has to be checked with its coordinator first. A malformed batch may go on: the check
-// of the format refuses it, with a better reason.
+// Returns false if the batch was refused, or has to be checked with its transaction coordinator first. A malformed
+// batch passes here, because validation refuses it later with a better message.
 bool ProduceOperation::check_transaction_start(PartitionStatus& part, Replica& replica) {
   const auto batch = BatchView::only(part.request->records->view());
   if (part.checked || !batch.ok() || !batch->attributes().transactional() || !batch->has_producer()) return true;
@@ -668,10 +716,12 @@ bool ProduceOperation::check_transaction_start(PartitionStatus& part, Replica& r
   part.unchecked = !adds && !services_->settings->get(settings::kTransactionPartitionVerificationEnable);
   if (part.unchecked) return true;
   part.guard = replica.log().appender.start_verification(batch->producer_id(), batch->producer_epoch());
-  // No guard: the transaction is open here already, or the producer's epoch is an old one, and the log will refuse it.
+  // There is no guard if the transaction is already open in this partition, or if the producer's epoch is stale. In the
+  // second case the log will refuse the batch.
   if (part.guard == VerificationGuard(0)) return true;
-  // Every transaction has an epoch of its own here, so its first batch has sequence 0. Any other batch has overtaken
-  // the first one. (A producer without a transaction may begin anywhere: the log may have forgotten it.)
+  // With transactions v2 every transaction has its own epoch, so its first batch has sequence 0. A batch with another
+  // sequence has overtaken the first one. (A non-transactional producer may start at any sequence, because the log may
+  // have forgotten it.)
   if (adds && batch->base_sequence() != Sequence(0) && !replica.log().producers().find(batch->producer_id())) {
     drop_guard(part);
     fail(part, ErrorCode::out_of_order_sequence_number);
@@ -689,7 +739,8 @@ void ProduceOperation::send_check() {
   for (PartitionStatus& part : parts_) {
     if (part.stage != Stage::needs_verification) continue;
     const TopicLookup topic = refresh_topic(part);
-    if (topic.image == nullptr) {  // it was deleted, or the permission was revoked, since the first lookup
+    // The topic may have been deleted, or the permission revoked, since the first lookup.
+    if (topic.image == nullptr) {
       fail(part, lookup_error(topic, ErrorCode::unknown_topic_or_partition));
       continue;
     }
@@ -709,7 +760,8 @@ void ProduceOperation::send_check() {
   services_->transaction_checks->check(
       std::move(check), [&services = *services_, out = std::weak_ptr(check_)](const TransactionCheckResult& result) {
         const std::shared_ptr<PendingVerification> pending = out.lock();
-        if (pending == nullptr) return;  // the request was answered meanwhile
+        // The Produce request may have been answered in the meantime.
+        if (pending == nullptr) return;
         pending->result = result;
         if (pending->waiting) services.purgatory->wake(*pending->waiting, DelayedOperation::Wake::completed);
       });
@@ -736,8 +788,8 @@ void ProduceOperation::append_verified(PartitionStatus& part) {
   if (error != ErrorCode::none) return fail_verification(part, error);
   part.checked = true;
   set_stage(part, Stage::needs_append);
-  // The marker of the previous transaction may have come meanwhile and ended the guard. A new one is as good: this
-  // transaction cannot have ended too, since its marker would have raised the epoch.
+  // The previous transaction's marker may have arrived in the meantime and cleared the guard. Taking a new guard is
+  // safe. The current transaction cannot have ended too, because its marker would have raised the epoch.
   if (replica != nullptr && context_->version() >= kTransactionV2MinVersion) {
     part.guard = replica->log().appender.start_verification(batch.producer_id(), batch.producer_epoch());
   }
@@ -751,7 +803,7 @@ void ProduceOperation::fail_verification(PartitionStatus& part, ErrorCode error)
   fail(part, translated, "The transaction's coordinator refused the batch.");
 }
 
-// The coordinator refused, or the request no longer waits for it.
+// Drops the verification guard when the coordinator has refused, or when the request stops waiting for the coordinator.
 void ProduceOperation::drop_guard(const PartitionStatus& part) {
   Replica* replica = services_->replicas->find(part.log);
   if (replica != nullptr) replica->log().appender.drop_verification(batch_of(*part.request).producer_id(), part.guard);
@@ -799,8 +851,8 @@ class DelayedProduce final : public DelayedOperation {
 
 void ProduceOperation::wait(ProduceOperation&& operation) {
   Services& services = *operation.services_;
-  // The request's timeout is meant for replication. With other acks the client always gets the outcome of its batch.
-  // Nor does it end a pause.
+  // The request's timeout is meant for replication, so it applies only with acks=-1 and not during a pause. Otherwise
+  // the request waits longer, so that the client gets the outcome of its batch.
   const Duration requested_wait = Duration::from_ms(std::max<int64_t>(operation.request_->timeout_ms, 0));
   const Duration wait_max = operation.request_->acks == kAcksAll && !operation.is_paused_
                                 ? requested_wait
@@ -832,7 +884,7 @@ void ProduceOperation::wait(ProduceOperation&& operation) {
   if (lookup != nullptr) lookup->waiting = id;
 }
 
-// A request does not watch its logs during a pause.
+// A paused request does not watch its logs. This returns the logs that may have finished loading during the pause.
 std::vector<LogNumber> ProduceOperation::logs_loaded_meanwhile() const {
   std::vector<LogNumber> loaded;
   for (const PartitionStatus& part : parts_) {
@@ -856,7 +908,8 @@ std::vector<BatchToValidate> ProduceOperation::take_batches_for_job() {
   return batches;
 }
 
-// The logs of all parts that are not done, each once: a request may name a partition twice.
+// Returns the logs of all unfinished partitions. Each log is listed once, even if the request names its partition
+// twice.
 std::span<const LogNumber> ProduceOperation::watch_logs() {
   const size_t waiting = parts_.size() - count(Stage::done);
   watched_ = context_->arena().array<WatchedLog>(waiting);
@@ -894,7 +947,8 @@ void ProduceOperation::append_validated(PartitionStatus& part) {
   } else if (!result.ok()) {
     on_not_validated(part, *topic.image, result.error());
   } else if (!access.replica->ready()) {
-    fail(part, ErrorCode::not_leader_or_follower);  // the log was ready when the job began, and is being repaired now
+    // The log was ready when the job began, but is being repaired now.
+    fail(part, ErrorCode::not_leader_or_follower);
   } else {
     append(part, *access.replica, *topic.image, *result);
   }
@@ -918,13 +972,13 @@ void ProduceOperation::fail(PartitionStatus& part, ErrorCode error, std::string_
   }
 }
 
-// Clients fail the records that are listed, and may send the others again.
+// Clients fail the records that the response lists as invalid, and may send the other records again.
 void ProduceOperation::fail(PartitionStatus& part, const BatchValidationError& validation_error) {
   fail(part, validation_error.code, validation_error.message);
   const auto errors = list_record_errors(part, validation_error.records.size());
   if (errors.empty()) return;
   wire::Arena& arena = context_->arena();
-  // Kafka's own message, which users search for.
+  // This is Kafka's own error message, which users search for.
   std::string no_key = "Compacted topic cannot accept message without key in topic partition ";
   if (const TopicImage* topic = refresh_topic(part).image) no_key += topic->name;
   const wire::String no_key_text = arena.copy(no_key + "-" + std::to_string(part.request->index));
@@ -936,7 +990,7 @@ void ProduceOperation::fail(PartitionStatus& part, const BatchValidationError& v
   }
 }
 
-// Some clients show only the partition's message.
+// Some clients show only the partition's error message, so that message repeats the first violation.
 void ProduceOperation::fail(PartitionStatus& part, std::span<const SchemaViolation> violations) {
   wire::Arena& arena = context_->arena();
   const SchemaViolation& first = violations.front();
@@ -958,7 +1012,7 @@ void ProduceOperation::fail_for_size(PartitionStatus& part, ErrorCode error, siz
   fail(part, error, context_->arena().copy(message).view());
 }
 
-// Makes room in the response for up to `count` errors.
+// Makes room in the response for up to `count` record errors.
 std::span<wire::ProduceResponse::RecordError> ProduceOperation::list_record_errors(PartitionStatus& part,
                                                                                    size_t count) {
   const auto errors = context_->arena().array<wire::ProduceResponse::RecordError>(
@@ -968,9 +1022,11 @@ std::span<wire::ProduceResponse::RecordError> ProduceOperation::list_record_erro
   return errors;
 }
 
-// The producer sends this batch again, and the ones behind it must not begin in its place.
+// The producer will retry the rejected batch. The rejection is recorded so that its later batches are not appended
+// first.
 void ProduceOperation::record_rejected_batch(const PartitionStatus& part, ErrorCode why) {
-  ProduceQueue::of(*services_).write();  // an earlier batch that is appended later would clear the record
+  // Queued batches are written first, because appending an earlier batch afterwards would clear the recorded rejection.
+  ProduceQueue::of(*services_).write();
   const Replica* replica = services_->replicas->find(part.log);
   if (replica == nullptr || part.request->records.is_null()) return;
   const auto batch = BatchView::only(part.request->records->view());

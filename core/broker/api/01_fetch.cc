@@ -1,21 +1,23 @@
 // Fetch, versions 4 to 18 (0 to 3 cannot carry record batches and are not served).
 //
-// Records are sent as slices of their files. A fetch that finds fewer bytes than min_bytes is parked until there
-// are as many, or until max_wait_ms has passed. Reading and parking happen in one turn, so no record can slip in
-// between. A fetch of many partitions may take several turns, and then checks for such records when it is parked.
-// When a log advances, only its partition is checked again, however many the fetch names.
+// Records are sent as slices of their files. A fetch that finds fewer bytes than min_bytes is parked until there are
+// enough, or until max_wait_ms has passed. Reading and parking happen in one turn, so no record can be appended in
+// between. A fetch of many partitions may take several turns, and checks for newly appended records when it is parked.
+// When a log advances, only its partition is checked again, however many partitions the fetch names.
 //
 // The first partition that has records returns at least one batch, however large. Partitions are served in the order of
-// the request; in a session those that returned records last time come last. Records that have to be read from the disk
-// and checked first are read by a job. A fetch that has nothing else waits for them even beyond max_wait_ms.
+// the request, except that in a session those that returned records last time come last. Records that must first be
+// read from disk and checked are read by a job. A fetch that has no other records waits for that job even beyond
+// max_wait_ms.
 //
-// Sessions are as in Kafka (fetch_sessions.h). Errors of a partition are returned at once. An unknown topic is the
-// exception, because it may be created while the fetch waits for the other partitions. An offset beyond the end
-// waits, too, until the followers have confirmed that this broker still leads.
+// Sessions work as in Kafka (fetch_sessions.h). A partition's error is returned at once. An unknown topic is an
+// exception, because it may be created while the fetch waits for the other partitions. A fetch for an offset beyond the
+// log end also waits, until the followers have confirmed that this broker still leads.
 //
-// A consumer that names its rack gets a preferred read replica there, if replica.selector.class is set (KIP-392).
+// If replica.selector.class is set, a consumer that names its rack is given a preferred read replica in that rack
+// (KIP-392).
 //
-// Not supported: fetching as a follower (replica_id >= 0 gets NOT_LEADER_OR_FOLLOWER).
+// Fetching as a follower is not supported. A request with replica_id >= 0 gets NOT_LEADER_OR_FOLLOWER.
 #include <algorithm>
 #include <cstdint>
 #include <iterator>
@@ -40,32 +42,35 @@
 namespace ottla::api::fetch {
 namespace {
 
-// A Fetch request in progress. An attempt reads the partitions. It responds if they have enough, and otherwise the
-// request waits for more.
+// A Fetch request in progress. Each attempt reads the partitions and responds if they have enough records. Otherwise
+// the request waits for more.
 class FetchOperation {
  public:
-  // What an attempt may go on waiting for, instead of responding. Records that have to be read from the disk first are
-  // worth more time than the client gave: if it were answered without them, its next fetch would meet the same wait.
+  // The policy says what an attempt may keep waiting for instead of responding. A read from disk may be awaited beyond
+  // max_wait_ms, because the client's next fetch would otherwise have to wait for the same read.
   enum class WaitPolicy : uint8_t { for_records, for_disk, no_wait };
 
   FetchOperation(Services& services, RequestContextPtr context, const wire::FetchRequest& request)
       : services_(&services), context_(std::move(context)), request_(&request), served_since_(context_->received()) {}
 
-  // Reads the requested partitions and the session. False: the request was answered with an error.
+  // Reads the requested partitions and the session from the request. Returns false if the request has already been
+  // answered, because of an error or a quota.
   bool read_request();
-  // Reads the partitions, and responds if they have enough or if it may not wait. True: it has responded.
-  // Otherwise it has to wait(). It pauses when the turn's budget is used up, and the next call continues it.
+  // Reads the partitions, and responds if they have enough records or if the fetch may not wait. Returns true if it has
+  // responded. Otherwise the caller must call wait(). The attempt pauses when the turn's budget is used up, and the
+  // next call continues it.
   bool attempt(WaitPolicy wait_policy, bool may_pause = true);
-  // Checks only the partition whose log has advanced. True: an attempt would respond now.
+  // Checks only the partition whose log has advanced. Returns true if an attempt would respond now.
   bool recheck(LogNumber log, WaitPolicy wait_policy);
-  // Parks the request until there is more to find. In `past_max_wait` the client's time no longer counts: the request
-  // waits only for the disk or for a confirmation, and is answered when that wait ends.
+  // Parks the request until more records may be available. If `past_max_wait` is true, max_wait_ms no longer applies.
+  // The request then waits only for the disk or for a leadership confirmation, and is answered when that wait ends.
   static void wait(FetchOperation&& operation, bool past_max_wait);
 
   // --- For the request while it is parked
   [[nodiscard]] bool awaits_confirmation() const { return unconfirmed_count_ > 0; }
   [[nodiscard]] bool is_paused() const { return paused_.has_value(); }
-  // The time so far was long polling, unless the fetch has waited for the disk, a confirmation or its turn.
+  // Restarts the fetch's service time, because long polling does not count towards it. Waiting for the disk, for a
+  // leadership confirmation or for the turn's budget does count.
   void note_woken() {
     if (cold_count_ == 0 && !awaits_confirmation() && !is_paused()) served_since_ = services_->now;
   }
@@ -77,12 +82,14 @@ class FetchOperation {
   FetchSession* session() { return session_id_ != 0 ? services_->fetch_sessions->find(session_id_) : nullptr; }
 
  private:
-  // A partition's part of the response. Lives in the request's arena; the slice with its records lies in the scratch.
+  // Holds one partition's part of the response. It is allocated in the request's arena, while the file slice with its
+  // records is kept in the FetchScratch.
   struct PartitionResult {
-    FetchPartition* item =
-        nullptr;  // in the request's arena or in the session, where it stays in place during an attempt
+    // The item is in the request's arena or in the session, and does not move during an attempt.
+    FetchPartition* item = nullptr;
     wire::FetchResponse::Partition response;
-    int64_t size = 0;  // of the records
+    // This is the size of the records, in bytes.
+    int64_t size = 0;
   };
   struct WatchedLog {
     LogNumber log{0};
@@ -126,29 +133,38 @@ class FetchOperation {
   RequestContextPtr context_;
   const wire::FetchRequest* request_;
   Instant served_since_;
-  std::span<FetchPartition> items_;  // what the request names: everything, unless it goes on with a session
-  int32_t session_id_ = 0;           // of the session it goes on with; 0: none
+  // These are the partitions that the request names. An incremental fetch names only those that have changed.
+  std::span<FetchPartition> items_;
+  // The id is 0 unless the request continues an existing session.
+  int32_t session_id_ = 0;
   bool begins_session_ = false;
 
-  // The attempt's parts of the response.
   std::span<PartitionResult> parts_;
   size_t part_count_ = 0;
-  size_t copied_size_ = 0;   // of records, into the arena
-  size_t position_ = 0;      // of the attempt, in items_ or among the session's dirty items
-  size_t unread_count_ = 0;  // items that it has yet to read
+  // This many bytes of records have been copied into the arena.
+  size_t copied_size_ = 0;
+  // The attempt continues at this index, in items_ or among the session's dirty items.
+  size_t position_ = 0;
+  // The attempt still has to read this many partitions.
+  size_t unread_count_ = 0;
   std::optional<PausedAttempt> paused_;
-  bool has_paused_ = false;        // logs may have advanced since the attempt read them
-  size_t taken_count_ = 0;         // parts that were read before its last pause
-  std::vector<FileSlice> slices_;  // of those parts
+  // If the attempt has paused, logs may have advanced since it read them.
+  bool has_paused_ = false;
+  // This many parts of the response were read before the attempt last paused.
+  size_t taken_count_ = 0;
+  // These are the file slices of the parts that were read before the last pause.
+  std::vector<FileSlice> slices_;
 
-  // Sums over all partitions, each as it was when it was last looked at (FetchTotals).
+  // These are the sums of the FetchTotals of all partitions, each as of its last read.
   int64_t accumulated_bytes_ = 0;
   int64_t cold_count_ = 0;
-  int64_t readable_count_ = 0;  // counts only without a session
+  // This count is used only by a fetch without a session.
+  int64_t readable_count_ = 0;
   int64_t unconfirmed_count_ = 0;
   bool refused_ = false;
 
-  std::span<WatchedLog> watched_;  // while parked without a session: which item reads which log, ordered by log
+  // While a fetch without a session is parked, this lists which item reads which log, sorted by log.
+  std::span<WatchedLog> watched_;
 };
 
 // --- The request. Session epoch 0 creates a session, -1 closes it or asks for none, and any other continues it
@@ -202,8 +218,8 @@ std::span<FetchPartition> FetchOperation::read_items() {
   return items;
 }
 
-// A session serves one fetch at a time, and without its session a fetch would wait in vain. So one that still waits is
-// answered now. The session may be gone afterwards.
+// A session serves one fetch at a time, and a fetch that has lost its session would wait in vain. So the session's
+// parked fetch is answered now, which may remove the session.
 void FetchOperation::complete_delayed_fetch(int32_t session_id) {
   const FetchSession* fetch_session = services_->fetch_sessions->find(session_id);
   if (fetch_session == nullptr || fetch_session->parked == DelayedId(0)) return;
@@ -267,7 +283,7 @@ FetchLimits FetchOperation::request_limits() const {
                              ClientThrottle::fetch_size_max(*context_), static_cast<int64_t>(limits::kFetchSizeMax)})};
 }
 
-// Uses the accumulated totals, so nothing has to be read again.
+// The decision uses the accumulated totals, so no partition has to be read again.
 bool FetchOperation::can_complete(WaitPolicy wait_policy) const {
   const bool enough =
       accumulated_bytes_ >= std::max(request_->min_bytes, 0) || accumulated_bytes_ >= request_limits().size_left;
@@ -283,14 +299,15 @@ void FetchOperation::begin_attempt(FetchSession* fetch_session) {
   refused_ = has_paused_ = false;
   slices_.clear();
   unread_count_ = fetch_session != nullptr ? fetch_session->dirty_count() : items_.size();
-  if (fetch_session != nullptr) fetch_session->advanced.clear();  // they are dirty, and so are read
-  // Taken once for all attempts: the arena gives nothing back.
+  // The partitions whose logs have advanced are marked dirty, so this attempt reads them anyway.
+  if (fetch_session != nullptr) fetch_session->advanced.clear();
+  // The parts are allocated once for all attempts, because the arena never frees memory.
   if (!parts_.empty()) return;
   const size_t count = fetch_session != nullptr ? fetch_session->size() : items_.size();
   parts_ = std::span(static_cast<PartitionResult*>(context_->arena().allocate(count * sizeof(PartitionResult))), count);
 }
 
-// Other fetches use the scratch during a pause.
+// Moves the results so far out of the shared scratch memory, which other fetches use while this one is paused.
 void FetchOperation::take_from_scratch() {
   const std::span<PartitionResult> parts = parts_.subspan(taken_count_, part_count_ - taken_count_);
   taken_count_ = part_count_;
@@ -304,7 +321,8 @@ void FetchOperation::take_from_scratch() {
   services_->fetch_scratch->clear();
 }
 
-// Without a session nobody watches the logs during a pause. A part with an error has no high watermark, so it counts.
+// Returns the logs that have changed since the attempt read them, because a fetch without a session does not watch its
+// logs during a pause. A partition with an error has no high watermark, so it counts as changed.
 std::vector<LogNumber> FetchOperation::logs_changed_since_read() const {
   std::vector<LogNumber> changed;
   for (const PartitionResult& part : parts_.first(part_count_)) {
@@ -345,18 +363,18 @@ bool FetchOperation::attempt(WaitPolicy wait_policy, bool may_pause) {
     has_paused_ = true;
     return false;
   }
-  // Whatever else was found waits, too. Otherwise a consumer of a busy partition would never learn that its offset in
-  // another one is out of range.
+  // While one partition awaits a leadership confirmation, the records of the others wait too. Otherwise a consumer of a
+  // busy partition would never learn that its offset in another partition is out of range.
   if (awaits_confirmation() ? wait_policy != WaitPolicy::no_wait : !can_complete(wait_policy)) return false;
   respond();
   return true;
 }
 
-// Reads one partition. Its new numbers replace its old ones in the sums.
+// Reads one partition, and replaces its previous contribution to the fetch's totals.
 FetchRead FetchOperation::read_partition(FetchPartition& item, FetchLimits& limits) {
   services_->metrics->fetch_read();
   FetchRead read = read_for_fetch(*services_, item, limits);
-  // Records cost a search, and a system call that copies or sends them.
+  // Returning records costs more, because it takes a search and a system call that copies or sends them.
   services_->budget.spend(read.records.size == 0 && !read.cold ? 1 : 8 + read.records.size / 4096);
   if (FetchSession* fetch_session = session()) {
     services_->fetch_sessions->watch(*fetch_session, item, read.log);
@@ -377,7 +395,8 @@ FetchRead FetchOperation::read_partition(FetchPartition& item, FetchLimits& limi
   return read;
 }
 
-// Reads one partition and adds its part of the response, if it has records or changes, or must `always` be there.
+// Reads one partition, and adds it to the response if it has records or changes, or if `always` is true. Returns
+// whether the partition was added.
 bool FetchOperation::add(FetchPartition& item, FetchLimits& limits, bool always) {
   FetchRead read = read_partition(item, limits);
   const bool has_changes = read.records.size > 0 || read.response.error_code != 0 || read.refused ||
@@ -415,22 +434,23 @@ void FetchOperation::recheck(FetchPartition& item) {
   FetchLimits limits = request_limits();
   const int64_t others = accumulated_bytes_ - item.totals.size;
   limits.size_left = std::max<int64_t>(limits.size_left - others, 0);
-  // A batch above the partition's limit that has been counted stays in the sum.
+  // A batch that exceeds the partition's limit but was already counted must stay in the total.
   limits.at_least_one = others == 0 || item.totals.size > item.size_max;
   const bool cold_started = item.cold_started;
   const bool was_refused = refused_;
   const FetchRead read = read_partition(item, limits);
-  // A closer replica is no reason to end the wait while there is nothing to read. The next fetch is sent there.
+  // A preferred read replica is no reason to stop waiting while there is nothing to read. The next fetch will be
+  // redirected to that replica.
   if (read.response.preferred_read_replica >= 0 && item.offset.value() >= read.response.high_watermark)
     refused_ = was_refused;
-  // The attempt that follows reads the same records again, and has to know that a cold read was made for them. Then it
-  // takes them even if they have left memory since, and reports an error if the disk did not give them.
+  // The next attempt reads the same records again, and has to know that they were already read from disk. It then takes
+  // them even if they have since left memory, and reports an error if the disk read failed.
   if (!item.totals.cold) item.cold_started = cold_started;
 }
 
 // --- Waiting for records
 
-// The session knows the fetch that is parked. So a log that advances can wake it, and so can the session's next fetch.
+// A session remembers its parked fetch, so that an advancing log or the session's next fetch can wake it.
 class DelayedFetch final : public DelayedOperation {
  public:
   using WaitPolicy = FetchOperation::WaitPolicy;
@@ -453,15 +473,16 @@ class DelayedFetch final : public DelayedOperation {
         if (operation_.is_paused()) return resume();
         const WaitPolicy wait_policy = operation_.is_past_deadline() ? WaitPolicy::for_disk : WaitPolicy::for_records;
         const bool awaited_confirmation = operation_.awaits_confirmation();
-        // The sums say that there is enough, so the attempt responds even if it finds a little less: partitions return
-        // whole batches, and together they may fit worse than one by one.
+        // If the totals say that there is enough, the attempt responds even if it finds a little less. Partitions
+        // return whole batches, which may fit the size limit worse together than one by one.
         if (operation_.recheck(log, wait_policy) && operation_.attempt(WaitPolicy::for_disk)) return true;
         if (operation_.is_paused()) {
           FetchOperation::wait(std::move(operation_), past_max_wait_);
           return true;
         }
         if (operation_.awaits_confirmation() && !awaited_confirmation) {
-          FetchOperation::wait(std::move(operation_), true);  // with another deadline
+          // The fetch is parked anew, because the wait for a confirmation has its own deadline.
+          FetchOperation::wait(std::move(operation_), true);
           return true;
         }
         keep_waiting();
@@ -472,7 +493,8 @@ class DelayedFetch final : public DelayedOperation {
           FetchOperation::wait(std::move(operation_), true);
         }
         return true;
-      case Wake::completed:  // the next fetch of the session is here
+      // Wake::completed means that the session's next fetch has arrived.
+      case Wake::completed:
       case Wake::stopping: operation_.attempt(WaitPolicy::no_wait, false); return true;
     }
     OTTLA_UNREACHABLE("a reason to wake");
@@ -517,8 +539,9 @@ Instant FetchOperation::deadline() const {
 
 void FetchOperation::wait(FetchOperation&& operation, bool past_max_wait) {
   constexpr Duration kDiskWaitMax = Duration::from_s(30);
-  // Short, because a replica that has to confirm may be down for long, and the consumer's other partitions wait, too.
-  // But it must cover a round trip to a distant replica, because the consumer's next fetch begins a new check.
+  // The wait is short, because a replica that has to confirm may be down for a long time, and the consumer's other
+  // partitions wait too. But it must cover a round trip to a distant replica, because the consumer's next fetch begins
+  // a new check.
   constexpr Duration kConfirmationWaitMax = Duration::from_ms(500);
   std::span<LogNumber> logs;
   std::vector<LogNumber> changed;
@@ -575,8 +598,8 @@ void FetchOperation::respond() {
   services_->fetch_scratch->clear();
 }
 
-// Small records are copied into the response, since a system call for each slice costs more than the copy. That works
-// where the bytes are in memory, as fresh ones are; the host reads the others.
+// Small slices of records are copied into the response, because a system call per slice costs more than the copy. That
+// works only if the bytes are in memory, as recent ones are. The host reads the other slices.
 void FetchOperation::copy_small_slices(std::span<PartitionResult> parts) {
   std::vector<FileSlice>& slices = services_->fetch_scratch->slices;
   auto next = slices.begin();
@@ -602,13 +625,14 @@ const TopicImage* FetchOperation::refresh_topic(const PartitionResult& part) con
 }
 
 bool has_same_topic(const FetchPartition& a, const FetchPartition& b) {
-  const bool is_same_text = a.name.data() == b.name.data() && a.name.size() == b.name.size();  // it may be long
+  // Topic names may be long, so their addresses are compared first.
+  const bool is_same_text = a.name.data() == b.name.data() && a.name.size() == b.name.size();
   return (is_same_text || a.name == b.name) && a.topic_id == b.topic_id;
 }
 
 void FetchOperation::count_metrics(std::span<const PartitionResult> parts) {
   const FetchPartition* looked_up = nullptr;
-  TopicMetrics* counts = nullptr;  // of its topic
+  TopicMetrics* counts = nullptr;
   for (const PartitionResult& part : parts) {
     if (part.size == 0 && part.response.error_code == 0) continue;
     if (looked_up == nullptr || !has_same_topic(*looked_up, *part.item)) {
@@ -632,7 +656,8 @@ int32_t FetchOperation::update_session(std::span<const PartitionResult> parts) {
     item.sent_log_start = part.response.log_start_offset;
     item.returned_records = part.size > 0;
     item.failed = part.response.error_code != 0 || part.response.diverging_epoch.end_offset >= 0;
-    item.more |= begins_session_ && has_paused_;  // nobody has watched its log during the pause
+    // Nobody watched the logs during the pause, so a new session must read every partition again.
+    item.more |= begins_session_ && has_paused_;
     missing_count += item.log == LogNumber(0) ? 1 : 0;
   }
   if (missing_count > limits::kFetchSessionMissingMax) return 0;

@@ -1,23 +1,24 @@
 // ListOffsets, versions 0 to 11.
 //
-// A negative timestamp names a special offset, which is returned at once. A time is searched by a job, one partition
-// after the other, since it may have to read from the disk and to decompress. A record that the client may not read yet
-// counts as not found.
+// A negative timestamp names a special offset, which is returned at once. A real timestamp is searched for by a job,
+// one partition after the other, because the search may have to read from disk and decompress. A record that the client
+// may not read yet counts as not found.
 //
 //   -1  the end of what may be read: the high watermark, or the last stable offset for read_committed. For
 //       replica id -2, which tools use, it is the log end, and followers serve it, too
-//   -2  the log start       -4  the same, since everything is on the broker's own disk
+//   -2  the log start offset. So is -4, since everything is on the broker's own disk
 //   -3  the first record with the largest timestamp among those that may be read. (Kafka takes the largest in the
 //       log. So it returns a deleted offset if that one lies below the log start, and nothing if it may not be read
 //       yet, as is usual for the newest record of a busy partition.)
-//   -5, -6  offsets in tiered storage, which does not exist here: -1
+//   -5, -6  offsets in tiered storage, which does not exist here. The result is -1
 //   other negative numbers, and those that the request's version does not have: UNSUPPORTED_VERSION
 //
-// Version 0 lists the offsets at which segments begin, newest first. A segment's time is that of its latest record
-// there.
+// Version 0 lists the base offsets of segments, newest first. In that version a segment's time is the largest timestamp
+// in the segment.
 //
-// Every replica id but -2 is a consumer's, because our followers send no ListOffsets. kafka-python 3.0.0 to 3.0.11
-// sends 0. Kafka takes that for a follower, and returns the log end, which the consumer may not read yet.
+// Every replica id except -2 is treated as a consumer, because Ottla's followers never send ListOffsets. kafka-python
+// 3.0.0 to 3.0.11 sends replica id 0. Kafka takes that for a follower and returns the log end, which the consumer may
+// not read yet.
 
 #include <algorithm>
 #include <optional>
@@ -49,7 +50,7 @@ constexpr int32_t kDebuggingReplica = -2;
 constexpr wire::Version kOffsetNotAvailableMinVersion = 5;
 constexpr Duration kSearchWaitMax = Duration::from_s(30);
 
-// Whether the version has this kind of timestamp.
+// Returns whether this version of the request supports this special timestamp.
 bool is_supported(wire::Version version, int64_t timestamp) {
   if (timestamp >= 0) return true;
   switch (timestamp) {
@@ -63,20 +64,24 @@ bool is_supported(wire::Version version, int64_t timestamp) {
   }
 }
 
-// One partition whose response needs a search.
+// Describes one partition whose offset has to be searched for.
 struct Search {
   Response::Partition* result;
   LogNumber log;
-  std::optional<Timestamp> timestamp;  // nothing: the record with the largest timestamp
-  Offset end;                          // a record at or above it counts as not found
-  bool has_failed = false;             // once
+  // Without a timestamp, the search finds the record with the largest timestamp.
+  std::optional<Timestamp> timestamp;
+  // A record at or above this offset counts as not found.
+  Offset end;
+  // A search that fails is repeated only once.
+  bool has_failed = false;
 };
 
 struct Operation {
   Services* services;
   RequestContextPtr context;
   Response response;
-  std::span<Search> searches;  // those that are left
+  // These searches have not been completed yet.
+  std::span<Search> searches;
 };
 
 void continue_search(Operation&& operation);
@@ -86,7 +91,8 @@ class DelayedSearch final : public DelayedOperation {
   explicit DelayedSearch(Operation&& operation, JobQueue::Handle job = {})
       : operation_(std::move(operation)), job_(std::move(job)) {}
 
-  bool wake(Wake, LogNumber) override {  // at the deadline, or because the broker stops
+  // The search is woken only at its deadline or when the broker stops.
+  bool wake(Wake, LogNumber) override {
     for (Search& search : operation_.searches) {
       search.result->error_code = static_cast<int16_t>(ErrorCode::request_timed_out);
     }
@@ -137,7 +143,7 @@ LogResult<JobId> start(const Search& search, Log& log) {
   return log.reader.start_offset_for_time(*search.timestamp, search.end);
 }
 
-// Begins the next search, or responds.
+// Begins the next search, or responds if none is left.
 void continue_search(Operation&& operation) {
   while (!operation.searches.empty()) {
     const Search& next = operation.searches[0];
@@ -163,7 +169,7 @@ void set_offset(Response::Partition& result, Offset offset, LeaderEpoch epoch) {
   result.leader_epoch = epoch.value();
 }
 
-// Version 0.
+// Answers a version 0 request, which lists the base offsets of segments.
 void list_segments(const Log& log, int64_t timestamp, int32_t count_max, Offset end, wire::Arena& arena,
                    Response::Partition& result) {
   std::vector<std::pair<Offset, int64_t>> segments;
@@ -172,7 +178,8 @@ void list_segments(const Log& log, int64_t timestamp, int32_t count_max, Offset 
     segments.emplace_back(std::max(segment.base(), log.log_start()), segment.content().largest_timestamp().ms());
   }
   if (!log.segments.active().empty()) segments.emplace_back(end, INT64_MAX);
-  size_t count = 0;  // of the segments, from the oldest on, that are old enough
+  // This counts the segments that are old enough, starting from the oldest.
+  size_t count = 0;
   if (timestamp == kLatest) {
     count = segments.size();
   } else if (timestamp == kEarliest) {
@@ -189,7 +196,7 @@ class OffsetLookup {
  public:
   OffsetLookup(const Request& request, RequestContext& context) : request_(request), context_(context) {}
 
-  // Resolves a special offset, or returns the search that a time needs.
+  // Resolves a special offset at once, or returns the search that is needed to find the offset.
   std::optional<Search> find(const Request::Partition& partition, const Replica& replica, Response::Partition& result) {
     const Log& log = replica.log();
     const int64_t at = partition.timestamp;
@@ -255,7 +262,7 @@ class Repetitions {
     std::ranges::sort(keys_);
   }
 
-  // `topic` is an index into the request.
+  // `topic` is an index into the request's topics.
   [[nodiscard]] bool contains(size_t topic, const Request::Partition& partition) const {
     const auto first = std::ranges::lower_bound(keys_, key(topic, partition));
     return first + 1 != keys_.end() && first[1] == first[0];
@@ -266,8 +273,10 @@ class Repetitions {
     return uint64_t{first_entries_[topic]} << 32 | static_cast<uint32_t>(partition.partition_index);
   }
 
-  std::span<uint32_t> first_entries_;  // for each topic of the request, the first one with its name
-  std::span<uint64_t> keys_;           // of all partitions, sorted
+  // For each topic entry of the request, this holds the index of the first entry with the same name.
+  std::span<uint32_t> first_entries_;
+  // The keys of all requested partitions are sorted, so repeated ones are adjacent.
+  std::span<uint64_t> keys_;
 };
 
 class OffsetListing : public PartitionSteps<Request, Response> {

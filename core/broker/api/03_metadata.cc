@@ -1,11 +1,11 @@
 // Metadata, versions 0 to 13: the brokers that the client's listener reaches, and the requested topics.
 //
-// Null asks for all topics, and so does an empty list in version 0. From version 12 on topics may be named by id; then
-// names in the same request are ignored.
+// A null topic list asks for all topics, and so does an empty list in version 0. From version 12 on topics may be named
+// by id, and names in the same request are then ignored.
 //
-// A topic that does not exist is created if client and broker both allow it. The response waits until the controller
-// has created it and can name its leader, while Kafka makes the client retry. If the controller refuses, that
-// is the topic's error.
+// A topic that does not exist is created if both the client and the broker allow it. The response waits until the
+// controller has created the topic and its leader is known, whereas Kafka makes the client retry. If the controller
+// refuses, its error is returned for the topic.
 //
 // While the partitions of a node that has just died wait for new leaders, the response waits too, for 200 ms at most.
 // With Kafka a client that comes too early gets no leader, or the dead one, and retries after its backoff.
@@ -14,12 +14,13 @@
 // listeners nor offline replicas: there a partition with an unreachable replica is REPLICA_NOT_AVAILABLE.
 //
 // A broker that is cut off from its cluster names no controller, and closes the connection so that the client asks
-// another one. It still lists itself: librdkafka would forget it, and then wait for it for ever as a group's coordinator.
+// another broker. It still lists itself, because librdkafka would otherwise forget it and then wait for it forever as a
+// group's coordinator.
 //
-// Large topics come from the MetadataCache. A response that needs more work than a turn has is built over several
-// turns, and has each topic as it was in its turn.
+// Large topics come from the MetadataCache. A response that needs more work than one turn allows is built over several
+// turns, and shows each topic as it was in the turn that added it.
 //
-// Topics that the client may not describe are left out of a list of all, and refused by name.
+// Topics that the client may not describe are left out when it asks for all topics, and refused when it names them.
 #include <optional>
 
 #include "core/broker/api/audited_requests.h"
@@ -48,9 +49,12 @@ using Created = wire::CreateTopicsResponse;
 
 constexpr wire::Version kTopicIdsMinVersion = 12;
 constexpr wire::Version kListenerNotFoundMinVersion = 6;
-constexpr size_t kCachedPartitionsMin = 128;  // a smaller topic would be copied into the response anyway
-constexpr size_t kDescribedPerWork = 4;       // partitions
-constexpr int64_t kOwnWork = 16;              // that a response may do in each turn, whatever the others have done
+// Smaller topics are not cached, because their bytes would be copied into the response anyway.
+constexpr size_t kCachedPartitionsMin = 128;
+// Describing this many partitions costs one unit of work.
+constexpr size_t kDescribedPerWork = 4;
+// A response may do this much work in each turn, even if other responses have used up the budget.
+constexpr int64_t kOwnWork = 16;
 constexpr Duration kCreationWait = Duration::from_s(5);
 constexpr wire::Version kCreateVersion = Created::kApi.versions.last;
 
@@ -58,10 +62,11 @@ bool wants_all_topics(const Request& request, wire::Version version) {
   return request.topics.is_null() || (version == 0 && request.topics->empty());
 }
 
-// The names or ids of a request for some topics, each once.
+// Holds the topic names or ids of a request, without duplicates.
 struct RequestedTopics {
   std::span<wire::String> names;
-  std::span<Uuid> ids;  // if there are any, names are ignored
+  // If the request has any ids, its names are ignored.
+  std::span<Uuid> ids;
   bool has_unnamed = false;
 
   RequestedTopics(const Request& request, wire::Arena& arena) {
@@ -83,20 +88,25 @@ struct RequestedTopics {
   }
 };
 
-// What a response keeps from one turn to the next.
+// Holds the state of a response that is built over several turns.
 struct Draft {
   Bytes created_body{};
-  std::optional<Created> created{};  // the controller's response for the topics that were missing, if any were
+  // This is the controller's response to the automatic creation of missing topics, if there was one.
+  std::optional<Created> created{};
   std::optional<RequestedTopics> wanted{};
   size_t next_wanted = 0;
-  std::string next_name{};      // of all topics
-  std::vector<Bytes> pieces{};  // encoded topics
-  size_t topic_count = 0;       // in the pieces
+  // A listing of all topics continues at this name.
+  std::string next_name{};
+  // Each piece holds one or more encoded topics.
+  std::vector<Bytes> pieces{};
+  // This counts the topics in all pieces.
+  size_t topic_count = 0;
   bool has_failed_topic = false;
-  bool may_be_stale = false;  // see ClusterView
+  bool may_be_stale = false;
 };
 
-// The codec writes whole messages. These two know what surrounds the topics of a response, to cut and to join them.
+// The codec writes only whole messages. The next functions know the bytes around the topics of a response, so that
+// encoded topics can be cut out of one response and joined into another.
 void append_topic_count(size_t count, wire::Version version, BytesBuffer& out) {
   if (!Response::kApi.flexible.contains(version))
     return store_be(out.extend(sizeof(int32_t)), static_cast<int32_t>(count));
@@ -131,7 +141,7 @@ Bytes encode_topics(std::span<const Response::Topic> topics, wire::Version versi
   return Bytes::copy_of(out.view().slice(start, out.size() - start - size_after_topics(response, version)));
 }
 
-// Does one turn's part of a response.
+// Builds as much of a response as one turn allows.
 class ResponseBuilder {
  public:
   ResponseBuilder(Services& services, RequestContext& context, const Request& request, Draft& draft)
@@ -143,7 +153,7 @@ class ResponseBuilder {
         auth_(services, context),
         cache_(*services.metadata_cache) {}
 
-  // Returns true when it has responded.
+  // Returns true once the response has been sent.
   bool step(bool must_finish) {
     must_finish_ = must_finish;
     if (!(wants_all_topics(request_, context_.version()) ? add_all() : add_requested())) {
@@ -151,7 +161,7 @@ class ResponseBuilder {
       return false;
     }
     add_brokers();
-    // Tools that list all topics keep their connection.
+    // The connection is closed only if the request names its topics. Tools that list all topics keep their connection.
     if (draft_.may_be_stale && draft_.wanted) context_.close_after_response();
     response_.cluster_id = std::string_view(services_.cluster_id);
     if (request_.ottla_include_founding_id && services_.directories != nullptr)
@@ -217,7 +227,7 @@ class ResponseBuilder {
     response_.brokers = brokers.first(count);
   }
 
-  // These two return false if topics are left for the next turn.
+  // add_all() and add_requested() return false if topics are left for the next turn.
   bool add_all() {
     bool is_done = true;
     const std::string from = draft_.next_name;
@@ -246,7 +256,7 @@ class ResponseBuilder {
     return true;
   }
 
-  // The authorized operations are those of one client, so a topic that has them is not cached.
+  // Authorized operations differ between clients, so the cache is bypassed if the request asks for them.
   void add(const TopicImage& topic) {
     spend(1);
     if (topic.partitions.size() < kCachedPartitionsMin || request_.include_topic_authorized_operations ||
@@ -296,7 +306,7 @@ class ResponseBuilder {
       for (const Created::Topic& topic : draft_.created->topics) {
         if (topic.name != wire::String(name)) continue;
         const ErrorCode error = error_from_wire(topic.error_code);
-        // The topic exists, created for this client or another one, and the broker's image does not have it yet.
+        // The topic was created for this client or another one, but this broker's metadata image does not have it yet.
         const bool made = error == ErrorCode::none || error == ErrorCode::topic_already_exists;
         return made ? ErrorCode::leader_not_available : error;
       }
@@ -352,11 +362,13 @@ class ResponseBuilder {
   ClusterView view_;
   RequestAuthorizer auth_;
   MetadataCache& cache_;
-  MetadataCache::View* cached_ = nullptr;  // null until a large topic needs it
+  // The view is null until a large topic needs it.
+  MetadataCache::View* cached_ = nullptr;
   bool must_finish_ = false;
   int64_t work_ = 0;
   wire::Arena arena_;
-  std::vector<Response::Topic> topics_;  // that follow the draft's pieces
+  // These topics are not encoded yet. They follow the draft's pieces in the response.
+  std::vector<Response::Topic> topics_;
   Response response_;
 };
 
@@ -383,18 +395,19 @@ class UnfinishedMetadata final : public DelayedOperation {
  private:
   Services& services_;
   RequestContextPtr context_;
-  const Request& request_;  // in the request's arena
+  const Request& request_;
   Draft draft_;
 };
 
-// Waits until the controller has created the missing topics, and responds as if they had been there. Or waits until a
-// dead node's partitions have new leaders.
+// Waits until the controller has created the missing topics, and then responds as if they had already existed. The
+// class also serves requests that wait for new leaders of a dead node's partitions.
 class DelayedMetadata final : public DelayedOperation {
  public:
   DelayedMetadata(Services& services, RequestContextPtr context, const Request& request, MutationCharge mutations = {})
       : services_(services), context_(std::move(context)), request_(request), mutations_(std::move(mutations)) {}
 
-  // Each new image may end the wait or shorten it. A node that is lost meanwhile does not extend it beyond `limit`.
+  // Each new metadata image may end or shorten the wait for new leaders. Losing another node in the meantime does not
+  // extend the wait beyond `limit`.
   static void respond_with_new_leaders(Services& services, RequestContextPtr context, const Request& request,
                                        Instant limit = Instant::never()) {
     const Instant due = std::min(services.node_liveness->new_leaders_due(*services.image), limit);
@@ -426,12 +439,12 @@ class DelayedMetadata final : public DelayedOperation {
  private:
   Services& services_;
   RequestContextPtr context_;
-  const Request& request_;  // in the request's arena
+  const Request& request_;
   MutationCharge mutations_;
   Instant due_;
 };
 
-// The request to the controller for the missing topics that may be created. Nothing if there are none.
+// Builds the CreateTopics request for the missing topics that may be created. Returns nullopt if there are none.
 std::optional<Bytes> make_auto_create_request(const Services& services, RequestContext& context,
                                               const Request& request) {
   wire::Arena& arena = context.arena();
@@ -450,7 +463,8 @@ std::optional<Bytes> make_auto_create_request(const Services& services, RequestC
     if (!found.allowed || found.image != nullptr) continue;
     // Internal topics are created when a coordinator is needed, with the settings that it needs (internal_topics.h).
     if (validate_topic_name(name) || is_internal_topic(name)) continue;
-    if (count == limits::kAutoCreatedTopicsMax) break;  // the client requests the others again
+    // The remaining topics are created when the client asks for them again.
+    if (count == limits::kAutoCreatedTopicsMax) break;
     auto& topic = topics[count++];
     topic.name = name;
     topic.num_partitions = static_cast<int32_t>(own_value(settings::kNumPartitions));

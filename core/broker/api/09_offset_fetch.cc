@@ -30,7 +30,7 @@ constexpr wire::Version kTopLevelErrorMinVersion = 2;
 constexpr wire::Version kUnstableMinVersion = 7;
 constexpr wire::Version kTopicIdsMinVersion = 10;
 
-// Keeps the order of the partitions, unless some are repeated.
+// Removes repeated partitions. The order is kept if there are none, and otherwise the result is sorted.
 std::span<int32_t> distinct_partitions(std::span<int32_t> indexes) {
   if (std::ranges::adjacent_find(indexes, std::greater_equal()) == indexes.end()) return indexes;
   const std::vector<int32_t> sorted = as_set(std::vector(indexes.begin(), indexes.end()));
@@ -38,7 +38,7 @@ std::span<int32_t> distinct_partitions(std::span<int32_t> indexes) {
   return indexes.first(sorted.size());
 }
 
-// The first entry of a topic gets the partitions of all its entries.
+// Merges repeated entries of a topic into the first one.
 Request::Group without_repetitions(Request::Group group, wire::Arena& arena) {
   const wire::Array<Request::Topic> named = group.topics.or_empty();
   if (named.empty()) return group;
@@ -78,9 +78,10 @@ void refuse_partitions(const Request::Group& group, ErrorCode error, int64_t off
   result.topics = topics;
 }
 
-// After these errors librdkafka looks for the coordinator, but never asks it for the offsets, so its consumer stalls. It
-// does ask again for partitions whose offsets are unstable. If the assignment has changed meanwhile, it starts those at
-// the offset in the response, and -1 would mean auto.offset.reset. So they get its constant for "the committed offset".
+// After a coordinator error librdkafka looks for the coordinator, but never asks it for the offsets, so the consumer
+// stalls. librdkafka does retry partitions with UNSTABLE_OFFSET_COMMIT, so it gets that error instead. If the
+// assignment has changed in the meantime, it starts those partitions at the offset in the response, where -1 would mean
+// auto.offset.reset. So the offset is set to librdkafka's constant for "the committed offset".
 void make_librdkafka_retry(const Request::Group& group, ErrorCode error, wire::Arena& arena, Response::Group& result) {
   constexpr int64_t kLibrdkafkaOffsetStored = -1000;
   if (error == ErrorCode::not_coordinator || error == ErrorCode::coordinator_not_available ||
@@ -99,8 +100,9 @@ void drop_deleted_topics(Response::Group& result, wire::Arena& arena) {
   result.topics = kept.first(count);
 }
 
-// A client that asks for all offsets of a group gets those of topics that it may describe. Other topics that it names
-// get TOPIC_AUTHORIZATION_FAILED. As in Kafka, those and topics with an unknown id come last.
+// A client that asks for all offsets of a group gets only those of topics that it may describe. If it names a topic
+// that it may not describe, that topic gets TOPIC_AUTHORIZATION_FAILED. As in Kafka, such topics and those with an
+// unknown id come last.
 void filter_unauthorized_topics(const RequestAuthorizer& auth, bool all, wire::Arena& arena, Response::Group& result) {
   const RequestAuthorizer checker = all ? auth.quiet() : auth;
   const auto kept = arena.array<Response::Topic>(result.topics.size());
@@ -135,7 +137,7 @@ std::span<const Request::Group> groups_of(const RequestContext& context, const R
   return {&single, 1};
 }
 
-// `is_unconfirmed`: nobody has confirmed in time that this broker still coordinates the groups.
+// `is_unconfirmed` is true if the followers did not confirm in time that this broker still coordinates the groups.
 void respond(Services& services, RequestContextPtr context, const Request& request, bool is_unconfirmed) {
   wire::Arena& arena = context->arena();
   const RequestAuthorizer auth(services, *context);

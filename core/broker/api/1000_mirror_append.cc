@@ -1,9 +1,9 @@
-// MirrorAppend, version 0: appends a copier's batches to a mirror topic, at the offsets that they have at its source.
-// It needs CLUSTER_ACTION on the cluster and WRITE on the topic. A query needs only DESCRIBE on the topic.
+// MirrorAppend, version 0: appends a copier's batches to a mirror topic, at the offsets that they have in the source
+// topic. It needs CLUSTER_ACTION on the cluster and WRITE on the topic. A query needs only DESCRIBE on the topic.
 //
 // A job checks all batches first (mirror/mirror_check.h). Then each step appends a slice of one partition's batches.
-// Anything may happen between two steps, so each one checks the topic's source and the log end again. A partition that
-// fails may have got its first slices, and the copier continues from the log end.
+// Anything may happen between two steps, so each step checks the topic's source and the log end again. A partition may
+// fail after its first slices were appended, and the copier then continues from the log end.
 //
 // The response waits until the high watermark has reached the log end. After a new log start or an abort it also waits
 // until the followers have confirmed that this broker leads, as for DeleteRecords. A log that is loading returns a
@@ -38,7 +38,8 @@ Instant deadline_of(const RequestContext& context, const Request& request) {
          std::clamp(Duration::from_ms(request.timeout_ms), kConfirmationWait, Duration::from_s(60));
 }
 
-// The first of these checked batches. A slice ends at a large gap, for which the log may begin two segments.
+// Returns the batches to append in one step, from the front of the already checked `batches`. The slice ends at a large
+// gap in the offsets, because the log may have to start two segments for such a gap.
 BytesView first_slice(BytesView batches, Offset log_end, TopicMetrics& counts) {
   constexpr size_t kSliceSize = 256 * limits::kKiB;
   size_t size = 0;
@@ -52,7 +53,7 @@ BytesView first_slice(BytesView batches, Offset log_end, TopicMetrics& counts) {
   return batches.first(size);
 }
 
-// A batch without records at the offset before `end`, such as compaction leaves.
+// Builds a batch without records at offset `end` - 1, like those that compaction leaves behind.
 Bytes make_empty_batch(Offset end) {
   BytesBuffer full;
   BatchBuilder builder;
@@ -65,7 +66,7 @@ Bytes make_empty_batch(Offset end) {
 
 class MirrorOperation {
  public:
-  // `checked` has a run for each partition with records, unless the request is a query or is not authorized.
+  // `checked` has one result per partition with records. It is empty if the request is a query or is not authorized.
   MirrorOperation(Services& services, RequestContextPtr context, const Request& request,
                   std::vector<MirrorCheckJob::Run> checked)
       : services_(services), context_(std::move(context)), request_(request), checked_(std::move(checked)) {}
@@ -163,12 +164,13 @@ class MirrorOperation {
       return refuse(ErrorCode::invalid_request, "skipTo is above 2^62.");
     const BytesView batches = partition.records.view();
     if (!batches.empty()) {
-      // The client may have got its permission since the request arrived.
+      // The batches are unchecked if the client was granted its permission only after the request arrived.
       if (checked_.empty()) return ErrorCode::cluster_authorization_failed;
       if (const auto& run = checked_[next_run_]; run.error != ErrorCode::none) return refuse(run.error, run.message);
     }
     const bool appends = !batches.empty() || Offset(partition.skip_to) > expected_end_ || partition.aborts_transactions;
-    // The high watermark stands still then, and a wait for it would hold up the request's other partitions.
+    // With too few in-sync replicas the high watermark does not advance, and waiting for it would hold up the request's
+    // other partitions.
     if (!replica.has_min_isr() && (appends || replica.high_watermark() < replica.log_end()))
       return ErrorCode::not_enough_replicas;
     if (appends) {
@@ -181,7 +183,8 @@ class MirrorOperation {
   }
 
   LogResult<> append_slice(Replica& replica, BytesView batches) {
-    // The log forgets idle producers to keep this bound, but it cannot forget open transactions.
+    // The log stays within its limit on producers by forgetting idle ones, but it cannot forget those with open
+    // transactions.
     if (replica.log().producers().count() > limits::kProducersMax) return Failure(LogError::too_many_producers);
     const BytesView slice =
         first_slice(batches.from(appended_size_), expected_end_, services_.metrics->topic(replica.partition().topic));
@@ -198,7 +201,8 @@ class MirrorOperation {
     return appended;
   }
 
-  // What follows a partition's last slice.
+  // Completes a partition after its last slice. The request may also skip offsets, abort transactions and raise the log
+  // start offset.
   LogResult<> complete(Replica& replica, const Request::Partition& partition, Response::Partition& result) {
     if (const Offset end(partition.skip_to); end > replica.log_end())
       OTTLA_TRY_DONE(append(replica, make_empty_batch(end)));
@@ -238,18 +242,23 @@ class MirrorOperation {
 
   Services& services_;
   RequestContextPtr context_;
-  const Request& request_;  // in the request's arena
+  const Request& request_;
   std::vector<MirrorCheckJob::Run> checked_;
   std::span<Response::Topic> topics_ = context_->arena().array<Response::Topic>(request_.topics.size());
-  std::span<Response::Partition> results_;  // of the current topic
+  // These are the results of the current topic.
+  std::span<Response::Partition> results_;
   size_t topic_ = 0;
   size_t partition_ = 0;
   size_t next_run_ = 0;
-  size_t appended_size_ = 0;  // of the current partition's batches
-  Offset expected_end_;       // after them
-  int64_t work_ = 0;          // of this step
+  // This many bytes of the current partition's batches have been appended.
+  size_t appended_size_ = 0;
+  // The log must still end at this offset when the next slice is appended.
+  Offset expected_end_;
+  // This is the work of the current step, in units of TurnBudget.
+  int64_t work_ = 0;
   std::vector<LeadershipProbe> probes_;
-  std::vector<Response::Partition*> waiting_;  // one for each probe
+  // Each of these results waits for the probe at the same index.
+  std::vector<Response::Partition*> waiting_;
 };
 
 class DelayedMirrorCheck final : public DelayedOperation {

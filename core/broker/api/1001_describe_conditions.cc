@@ -1,8 +1,9 @@
-// DescribeConditions, version 0: what is wrong with this node, or with another one that the client cannot reach, such as
-// a dedicated controller.
+// DescribeConditions, version 0: reports what is wrong with this node, or with another node that the client cannot
+// reach, such as a dedicated controller.
 //
-// Another node that is not registered is BROKER_ID_NOT_REGISTERED, and one that does not respond is REQUEST_TIMED_OUT.
-// Until an upgrade is finalized, it may not know the message. That is UNSUPPORTED_VERSION.
+// A request about another node gets BROKER_ID_NOT_REGISTERED if that node is not registered, and REQUEST_TIMED_OUT if
+// it does not respond. Until an upgrade is finalized the other node may not know the message, so the request gets
+// UNSUPPORTED_VERSION.
 #include <memory>
 #include <utility>
 

@@ -1,7 +1,8 @@
-// Scrub, version 0: starts to check this broker's replicas against their checksums, and to compare the partitions for
-// which it is responsible (replica_comparisons.h). The response lists the findings for the same topics.
+// Scrub, version 0: starts to check this broker's replicas against their checksums, and to compare the replicas of the
+// partitions that this broker is responsible for (replica_comparisons.h). The response lists the findings for the
+// requested topics.
 //
-// A start needs ALTER on the cluster, and a query DESCRIBE. Unknown topics are ignored.
+// Starting a scrub needs ALTER on the cluster, and querying the findings needs DESCRIBE. Unknown topics are ignored.
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -19,7 +20,7 @@ using Response = wire::ScrubResponse;
 
 constexpr size_t kListedComparisonsMax = 1000;
 
-// Each step of a start takes one topic.
+// Each step starts the scrub for one topic.
 class ScrubSteps {
  public:
   ScrubSteps(Services& services, RequestContextPtr context, const wire::ScrubRequest& request)
@@ -77,7 +78,7 @@ class ScrubSteps {
     services_->replicas->scrubber(directory_of(log->number())).request(log->partition());
   }
 
-  // Differences come first, because the list is limited.
+  // Partitions whose replicas differ are listed first, because the length of the list is limited.
   void add_comparisons() {
     ReplicaComparisons& comparisons = *services_->comparisons;
     comparisons.review_findings();

@@ -1,7 +1,7 @@
 // RecopyReplica, version 0: sets this broker's replica of a partition aside, and copies it from the other replicas. The
 // response comes at once, and ReplicaRepair does the work.
 //
-// It needs ALTER on the cluster, as a reassignment does. It is refused unless all other replicas are in sync.
+// The request needs ALTER on the cluster, as a reassignment does. It is refused unless all other replicas are in sync.
 #include <algorithm>
 
 #include "core/broker/api/handlers.h"

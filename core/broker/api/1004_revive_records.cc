@@ -1,5 +1,5 @@
-// ReviveRecords, version 0. It waits for the share-partition's state, changes it, and responds when the save is
-// committed. It needs READ on the group and on the topic, as a reset of the group does.
+// ReviveRecords, version 0. The request waits for the share-partition's state, changes it, and responds when the new
+// state is committed. It needs READ on the group and on the topic, like a reset of the group's offsets.
 #include "core/protocol/wire/messages/1004_revive_records.h"
 
 #include <memory>
@@ -21,7 +21,7 @@ void refuse_revival(RequestContext& context, ErrorCode error, std::string_view m
   context.respond(response);
 }
 
-// It is owned by the share-partition that it waits for.
+// The operation is owned by the share-partition that it waits for.
 class ReviveOperation final : public ShareWaiter, public std::enable_shared_from_this<ReviveOperation> {
  public:
   ReviveOperation(RequestContextPtr context, const wire::ReviveRecordsRequest& request)

@@ -2,8 +2,8 @@
 // partition of __consumer_offsets, or of __transaction_state, that the name hashes to. The topic is created by the
 // first request.
 //
-// A share group is found like any group. Only Kafka's brokers ask for a share coordinator, and there is none:
-// COORDINATOR_NOT_AVAILABLE.
+// A share group is found like any other group. Only Kafka's brokers ask for a share coordinator. Ottla has none, so
+// they get COORDINATOR_NOT_AVAILABLE.
 #include "core/protocol/wire/messages/10_find_coordinator.h"
 
 #include <algorithm>
@@ -27,7 +27,7 @@ constexpr int8_t kTransaction = 1;
 constexpr int8_t kShare = 2;
 constexpr std::string_view kNone = "No coordinator is available.";
 
-// Empty: such keys have no coordinator.
+// Returns the internal topic for this key type, or an empty name if such keys have no coordinator.
 std::string_view topic_of(int8_t key_type) {
   if (key_type == kGroup) return kOffsetsTopic;
   return key_type == kTransaction ? kTransactionStateTopic : std::string_view();
@@ -67,7 +67,8 @@ Response::Coordinator find(const Services& services, RequestContext& context, co
   const ListenerImage* endpoint = view.endpoint(view.leader(partition));
   if (endpoint == nullptr) return refuse(ErrorCode::coordinator_not_available);
   result.node_id = partition.leader.value();
-  result.host = context.arena().copy(endpoint->host);  // the image may change before the response is sent
+  // The host is copied, because the metadata image may change before the response is sent.
+  result.host = context.arena().copy(endpoint->host);
   result.port = endpoint->port;
   result.error_message = wire::null;
   return result;
@@ -84,12 +85,13 @@ void respond_for_one_key(const Services& services, RequestContext& context, cons
   context.respond(response);
 }
 
-// Looks up a key in each step.
+// Looks up one key per step.
 class CoordinatorListing {
  public:
   CoordinatorListing(const Services& services, RequestContextPtr context, const Request& request)
       : services_(services), context_(std::move(context)), request_(request) {
-    context_->mute_connection();  // its next request waits until the size of this response is known
+    // The connection's next request must wait until the size of this response is known.
+    context_->mute_connection();
   }
 
   [[nodiscard]] bool done() const { return count_ == results_.size(); }
@@ -114,7 +116,7 @@ class CoordinatorListing {
   size_t count_ = 0;
 };
 
-// Whether the client may use any coordinator that it asks for.
+// Returns whether the client is authorized for at least one of the keys in its request.
 bool is_any_authorized(const RequestAuthorizer& auth, wire::Version version, const Request& request) {
   const auto allowed = [&](const wire::String& key) {
     return authorize(auth, request.key_type, key.view()) == ErrorCode::none;

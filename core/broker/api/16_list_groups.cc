@@ -23,7 +23,7 @@ bool passes(const wire::Array<wire::String>& filter, std::string_view value) {
          });
 }
 
-// Takes one coordinator in each step.
+// Lists the groups of one coordinator per step.
 struct Listing {
   [[nodiscard]] bool done() const { return next == logs.size() || !context->open(); }
   int64_t step() {
@@ -56,9 +56,11 @@ struct Listing {
   Services& services;
   RequestContextPtr context;
   const Request& request;
-  std::vector<LogNumber> logs{};  // of the coordinators
+  // Each log identifies one coordinator.
+  std::vector<LogNumber> logs{};
   size_t next = 0;
-  std::map<std::pair<std::string_view, std::string_view>, bool> verdicts{};  // of the filters, by state and type
+  // This caches whether each combination of state and type passes the filters.
+  std::map<std::pair<std::string_view, std::string_view>, bool> verdicts{};
   ArenaList<Response::Group> groups{};
   Response response{};
 };

@@ -1,5 +1,5 @@
-// SaslHandshake, versions 0 to 1: the client names its SASL mechanism. A connection that needs no authentication, or
-// has completed one that does not expire, refuses it (ILLEGAL_SASL_STATE), as Kafka does.
+// SaslHandshake, versions 0 to 1: the client names its SASL mechanism. As in Kafka, the request gets ILLEGAL_SASL_STATE
+// if the connection needs no authentication, or already has a session that does not expire.
 #include "core/protocol/wire/messages/17_sasl_handshake.h"
 
 #include <algorithm>

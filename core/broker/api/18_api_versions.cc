@@ -1,14 +1,15 @@
 // ApiVersions, versions 0 to 5: exactly the APIs and versions that this broker serves. At a controller's listener, only
 // those that Kafka's controllers have.
 //
-// An unknown version is answered in version 0 with UNSUPPORTED_VERSION and the versions of this API, so the client can
-// retry. From version 3 on the client names its software; a malformed name is INVALID_REQUEST. From version 5 on it may
-// say which cluster and node it wants to reach. If that is not this one, it gets REBOOTSTRAP_REQUIRED and begins again
-// from its bootstrap servers. As in Kafka, a cluster without a node is never this one, and a node without a cluster is
-// ignored. After SaslHandshake, and until the authentication is complete, the request is ILLEGAL_SASL_STATE.
+// A request in an unknown version is answered in version 0 with UNSUPPORTED_VERSION and the versions of this API, so
+// that the client can retry. From version 3 on the client names its software, and a malformed name gets
+// INVALID_REQUEST. From version 5 on the client may say which cluster and node it wants to reach. If it has reached
+// another one, it gets REBOOTSTRAP_REQUIRED and starts over from its bootstrap servers. As in Kafka, a cluster id
+// without a node id never matches, and a node id without a cluster id is ignored. Between SaslHandshake and the end of
+// the authentication, the request gets ILLEGAL_SASL_STATE.
 //
-// Features: those that the binary supports, those that the cluster has finalized, and their epoch, which is the end of
-// the metadata that the broker has read. Migration from ZooKeeper is not supported.
+// The response lists the features that the binary supports and those that the cluster has finalized. Their epoch is the
+// last metadata offset that the broker has read. Migration from ZooKeeper is not supported.
 #include <algorithm>
 #include <iterator>
 
@@ -28,13 +29,13 @@ using Response = wire::ApiVersionsResponse;
 
 bool is_letter_or_digit(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9'); }
 
-// Letters, digits, '-' and '.', with a letter or a digit at both ends.
+// A software name consists of letters, digits, '-' and '.', and has a letter or a digit at both ends.
 bool is_software_name(std::string_view name) {
   return !name.empty() && is_letter_or_digit(name.front()) && is_letter_or_digit(name.back()) &&
          std::all_of(name.begin(), name.end(), [](char c) { return is_letter_or_digit(c) || c == '-' || c == '.'; });
 }
 
-// Its bindings mostly give names of their own, such as confluent-kafka-python or node-rdkafka.
+// Most bindings of librdkafka report names of their own, such as confluent-kafka-python or node-rdkafka.
 bool names_librdkafka(const wire::ApiVersionsRequest& request) {
   const std::string_view name = request.client_software_name.view();
   return name.starts_with("confluent-kafka") || name.find("rdkafka") != std::string_view::npos ||
@@ -45,8 +46,8 @@ Response::ApiVersion version_range(const wire::ApiInfo& api) {
   return {api.key, api.advertised().first, api.advertised().last};
 }
 
-// Only brokers that want to receive telemetry list its APIs. This one does not, and refuses clients that call them
-// anyway. Ottla's own APIs mean nothing to other clients.
+// Only brokers that want to receive client telemetry advertise the telemetry APIs. Ottla does not, and refuses clients
+// that call them anyway. Ottla's own APIs are advertised only to Ottla's clients.
 bool is_unadvertised(int16_t key, const wire::ApiVersionsRequest& request) {
   if (key >= wire::kFirstOttlaApi) return request.client_software_name.view() != "ottla";
   return key == wire::GetTelemetrySubscriptionsRequest::kApi.key || key == wire::PushTelemetryRequest::kApi.key;
@@ -88,7 +89,8 @@ void handle(Services& services, RequestContextPtr context, const wire::ApiVersio
   const auto supported = arena.array<Response::SupportedFeature>(supported_features().size());
   count = 0;
   for (const SupportedFeature& feature : supported_features()) {
-    if (feature.first == 0 && context->version() < 4) continue;  // older clients take 0 for an error
+    // Older clients treat a minimum feature level of 0 as an error.
+    if (feature.first == 0 && context->version() < 4) continue;
     supported[count++] = {feature.name, feature.first, feature.last};
   }
   response.supported_features = supported.first(count);

@@ -1,5 +1,5 @@
-// CreateTopics, versions 0 to 7: forwarded to the controller. The client gets the response when all live brokers know the
-// topics, so its next request can produce to them.
+// CreateTopics, versions 0 to 7: forwarded to the controller. The client gets the response when all live brokers know
+// the topics, so its next request can produce to them.
 #include "core/protocol/wire/messages/19_create_topics.h"
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"

@@ -1,6 +1,6 @@
 // DeleteTopics, versions 0 to 6: forwarded to the controller, which also checks delete.topic.enable. From version 6 on
-// topics may be named by id. When the client gets the response, this broker has closed the partitions; their files go a
-// little later.
+// topics may be named by id. When the client gets the response, this broker has closed the partitions. Their files are
+// deleted a little later.
 #include "core/protocol/wire/messages/20_delete_topics.h"
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"

@@ -1,13 +1,13 @@
 // DeleteRecords, versions 0 to 2.
 //
-// The log start rises at once, and segments are deleted when they lie below it as a whole. A topic that is only compacted
-// or is a mirror refuses (POLICY_VIOLATION), and so does an internal topic (INVALID_TOPIC_EXCEPTION).
+// The log start offset rises at once, and a segment is deleted when it lies entirely below that offset. Compact-only
+// topics and mirror topics get POLICY_VIOLATION, and internal topics get INVALID_TOPIC_EXCEPTION.
 //
-// The response waits until every replica that may be elected has the new start on its disk. Otherwise the next leader
-// would serve the records again. In the same way an offset that is too high is refused only when they have confirmed
-// that this broker still leads: its successor may have more records. A broker that they do not confirm for
-// kConfirmationWait may have been replaced, so the client gets NOT_LEADER_OR_FOLLOWER; if its own timeout is over
-// before that, it gets REQUEST_TIMED_OUT. The records are deleted here nevertheless.
+// The response waits until every replica that may be elected has the new log start offset on disk. Otherwise the next
+// leader would serve the records again. Likewise, an offset that is too high is refused only after those replicas have
+// confirmed that this broker still leads, because a newer leader may have more records. If they do not confirm within
+// kConfirmationWait, this broker may have been replaced, so the client gets NOT_LEADER_OR_FOLLOWER. If the client's own
+// timeout expires first, it gets REQUEST_TIMED_OUT. In both cases the records are still deleted on this broker.
 
 #include <algorithm>
 #include <utility>
@@ -30,7 +30,8 @@ using Response = wire::DeleteRecordsResponse;
 
 ErrorCode delete_records(Services& services, const TopicImage& topic, Replica& replica, Offset offset) {
   if (is_internal_topic(topic.name)) return ErrorCode::invalid_topic_exception;
-  if (services.topic_log_config(topic).is_mirror) return kMirrorRefusal;  // its log start follows that of its source
+  // A mirror topic's log start offset follows that of its source.
+  if (services.topic_log_config(topic).is_mirror) return kMirrorRefusal;
   if (!services.topic_log_config(topic).deletes) return ErrorCode::policy_violation;
   const auto deleted = replica.delete_records(offset);
   if (deleted.ok()) return ErrorCode::none;
@@ -38,7 +39,7 @@ ErrorCode delete_records(Services& services, const TopicImage& topic, Replica& r
   return deleted.error() == LogError::not_ready ? ErrorCode::offset_not_available : error_code(deleted.error());
 }
 
-// If a log is loading, the request begins again later. The deletions in the other partitions are repeated then.
+// If a log is loading, the whole request starts over later, which repeats the deletions in the other partitions.
 class RecordDeletion : public PartitionSteps<Request, Response> {
  public:
   using PartitionSteps::PartitionSteps;
@@ -98,7 +99,8 @@ class RecordDeletion : public PartitionSteps<Request, Response> {
  private:
   // A follower that acknowledges a probe has stored the new log start offset, which travels with the probe.
   std::vector<LeadershipProbe> probes_;
-  std::vector<Response::Partition*> unconfirmed_;  // in the request's arena, one for each probe
+  // Each of these results waits for the probe at the same index.
+  std::vector<Response::Partition*> unconfirmed_;
 };
 
 }  // namespace

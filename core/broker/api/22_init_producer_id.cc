@@ -1,8 +1,9 @@
-// InitProducerId, versions 0 to 5 (6, two-phase commit, is read and not listed).
+// InitProducerId, versions 0 to 5. Version 6 (two-phase commit) is decoded but not advertised.
 //
-// Without a transactional id every call gets a new producer id with epoch 0, from a block that the controller gave to
-// this broker. With one the coordinator of that id responds. The request waits for a block only if that coordinator
-// needs a new producer id. A request that waits may outlive its process, and then fences the one that has replaced it.
+// Without a transactional id, every request gets a new producer id with epoch 0, from a block of ids that the
+// controller gave to this broker. With a transactional id, its coordinator responds. Such a request waits for a block
+// only if the coordinator needs a new producer id, because a waiting request may outlive its producer and then fence
+// that producer's successor.
 #include "core/protocol/wire/messages/22_init_producer_id.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/transaction_requests.h"
@@ -46,7 +47,8 @@ void handle(Services& services, RequestContextPtr context, const wire::InitProdu
   }
   ProducerIdManager& ids = *services.producer_ids;
   if (ids.empty() && (!transactional || access.coordinator->needs_producer_id(id))) {
-    // All clients retry on this error. An isolated broker gets no block, so they have to do that elsewhere.
+    // All clients retry after COORDINATOR_LOAD_IN_PROGRESS. An isolated broker cannot get a block of producer ids, so
+    // it closes the connection to make them retry on another broker.
     const bool is_isolated = services.isolation->is_isolated();
     if (is_isolated) context->close_after_response();
     if (!context->may_retry() || is_isolated)

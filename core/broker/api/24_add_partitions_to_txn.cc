@@ -21,7 +21,7 @@ constexpr wire::Version kProducerFencedMinVersion = 2;
 constexpr wire::Version kBrokerRequestMinVersion = 4;
 constexpr wire::Version kAbortableErrorMinVersion = 5;
 
-// Old versions carry one transaction, which is returned in the form of the newer ones.
+// A request up to version 3 carries a single transaction, which this function converts to the newer versions' format.
 std::span<const Request::Transaction> transactions_of(RequestContext& context, const Request& request) {
   if (context.version() >= kBrokerRequestMinVersion) return {request.transactions.begin(), request.transactions.size()};
   const auto transactions = context.arena().array<Request::Transaction>(1);
@@ -32,7 +32,7 @@ std::span<const Request::Transaction> transactions_of(RequestContext& context, c
   return transactions;
 }
 
-// The response, shared by the replies for all transactions. It is sent when the last reply is destroyed.
+// The replies for all transactions of a request share this response. It is sent when the last reply is destroyed.
 class SharedResponse {
  public:
   SharedResponse(RequestContextPtr context, std::span<const Request::Transaction> transactions)
@@ -95,7 +95,8 @@ class SharedResponse {
 
   RequestContextPtr context_;
   std::span<Response::TransactionResult> results_;
-  std::vector<std::vector<Topic>> topics_;  // of each transaction
+  // This holds one list of topics per transaction.
+  std::vector<std::vector<Topic>> topics_;
 };
 
 class AddPartitionsReply final : public TransactionReply {
@@ -126,8 +127,8 @@ Permission permission_for(bool from_broker) {
   return from_broker ? Permission::on_cluster(AclOperation::cluster_action) : AclOperation::write;
 }
 
-// Producers may not write to internal topics; only coordinators do. Returns the function that checks a partition,
-// and says operation_not_attempted for a valid one.
+// Returns a function that checks a partition of the topic, and yields operation_not_attempted for a valid one.
+// Producers may not write to internal topics. Only coordinators do that.
 auto check_topic(const RequestAuthorizer& auth, std::string_view name, bool from_broker) {
   const bool is_closed = from_broker ? is_protected_topic(name) : is_internal_topic(name);
   const TopicLookup topic = is_closed ? TopicLookup() : auth.find_topic(permission_for(from_broker), name);
@@ -191,7 +192,8 @@ void handle(Services& services, RequestContextPtr context, const wire::AddPartit
   if (loading && context->may_retry())
     return wait_until_loaded(services, services.transactions->shards(), std::move(context), request, &handle);
   const auto shared = std::make_shared<SharedResponse>(std::move(context), transactions);
-  std::set<std::string_view> changed;  // each change writes all partitions of the transaction again
+  // A request may change each transaction only once, because every change rewrites all its partitions.
+  std::set<std::string_view> changed;
   for (size_t i = 0; i < transactions.size(); ++i) {
     if (transactions[i].verify_only || changed.insert(transactions[i].transactional_id.view()).second) {
       act(services, auth, transactions[i], from_broker, shared, i);

@@ -28,7 +28,8 @@ void handle(Services& services, RequestContextPtr context, const wire::AddOffset
   if (!auth.group(AclOperation::read, request.group_id.view()))
     return respond(*context, request, {ErrorCode::group_authorization_failed});
   const TopicImage* offsets = find_internal_topic(services, kOffsetsTopic);
-  if (offsets == nullptr && context->may_retry()) {  // the group has no coordinator yet either
+  // __consumer_offsets is missing if no client has looked for a group coordinator yet.
+  if (offsets == nullptr && context->may_retry()) {
     return create_internal_topic<Request>(services, kOffsetsTopic, std::move(context), request, &handle);
   }
   if (offsets == nullptr) return respond(*context, request, {ErrorCode::coordinator_not_available});

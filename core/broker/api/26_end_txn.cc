@@ -1,5 +1,5 @@
-// EndTxn, versions 0 to 5: commits or aborts a transaction. The response comes when that is decided for good. From
-// version 5 on (transactions v2) it has the producer id and epoch for the next transaction.
+// EndTxn, versions 0 to 5: commits or aborts a transaction. The response is sent once the decision can no longer be
+// lost. From version 5 on (transactions v2) it has the producer id and epoch for the next transaction.
 #include "core/protocol/wire/messages/26_end_txn.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/transaction_requests.h"

@@ -24,8 +24,9 @@ using Response = wire::WriteTxnMarkersResponse;
 
 struct SharedResponse {
   RequestContextPtr context;
-  Response response;  // in the request's arena
-  size_t left = 1;    // markers that are not done, and one for the handler while it begins them
+  Response response;
+  // This counts the markers that are still being written, plus 1 until the handler has started them all.
+  size_t left = 1;
 
   void complete_one() {
     if (--left == 0) context->respond(response);
@@ -73,7 +74,8 @@ void handle(Services& services, RequestContextPtr context, const wire::WriteTxnM
           partitions[k].error_code = static_cast<int16_t>(ErrorCode::invalid_topic_exception);
           continue;
         }
-        if (marker.producer_id < 0 || marker.producer_epoch < 0) {  // no producer has such numbers
+        // No producer has a negative id or epoch.
+        if (marker.producer_id < 0 || marker.producer_epoch < 0) {
           partitions[k].error_code = static_cast<int16_t>(ErrorCode::invalid_producer_epoch);
           continue;
         }

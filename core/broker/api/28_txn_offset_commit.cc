@@ -39,8 +39,9 @@ ProducerIdAndEpoch producer_of(const Request& request) {
   return {ProducerId(request.producer_id), ProducerEpoch(request.producer_epoch)};
 }
 
-// The transaction's coordinator has agreed. Meanwhile the group's coordinator may have moved, and the transaction may
-// have ended. Without a guard, only a newer epoch shows that.
+// Commits the offsets after the transaction coordinator has agreed. In the meantime the group coordinator may have
+// moved, and the transaction may have ended. Without a verification guard, only a newer producer epoch reveals that it
+// has ended.
 void commit(Services& services, RequestContextPtr context, const Request& request,
             std::optional<VerificationGuard> guard) {
   const auto access = RequestAuthorizer(services, *context).find_group(AclOperation::read, request.group_id.view());
@@ -65,7 +66,7 @@ void handle(Services& services, RequestContextPtr context, const wire::TxnOffset
     return refuse(*context, request, ErrorCode::transactional_id_authorization_failed);
   if (!auth.group(AclOperation::read, request.group_id.view()))
     return refuse(*context, request, ErrorCode::group_authorization_failed);
-  // A request that may store nothing must not begin a transaction.
+  // A request that is not authorized to store any offset must not begin a transaction.
   const auto can_read = [&](const Request::Topic& topic) {
     return is_offset_topic_authorized(auth, AclOperation::read, topic);
   };
@@ -82,7 +83,7 @@ void handle(Services& services, RequestContextPtr context, const wire::TxnOffset
   const bool is_checked = adds || services.authorizer != nullptr ||
                           services.settings->get(settings::kTransactionPartitionVerificationEnable);
   if (!is_checked) return commit(services, std::move(context), request, std::nullopt);
-  // With v2 the transaction's marker raises the epoch, so no guard is needed.
+  // With transactions v2 the marker raises the producer's epoch, so no verification guard is needed.
   std::optional<VerificationGuard> guard;
   if (!adds)
     guard = services.replicas->find(access.log)->log().appender.start_verification(producer.producer, producer.epoch);
@@ -99,7 +100,7 @@ void handle(Services& services, RequestContextPtr context, const wire::TxnOffset
       const bool abortable = (*kept)->version() >= kAbortableErrorMinVersion;
       refuse(**kept, request, error_for_producer(error, abortable, ErrorCode::coordinator_load_in_progress));
     }
-    // The group may have refused the offsets. Guards that stayed would count against the partition's limit.
+    // The guard is dropped even if the group has refused the offsets, or it would count against the partition's limit.
     if (Replica* guarded = services.replicas->find(number); guarded != nullptr && guard.has_value())
       guarded->log().appender.drop_verification(id, *guard);
   };

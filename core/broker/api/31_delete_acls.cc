@@ -1,4 +1,4 @@
-// DeleteAcls, versions 0 to 3: forwarded to the controller, or with SECURITY_DISABLED without an authorizer.
+// DeleteAcls, versions 0 to 3: forwarded to the controller. Without an authorizer the response is SECURITY_DISABLED.
 #include "core/protocol/wire/messages/31_delete_acls.h"
 
 #include "core/broker/api/forward.h"

@@ -1,13 +1,13 @@
 // DescribeConfigs, versions 0 to 4: settings of topics, of this broker, of all brokers, of groups and of client
 // metrics.
 //
-// A broker describes only itself. The empty name stands for the settings that were changed for all brokers while they
-// ran. Each setting comes with its value and where that was set, and on request with every place where it could be set
-// and with its description. Sensitive settings have no value. A resource that is named twice is answered once.
+// A broker describes only itself. An empty broker name stands for the dynamic defaults of all brokers. Each setting
+// comes with its value and its source, and on request with its synonyms and its documentation. Sensitive settings have
+// no value. A resource that is named twice is answered once.
 //
-// Some tools read a default replication factor and send it back in CreateTopics, or compare it with min.insync.replicas.
-// So these defaults are described as they apply to this cluster. They depend on the registered brokers and not on the
-// running ones, so a restart does not change them.
+// Some tools read a default replication factor and send it back in CreateTopics, or compare it with
+// min.insync.replicas. So these defaults are described as they apply to this cluster. They depend on the registered
+// brokers and not on the running ones, so a restart does not change them.
 //
 // A setting with a listener's prefix is listed if it is set. broker_loggers.h explains the loggers.
 #include <map>
@@ -49,7 +49,8 @@ struct ResourceKey {
   }
 };
 
-// Returns the default of a node's setting, lowered to what the cluster's size allows. Nothing if it does not depend on that.
+// Returns the default of a node's setting, lowered to what the cluster's size allows. Returns nullopt if the default
+// does not depend on the cluster's size.
 std::optional<int64_t> fitted_default(const BrokerState& state, std::string_view name) {
   const SettingValues& node = *state.settings;
   const MetadataImage& image = *state.image;
@@ -61,7 +62,8 @@ std::optional<int64_t> fitted_default(const BrokerState& state, std::string_view
   const std::string_view factor_name = settings::kDefaultReplicationFactor.name;
   if (name == factor_name) return default_up_to(name, usable_machine_count(image, is_drained));
   if (name == settings::kMinInsyncReplicas.name) {
-    // It is the minimum of a topic with the default factor. A factor that is set may put replicas on one machine.
+    // The result is the minimum ISR of a topic with the default replication factor. An explicitly configured factor may
+    // put several replicas on one machine, so it is capped by the number of brokers.
     const int64_t broker_count = std::ranges::count_if(image.brokers(), [&](const auto& each) {
       return !each.second->directories.empty() && !is_drained(each.first);
     });
@@ -81,7 +83,6 @@ std::optional<int64_t> fitted_default(const BrokerState& state, std::string_view
   return std::nullopt;
 }
 
-// Describes one resource.
 class ConfigDescriber {
  public:
   ConfigDescriber(Services& services, RequestContext& context, const Request& request)
@@ -119,7 +120,7 @@ class ConfigDescriber {
     }
   }
 
-  // The settings that were asked for, by their place in the table.
+  // Selects the settings that the request asks for. They are indexed by their position in the table of settings.
   class Filter {
    public:
     Filter(const Request::Resource& resource, SettingScope scope, wire::Arena& arena)
@@ -172,7 +173,7 @@ class ConfigDescriber {
     result.configs = configs;
   }
 
-  // Refuses any other name.
+  // Returns whether `name` is this broker's id. If not, sets the error in `result`.
   bool names_this_broker(std::string_view name, Response::Resource& result) {
     const auto id = parse_integer<int32_t>(name);
     if (!id) {
@@ -200,7 +201,7 @@ class ConfigDescriber {
                        const Request::Resource& resource, Response::Resource& result) {
     SettingValues values(scope, services_.settings->profile(), services_.settings);
     if (const ConfigMap* set = services_.image->configs(type, resource.resource_name)) {
-      // Settings that this release does not know or take are left out.
+      // Settings that this release does not know or accept are left out.
       for (const auto& [name, value] : *set) (void)values.set(name, value, source).ok();
     }
     describe_all(values, scope, resource, result);
@@ -244,7 +245,8 @@ class ConfigDescriber {
     result.configs = configs.first(count);
   }
 
-  // Returns the value that would apply if the setting were set nowhere. Nothing if that is always the table's default.
+  // Returns the value that would apply if the setting were not set anywhere. Returns nullopt if that is always the
+  // default from the table of settings.
   [[nodiscard]] std::optional<std::string> default_of(const Setting& setting, SettingScope scope,
                                                       const TopicImage* topic) const {
     if (topic != nullptr && setting.name == settings::kMinInsyncReplicas.name)
@@ -253,7 +255,7 @@ class ConfigDescriber {
     return fitted ? std::optional(std::to_string(*fitted)) : std::nullopt;
   }
 
-  // The values of each name that has a listener's prefix. The one that applies is first.
+  // This maps each listener-prefixed setting to its values from all sources, with the effective value first.
   using ListenerValues = std::map<std::string, std::vector<SettingSynonym>>;
   static ListenerValues listener_values(const SettingValues& node, const Filter& filter) {
     ListenerValues found;
@@ -312,7 +314,7 @@ class ConfigDescriber {
     config.synonyms = synonyms;
   }
 
-  // Hides secrets. A URL may have one in its query, or before its host.
+  // Hides sensitive values, and the parts of a URL that may hold a secret: the query and the user info before the host.
   wire::Nullable<wire::String> shown(const Setting& setting, const std::optional<std::string>& value) {
     if (!value || setting.is_sensitive()) return wire::null;
     if (!setting.name.ends_with(".url")) return arena_.copy(*value);
@@ -380,7 +382,9 @@ class ConfigListing {
   std::span<ResourceKey> resources_;
   std::span<Response::Resource> results_;
   size_t next_ = 0;
-  size_t other_count_ = 0;  // settings of groups and brokers, for which a client can invent any number of names
+  // This counts the described settings of resources other than topics. They are limited separately, because a client
+  // can invent any number of names for such resources.
+  size_t other_count_ = 0;
   bool has_refused_ = false;
 };
 

@@ -1,9 +1,9 @@
 // DescribeLogDirs, versions 0 to 5: this broker's data directories, the space on their volumes, and those of their
 // partitions that were asked for.
 //
-// The metadata log is left out, since clients do not know it as a partition. A directory whose disk fails is
-// KAFKA_STORAGE_ERROR. After an unclean stop the size of a log that was not used yet is the one in its checkpoint.
-// Replicas do not move between directories yet, so none of them is a future replica or lags.
+// The metadata log is left out, since clients do not know it as a partition. A directory on a failed disk gets
+// KAFKA_STORAGE_ERROR. After an unclean shutdown, a log that has not been used yet reports the size from its
+// checkpoint. Replicas do not move between directories yet, so none is reported as a future replica or as lagging.
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -22,7 +22,7 @@ namespace {
 using Request = wire::DescribeLogDirsRequest;
 using Response = wire::DescribeLogDirsResponse;
 
-// The partitions that were asked for, sorted, so that one is found quickly among many.
+// Holds the requested partitions in sorted order, so that lookups are fast even if there are many.
 class PartitionFilter {
  public:
   PartitionFilter(const Request& request, wire::Arena& arena) : all_(request.topics.is_null()) {
@@ -58,7 +58,7 @@ class PartitionFilter {
   std::span<Topic> topics_;
 };
 
-// Each step looks at one log. A directory gives its logs in order, so those of a topic follow each other.
+// Each step looks at one log. A directory returns its logs in sorted order, so the logs of one topic are adjacent.
 class DirectoryListing {
  public:
   DirectoryListing(Services& services, RequestContextPtr context, const Request& request)
@@ -126,8 +126,9 @@ class DirectoryListing {
   std::span<Response::LogDir> results_;
   size_t directory_ = 0;
   TopicPartition last_{};
-  std::vector<Response::Topic> topics_;          // of that directory
-  std::vector<Response::Partition> partitions_;  // of that topic
+  // These two lists collect the results of the current directory and of the current topic.
+  std::vector<Response::Topic> topics_;
+  std::vector<Response::Partition> partitions_;
 };
 
 }  // namespace

@@ -13,7 +13,8 @@ namespace ottla::api::sasl_authenticate {
 namespace {
 
 void respond_with_step(RequestContext& context, const std::string& mechanism, const SaslStep& step) {
-  // Clients give up after an error code, but they connect again after a closed connection.
+  // A temporary failure only closes the connection, because clients reconnect after that but give up after an error
+  // code.
   if (step.is_temporary) {
     context.end_authentication(step);
     return context.close_connection(step.why);

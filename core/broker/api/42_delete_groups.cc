@@ -12,7 +12,7 @@ namespace {
 using Request = wire::DeleteGroupsRequest;
 using Response = wire::DeleteGroupsResponse;
 
-// The response, shared by the replies for all groups. It is sent when the last reply is destroyed.
+// The replies for all groups of a request share this response. It is sent when the last reply is destroyed.
 class SharedResponse {
  public:
   SharedResponse(RequestContextPtr context, std::span<const wire::String> names)

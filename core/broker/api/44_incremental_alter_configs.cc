@@ -1,6 +1,6 @@
-// IncrementalAlterConfigs, versions 0 to 1: sets and deletes single settings of a resource; forwarded to the
-// controller. Settings of brokers take effect when the image has them (dynamic_settings.h). The broker changes its
-// logger itself (broker_loggers.h), so a request that names one may name nothing else.
+// IncrementalAlterConfigs, versions 0 to 1: sets and deletes individual settings of a resource. The request is
+// forwarded to the controller, and broker settings take effect when they reach the metadata image (dynamic_settings.h).
+// A broker changes its logger itself (broker_loggers.h), so a request that names a logger may name no other resource.
 #include "core/protocol/wire/messages/44_incremental_alter_configs.h"
 #include "core/broker/api/broker_loggers.h"
 #include "core/broker/api/forward.h"

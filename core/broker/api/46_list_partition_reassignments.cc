@@ -1,6 +1,7 @@
 // ListPartitionReassignments, version 0: the partitions that are being reassigned, from this broker's image.
 //
-// Kafka forwards this to its controller. Every broker's image has the same, at most a moment older.
+// Kafka forwards this request to its controller. Here the broker answers it, because its metadata image has the same
+// information, at most a moment older.
 #include <vector>
 
 #include "core/broker/api/cluster_view.h"

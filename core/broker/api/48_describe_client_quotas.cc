@@ -52,10 +52,14 @@ class Filter {
   }
 
  private:
-  QuotaEntity required_;         // the parts that an entity must have
-  QuotaEntity names_;            // those of them that must have this name
-  bool is_strict_ = false;       // it must have no others
-  bool has_empty_name_ = false;  // no entity has one
+  // A matching entity must have all parts that are set here.
+  QuotaEntity required_;
+  // A matching entity must have exactly these names, in the parts that are set here.
+  QuotaEntity names_;
+  // A strict filter rejects entities that have any parts beyond the required ones.
+  bool is_strict_ = false;
+  // A filter with an empty name matches nothing, because no entity has an empty name.
+  bool has_empty_name_ = false;
 };
 
 std::vector<Response::Entry> find_entries(const MetadataImage& image, const Filter& filter, wire::Arena& arena) {

@@ -28,7 +28,8 @@ void handle(Services& services, RequestContextPtr context, const wire::DescribeU
   for_each_credential(*services.image, [&](std::string_view user, ScramMechanism mechanism, int32_t iterations) {
     known[std::string(user)].push_back({static_cast<int8_t>(mechanism), iterations});
   });
-  std::map<std::string_view, int> wanted;  // how often each is named
+  // This counts how often the request names each user.
+  std::map<std::string_view, int> wanted;
   for (const auto& user : request.users.or_empty()) ++wanted[user.name.view()];
   if (wanted.empty()) {
     for (const auto& entry : known) wanted.emplace(entry.first, 1);

@@ -1,10 +1,11 @@
 // DescribeCluster, versions 0 to 2.
 //
-// At a client's listener it lists the brokers that can be reached by a listener of that name, and fenced ones if asked
-// for. At a controller's listener it lists the nodes that have one, too, and which of them is the controller. A request
-// at the wrong one is refused. Without an authorizer every operation is authorized.
+// On a client listener the response lists the brokers that have a listener of the same name, including fenced ones on
+// request. On a controller listener it lists the nodes that have that listener, and says which of them is the
+// controller. A request whose endpoint type does not match the listener is refused. Without an authorizer every
+// operation is authorized.
 //
-// With tagged fields of Ottla's own, a client learns of the schema registry and of the recent activity.
+// Ottla's own tagged fields tell a client about the schema registry and the broker's recent activity.
 #include "core/protocol/wire/messages/60_describe_cluster.h"
 
 #include <algorithm>
@@ -32,7 +33,7 @@ void refuse(RequestContext& context, ErrorCode error, std::string_view why) {
   context.respond(response);
 }
 
-// Names the correct address, if this node has it.
+// Refuses a request that came to the wrong kind of listener. The message names the right address, if this node has one.
 void refuse_mismatch(const Services& services, RequestContext& context, int8_t wanted) {
   std::string why = wanted == kControllers ? "This port is for clients, not for controllers."
                                            : "This port is for controllers, not for clients.";
@@ -92,8 +93,9 @@ void handle(Services& services, RequestContextPtr context, const wire::DescribeC
 
   const bool has_schemas = find_internal_topic(services, kSchemasTopic) != nullptr;
   if (request.ottla_confirm_no_schemas && !has_schemas && context->may_retry() && !listener.is_controller_listener) {
-    // This node's image may lag behind the first registration. The request changes nothing, and its response waits for
-    // the controller's image. Without a controller this image has to do, because topics must stay writable.
+    // This node's metadata image may not show the first schema registration yet. So a validate-only request is sent to
+    // the controller, which changes nothing but makes the response wait until the image has caught up. If no controller
+    // responds, the local image is used, because topics must stay writable.
     context->set_may_retry(false);
     services.purgatory->send_to_controller(
         {make_internal_topic_request(services, "schema-registry", kSchemasTopic, true)},

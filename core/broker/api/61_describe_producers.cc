@@ -1,5 +1,5 @@
-// DescribeProducers, version 0: the producers that this broker's replicas remember, also where it follows. A partition
-// that is named twice is answered once.
+// DescribeProducers, version 0: the producers that this broker's replicas remember, whether they lead or follow. A
+// partition that is named twice is answered once.
 
 #include <set>
 #include <string_view>
@@ -37,7 +37,7 @@ class ProducerLookup : public PartitionSteps<Request, Response> {
   using PartitionSteps::PartitionSteps;
   [[nodiscard]] bool abandoned() const { return !context_->open(); }
 
-  // One partition may have very many producers, so each is a step.
+  // One partition may have very many producers, so each step handles only one partition.
   int64_t step() {
     const Request::Topic& topic = current_topic();
     const Run run = take_run(topic.partition_indexes.size(), 1);
@@ -47,7 +47,8 @@ class ProducerLookup : public PartitionSteps<Request, Response> {
     if (run.size() == 0) return 1;
     const int32_t index = topic.partition_indexes[run.begin];
     if (!named_.emplace(topic.name.view(), index).second) return 1;
-    context_->memory().charge(64);  // the set's node
+    // The charge approximates the size of the new node in the set.
+    context_->memory().charge(64);
     Response::Partition& result = results_[described.partitions.size()];
     described.partitions = results_.first(described.partitions.size() + 1);
     result.partition_index = index;

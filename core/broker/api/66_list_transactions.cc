@@ -1,5 +1,6 @@
-// ListTransactions, versions 0 to 2: the transactions that this broker coordinates. In version 2 a pattern may
-// select ids; it has to match a whole id, and never matches one with characters beyond ASCII (core/foundation/base/pattern.h).
+// ListTransactions, versions 0 to 2: the transactions that this broker coordinates. In version 2 a pattern may select
+// transactional ids. The pattern has to match a whole id, and never matches an id with non-ASCII characters
+// (core/foundation/base/pattern.h).
 #include "core/protocol/wire/messages/66_list_transactions.h"
 
 #include <algorithm>
@@ -35,7 +36,7 @@ struct Listing {
     producers = arena.copy_array(request.producer_id_filters);
     std::ranges::sort(producers);
   }
-  // The filter for durations passes transactions that have been open for longer.
+  // The duration filter selects transactions that have been open for longer than the given time.
   [[nodiscard]] bool passes(const Transaction& transaction) const {
     if (!states[static_cast<size_t>(transaction.status)]) return false;
     if (!producers.empty() && !std::ranges::binary_search(producers, transaction.producer.value())) return false;
@@ -66,7 +67,7 @@ struct Listing {
     if (from.empty()) ++next;
     return work;
   }
-  // Returns the steps of the pattern.
+  // Adds the transaction if it passes the filters. Returns the number of steps that matching the pattern took.
   int64_t add(const std::string& id, const Transaction& transaction) {
     const RequestAuthorizer auth(services, *context);
     if (!passes(transaction) || !auth.is_describe_authorized(ResourceType::transactional_id, id)) return 0;
@@ -91,12 +92,15 @@ struct Listing {
   Services& services;
   RequestContextPtr context;
   const Request& request;
-  std::optional<Pattern> wanted;  // none: all ids
+  // Without a pattern, all transactional ids match.
+  std::optional<Pattern> wanted;
   std::bitset<static_cast<size_t>(TransactionStatus::prepare_epoch_fence) + 1> states{};
   std::span<int64_t> producers{};
-  std::vector<LogNumber> logs{};  // of the coordinators
+  // Each log identifies one coordinator.
+  std::vector<LogNumber> logs{};
   size_t next = 0;
-  std::string from{};  // the id at which the next step continues
+  // The next step continues at this transactional id.
+  std::string from{};
   int64_t step_count = 0;
   bool is_too_expensive = false;
   ArenaList<Response::TransactionState> found{};
@@ -114,7 +118,7 @@ void handle(Services& services, RequestContextPtr context, const wire::ListTrans
   const bool loading = std::ranges::any_of(coordinators, &TransactionCoordinators::Access::loading);
   if (loading && context->may_retry())
     return wait_until_loaded(services, services.transactions->shards(), std::move(context), request, &handle);
-  std::optional<Pattern> wanted;  // none: all ids
+  std::optional<Pattern> wanted;
   if (const std::string_view text = request.transactional_id_pattern.or_empty().view(); !text.empty()) {
     auto compiled = Pattern::compile(text, kBounds);
     if (!compiled.ok()) return context->respond_with_error<Response>(ErrorCode::invalid_regular_expression);

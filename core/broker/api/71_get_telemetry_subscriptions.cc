@@ -1,5 +1,5 @@
-// GetTelemetrySubscriptions, version 0: UNSUPPORTED_VERSION. This broker receives no metrics of clients, so it does not
-// list the API, like a broker of Kafka's without a receiver.
+// GetTelemetrySubscriptions, version 0: always UNSUPPORTED_VERSION. This broker accepts no client metrics, so it does
+// not advertise the API, like a Kafka broker without a telemetry receiver.
 #include "core/protocol/wire/messages/71_get_telemetry_subscriptions.h"
 #include "core/broker/api/handlers.h"
 

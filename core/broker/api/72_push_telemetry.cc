@@ -1,5 +1,5 @@
-// PushTelemetry, version 0: UNSUPPORTED_VERSION. This broker receives no metrics of clients, so it does not list the
-// API, like a broker of Kafka's without a receiver.
+// PushTelemetry, version 0: always UNSUPPORTED_VERSION. This broker accepts no client metrics, so it does not advertise
+// the API, like a Kafka broker without a telemetry receiver.
 #include "core/protocol/wire/messages/72_push_telemetry.h"
 #include "core/broker/api/handlers.h"
 

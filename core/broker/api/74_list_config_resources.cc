@@ -1,8 +1,8 @@
 // ListConfigResources, versions 0 to 1: the names of the resources that have settings.
 //
-// Version 0 lists only the subscriptions of client metrics. In version 1 an empty list of types means all types. Every
-// topic and every broker that is up, with its loggers, is listed, but only those groups and subscriptions for which something was set.
-// An unknown type is UNSUPPORTED_VERSION.
+// Version 0 lists only client metrics subscriptions. In version 1 an empty list of types means all types. The response
+// lists every topic, and every unfenced broker with its logger. It lists groups and subscriptions only if they have
+// settings. An unknown type gets UNSUPPORTED_VERSION.
 #include <string>
 #include <vector>
 
@@ -47,7 +47,8 @@ void add(const RequestAuthorizer& auth, const MetadataImage& image, int8_t type,
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::ListConfigResourcesRequest& request) {
-  uint64_t wanted = 0;  // one bit for each type
+  // Each resource type has one bit in these masks.
+  uint64_t wanted = 0;
   uint64_t known = 0;
   for (const int8_t type : kTypes) known |= uint64_t{1} << type;
   const RequestAuthorizer auth(services, *context);

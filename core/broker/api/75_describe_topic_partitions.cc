@@ -22,7 +22,7 @@ class Page {
   Page(ClusterView view, const RequestAuthorizer& auth, wire::Arena& arena, size_t capacity)
       : view_(view), auth_(auth), arena_(arena), capacity_(capacity) {}
 
-  // False: the page is full before the end of this topic.
+  // Returns false if the page is full before the end of this topic.
   bool add(const TopicImage& topic, size_t from) {
     if (capacity_ == 0) return end_at(topic.name, 0);
     const size_t size = topic.partitions.size();
@@ -46,7 +46,7 @@ class Page {
     return true;
   }
 
-  // Valid as long as this object.
+  // The returned response is valid as long as this page exists.
   const Response& finish() {
     response_.topics = topics_;
     return response_;
@@ -84,7 +84,8 @@ class Page {
   Response response_;
 };
 
-// The whole request fails, as in Kafka. The response can say that only with an error for each topic.
+// As in Kafka, an invalid cursor fails the whole request. The response has no top-level error, so each topic gets the
+// error.
 void refuse(RequestContext& context, const Request& request) {
   const auto topics = context.arena().array<Response::Topic>(request.topics.size());
   for (size_t i = 0; i < topics.size(); ++i) {

@@ -11,7 +11,7 @@ namespace {
 
 using Response = wire::ShareGroupDescribeResponse;
 
-// A member is assigned only topics that it subscribes to.
+// Checking the subscriptions is enough, because a member is assigned only topics that it subscribes to.
 bool are_topics_authorized(const RequestAuthorizer& auth, const Response::Group& group) {
   return std::ranges::all_of(group.members, [&](const Response::Member& member) {
     return std::ranges::all_of(member.subscribed_topic_names, [&](const wire::String& topic) {

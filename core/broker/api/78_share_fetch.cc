@@ -53,7 +53,8 @@ class ShareFetchOperation final : public ShareOperation {
 
   const wire::ShareFetchRequest& request_;
   ShareFetchLimits limits_;
-  Duration wait_;  // for records, at most
+  // The fetch waits at most this long for records.
+  Duration wait_;
   ShareSession::Partitions::iterator next_;
   size_t unread_count_ = 0;
   bool is_any_busy_ = false;
@@ -61,7 +62,8 @@ class ShareFetchOperation final : public ShareOperation {
   DelayedId parked_{0};
 };
 
-// The wait for records, or for the next turn. It watches no log: the share-partitions find it in its session.
+// Parks a ShareFetch until records arrive or the next turn begins. It watches no log, because the share-partitions find
+// the waiting fetch through its session.
 class ShareFetchOperation::Wait final : public DelayedOperation {
  public:
   explicit Wait(std::shared_ptr<ShareFetchOperation> fetch) : fetch_(std::move(fetch)) {}
@@ -82,7 +84,7 @@ class ShareFetchOperation::Wait final : public DelayedOperation {
 void ShareFetchOperation::run() {
   const int32_t epoch = request_.share_session_epoch;
   if (!read_request(request_) || !check_fetch() || !(epoch == kFirstEpoch ? open_session() : continue_session(epoch))) {
-    // A client at the limit tries again at once, so its refusal takes as long as an empty fetch.
+    // A client that hits the session limit retries at once, so its refusal is delayed as long as an empty fetch.
     return refusal_.error == ErrorCode::share_session_limit_reached ? wait() : finish();
   }
   acknowledge();
@@ -144,7 +146,8 @@ void ShareFetchOperation::begin_acquiring() {
   continue_acquiring();
 }
 
-// Pauses when the turn's budget is used up. The session's partitions stay in place, since its next request ends this one.
+// Acquires records from the session's partitions, and pauses when the turn's budget is used up. The iterator stays
+// valid during a pause, because the session's next request ends this fetch before it changes the partitions.
 void ShareFetchOperation::continue_acquiring() {
   do {
     if (next_ == session_->fetched.end()) next_ = session_->fetched.begin();
@@ -171,7 +174,8 @@ void ShareFetchOperation::acquire(const ShareTopicPartition& id, SharePartitionL
   auto found = leader->acquire(limits_, budget);
   if (!found.ok()) return fail(id, found.error());
   if (found->ranges.empty()) return;
-  // Every partition must come first in some response, because only there a last attempt can be made.
+  // Partitions take turns at coming first in a response, because a record's last delivery attempt can be made only in
+  // that position.
   if (is_first) session_->last_served = id;
   Part& part = parts_[id];
   part.fetch_error = ErrorCode::none;
@@ -181,7 +185,7 @@ void ShareFetchOperation::acquire(const ShareTopicPartition& id, SharePartitionL
   await_save(part, *leader, part.acquisition.save);
 }
 
-// A client asks for an unknown partition again at once, so that error waits a little.
+// A client retries an unknown partition at once, so that error is delayed a little.
 void ShareFetchOperation::fail(const ShareTopicPartition& id, ErrorCode error) {
   constexpr Duration kUnknownWaitMax = Duration::from_ms(100);
   const bool is_unknown = error == ErrorCode::unknown_topic_id || error == ErrorCode::unknown_topic_or_partition;

@@ -1,6 +1,7 @@
 // DescribeShareGroupOffsets, versions 0 and 1: the start offsets and the lag of share groups, from their committed
-// snapshots. The lag needs the bounds of each log, so the response waits for the leaders. It is -1 where a leader does
-// not respond. A partition without state has the start offset -1 and no error. What is named twice is described once.
+// snapshots. Computing the lag needs the start and end of each log, so the response waits for the partitions' leaders.
+// The lag is -1 if a leader does not respond. A partition without state has the start offset -1 and no error. A group,
+// topic or partition that is named twice is described once.
 #include "core/protocol/wire/messages/90_describe_share_group_offsets.h"
 
 #include <map>
@@ -21,7 +22,7 @@ using Request = wire::DescribeShareGroupOffsetsRequest;
 using Response = wire::DescribeShareGroupOffsetsResponse;
 using PartitionsByTopic = std::map<std::string_view, std::set<int32_t>>;
 
-// A client that names no topics gets those that it may describe.
+// A client that names no topics gets all topics of the group that it may describe.
 PartitionsByTopic requested_partitions(const RequestAuthorizer& auth, const ShareState& state,
                                        const Request::Group& group) {
   PartitionsByTopic requested;
@@ -133,7 +134,8 @@ class Description : public std::enable_shared_from_this<Description> {
   RequestContextPtr context_;
   ArenaList<Response::Group> groups_;
   std::map<BrokerId, std::vector<Lagging>> by_leader_;
-  size_t steps_left_ = 1;  // respond_with_lags(), and each of its requests
+  // This counts the unanswered requests to leaders, plus 1 until respond_with_lags() has sent them all.
+  size_t steps_left_ = 1;
 };
 
 }  // namespace

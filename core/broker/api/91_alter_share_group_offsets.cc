@@ -1,4 +1,5 @@
-// AlterShareGroupOffsets, version 0: resets a share group without members to new start offsets, or creates it there.
+// AlterShareGroupOffsets, version 0: resets a share group without members to new start offsets. A group that does not
+// exist is created with those offsets.
 #include "core/protocol/wire/messages/91_alter_share_group_offsets.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"

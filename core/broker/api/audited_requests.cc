@@ -19,7 +19,8 @@ namespace {
 
 constexpr int16_t kAlterConfigsKey = 33;
 constexpr int16_t kIncrementalAlterConfigsKey = 44;
-constexpr size_t kAuditedPerUnit = 128;  // bytes of JSON in a unit of TurnBudget
+// Writing this many bytes of JSON costs one unit of TurnBudget.
+constexpr size_t kAuditedPerUnit = 128;
 
 bool is_one_of(std::string_view word, std::initializer_list<std::string_view> words) {
   return std::ranges::find(words, word) != words.end();
@@ -33,7 +34,7 @@ bool may_show_setting(std::string_view name, std::string_view value) {
   return wire::is_public_setting(name) || name == broker_loggers::kRoot;
 }
 
-// Empty if the number is written as it is.
+// Returns the name of an enum value, or an empty string if the field is written as a plain number.
 std::string_view name_of_number(const wire::Schema& schema, std::string_view field, int8_t number) {
   constexpr std::string_view kConfigOperations[] = {"SET", "DELETE", "APPEND", "SUBTRACT"};
   if (field == "configOperation") return number >= 0 && number < 4 ? kConfigOperations[number] : "";
@@ -47,7 +48,8 @@ std::string_view name_of_number(const wire::Schema& schema, std::string_view fie
   return number == 2 ? "TOPIC" : number == 4 ? "BROKER" : number == 8 ? "BROKER_LOGGER" : number == 32 ? "GROUP" : "";
 }
 
-// Writes a message without its secrets. Arrays end, and strings are left out, where the text would exceed `size_max`.
+// Writes a message as JSON without its secrets. Arrays are cut short and strings are left out where the text would
+// exceed `size_max`.
 class RedactedMessage {
  public:
   RedactedMessage(const wire::Message& message, const void* structure, wire::Version version, size_t size_max)
@@ -70,14 +72,15 @@ class RedactedMessage {
 
   bool has_room(size_t size) { return !(is_truncated |= text.size() + size > size_max_); }
 
-  // False: the codec writes the member.
+  // Returns true if the member was written or deliberately left out here, and false if the codec should write it.
   bool write_member(const wire::Schema& schema, const wire::Field& field, const void* structure) {
     const std::string_view name = field.name;
     if (field.secrecy == wire::Secrecy::secret) return true;
-    // Binary data and free text are left out. An error's message may quote a value.
+    // Binary data and free text are left out. That includes error messages, which may quote a secret value.
     if (field.kind == wire::Kind::bytes || field.kind == wire::Kind::records) return true;
     if (is_one_of(name, {"errorMessage", "committedMetadata", "timeoutMs", "throttleTimeMs"})) return true;
-    if (name == "configs" && schema.find("errorCode") != nullptr) return true;  // all settings of a new topic
+    // A CreateTopics response lists all settings of the new topic, which the entry does not need.
+    if (name == "configs" && schema.find("errorCode") != nullptr) return true;
     if (field.null_in(structure)) return false;
     const void* member = field.in(structure);
     if (field.array) {
@@ -124,13 +127,14 @@ constexpr unsigned bit_of(AuditOutcome outcome) { return 1U << static_cast<int>(
 AuditOutcome outcome_of_error(ErrorCode error) {
   using enum ErrorCode;
   if (error_name(error).ends_with("AUTHORIZATION_FAILED")) return AuditOutcome::denied;
-  // These may come after the change was made.
+  // These errors may be returned even though the change was made, so the outcome is unknown.
   const bool is_open = error == request_timed_out || error == not_leader_or_follower || error == not_coordinator ||
                        error == coordinator_not_available || error == unknown_server_error;
   return is_open ? AuditOutcome::unknown : AuditOutcome::failure;
 }
 
-// A bit for the outcome of each item of a response. A struct without an error stands for its items, if it has any.
+// Returns a bit mask of the outcomes of all items in a response. A struct without an error takes the outcomes of its
+// nested items, if it has any.
 unsigned outcomes_in(const wire::Schema& schema, const void* structure, wire::Version version) {
   unsigned of_items = 0;
   bool has_code = false;
@@ -149,7 +153,7 @@ unsigned outcomes_in(const wire::Schema& schema, const void* structure, wire::Ve
   return of_items == 0 && has_code ? bit_of(AuditOutcome::success) : of_items;
 }
 
-// A request that names nothing has failed to change anything.
+// Combines the outcomes of a request's items. A request without items counts as a failure, because it changed nothing.
 AuditOutcome overall_outcome(unsigned outcomes) {
   using enum AuditOutcome;
   if ((outcomes & bit_of(success)) != 0) return outcomes == bit_of(success) ? success : partial;
@@ -158,14 +162,14 @@ AuditOutcome overall_outcome(unsigned outcomes) {
 
 // --- Entries
 
-// Null if the bytes are malformed.
+// Returns null if the bytes are malformed.
 const void* decode_audited(const wire::Message& message, BytesView bytes, wire::Version version, wire::Arena& arena) {
   void* structure = arena.allocate(message.schema->size);
   message.schema->set_defaults(structure);
   return wire::decode(message, bytes, version, arena, structure).ok() ? structure : nullptr;
 }
 
-// Adds the messages to an entry. Without a response, the entry keeps its outcome.
+// Adds the request and the response to an audit entry. Without a response, the entry keeps its outcome.
 void describe_exchange(AuditEntry& entry, const wire::ApiInfo& api, wire::Version version, const void* request,
                        const void* response) {
   if (response != nullptr) entry.outcome = overall_outcome(outcomes_in(*api.response().schema, response, version));
@@ -191,7 +195,8 @@ AuditEntry entry_for(const Services& services, const RequestContext& context, Au
 
 class AuditedRequest final : public RequestObserver {
  public:
-  // `paid_size` is 0 unless it is a change that was admitted.
+  // `paid_size` is what the audit log's rate limit has charged for this request. It is 0 unless the request was
+  // admitted as a change.
   AuditedRequest(Services& services, AuditEvent event, const void* request, size_t paid_size)
       : services_(services), event_(event), request_(request), paid_size_(paid_size) {}
 
@@ -213,7 +218,7 @@ class AuditedRequest final : public RequestObserver {
  private:
   Services& services_;
   const AuditEvent event_;
-  const void* const request_;  // in the request's arena
+  const void* const request_;
   const size_t paid_size_;
 };
 
@@ -224,11 +229,13 @@ class DelayedAdmission final : public DelayedOperation {
   DelayedAdmission(Services& services, RequestContextPtr context, Resume resume)
       : services_(services), context_(std::move(context)), resume_(std::move(resume)) {}
 
-  [[nodiscard]] bool is_read_only() const override { return true; }  // it has not begun, so it delays no stop
+  // The request has not begun yet, so it counts as read-only and does not delay a shutdown.
+  [[nodiscard]] bool is_read_only() const override { return true; }
   [[nodiscard]] bool abandoned() const override { return !context_->open(); }
   bool wake(Wake why, LogNumber) override {
-    // The connection of a request that changes passwords outlives its user's password (Connection::revoke_session()).
-    // A client that has given up looks like one that has half-closed, and may have made other changes since.
+    // The request is dropped if its user's password has changed, because a connection that is changing passwords
+    // survives that (Connection::revoke_session()). It is also dropped after a half-close, because the client may have
+    // given up and made other changes since.
     if (why == Wake::stopping || abandoned() || context_->is_half_closed() ||
         !has_same_password(*image_, *services_.image, context_->principal().name)) {
       context_->close_connection("its request timed out waiting for the audit log");
@@ -259,7 +266,8 @@ void begin_when_admitted(Services& services, RequestContextPtr context, const vo
   handler(services, std::move(context), request);
 }
 
-// The request that has caused the creation may have ended when the controller responds.
+// Audits an automatic topic creation. It keeps its own copy of the entry, because the request that caused the creation
+// may have ended before the controller responds.
 class AuditedCreation final : public DelayedOperation {
  public:
   AuditedCreation(Services& services, const RequestContext& cause, ForwardedRequest creation,
@@ -316,14 +324,15 @@ void handle_audited_change(Services& services, RequestContextPtr context, Decode
   const void* request = decode_body(*context, services);
   if (request == nullptr) return;
   if (!log.records(AuditEvent::change)) {
-    // These two may turn the log on.
+    // AlterConfigs and IncrementalAlterConfigs are observed anyway, because they may turn the audit log on.
     if (const int16_t key = context->header().api_key; key == kAlterConfigsKey || key == kIncrementalAlterConfigsKey)
       context->set_observer(std::make_unique<AuditedRequest>(services, AuditEvent::change, request, 0));
     return handler(services, std::move(context), request);
   }
   const RedactedMessage whole(context->api().request(), request, context->version(), limits::kAuditRequestSizeMax);
   services.budget.spend(static_cast<int64_t>(whole.text.size() / kAuditedPerUnit));
-  // A client could hide a change behind padding if its entry were cut.
+  // A request that does not fit into an entry is refused. If the entry were truncated, a client could hide a change
+  // behind padding.
   if (whole.is_truncated) {
     AuditEntry entry = entry_for(services, *context, AuditEvent::change);
     entry.outcome = AuditOutcome::failure;

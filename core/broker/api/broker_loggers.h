@@ -13,9 +13,10 @@ namespace ottla::broker_loggers {
 inline constexpr int8_t kResourceType = 8;
 inline constexpr int8_t kConfigSource = 6;
 inline constexpr std::string_view kRoot = "root";
-inline constexpr std::string_view kLevelNames[] = {"DEBUG", "INFO", "WARN", "ERROR"};  // by LogLevel
+// The names are indexed by LogLevel.
+inline constexpr std::string_view kLevelNames[] = {"DEBUG", "INFO", "WARN", "ERROR"};
 
-// Takes Kafka's six levels.
+// Parses any of Kafka's six log levels. TRACE maps to debug, and FATAL to error.
 inline std::optional<LogLevel> read_level(std::string_view name) {
   if (name == "TRACE") return LogLevel::debug;
   if (name == "FATAL") return LogLevel::error;

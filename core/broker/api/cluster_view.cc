@@ -33,7 +33,8 @@ ClusterView::KnownBroker ClusterView::look_up(BrokerId broker) const {
 
 const ListenerImage* ClusterView::endpoint(BrokerId broker) const { return look_up(broker).endpoint; }
 
-// A drained broker is the last choice: librdkafka's admin client would wait for it after it has stopped for good.
+// A drained broker is named as the controller only as a last resort, because librdkafka's admin client would keep
+// waiting for it after it has stopped for good.
 BrokerId ClusterView::controller(BrokerId self) const {
   for (const bool takes_drained : {false, true}) {
     const auto fits = [&](BrokerId id) {

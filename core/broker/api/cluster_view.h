@@ -17,7 +17,7 @@
 
 namespace ottla {
 
-// The client's authorized operations on the cluster, as a bit field. 0 without DESCRIBE on the cluster.
+// Returns the client's authorized operations on the cluster as a bit field, or 0 if it lacks DESCRIBE on the cluster.
 inline int32_t cluster_operations(const RequestAuthorizer& auth) {
   return auth.is_cluster_describe_authorized() ? auth.authorized_operations(ResourceType::cluster, kClusterResourceName)
                                                : 0;
@@ -25,21 +25,21 @@ inline int32_t cluster_operations(const RequestAuthorizer& auth) {
 
 class ClusterView {
  public:
-  // The image outlives the view.
+  // The image must outlive the view.
   ClusterView(const MetadataImage& image, std::string_view listener, const NodeLiveness& lost, Instant now)
       : image_(image), listener_(listener), lost_(lost), now_(now) {}
-  // The view of the client that sent this request.
+  // Returns the view of the client that sent this request.
   static ClusterView of(const Services& services, const RequestContext& context);
 
   [[nodiscard]] const MetadataImage& image() const { return image_; }
   [[nodiscard]] bool is_isolated() const { return isolated_ != nullptr; }
-  // Whether this broker is isolated, and the partition may have got another leader. A client may ask the same connection
-  // for ever, so that is closed after such a response.
+  // Returns whether this broker is isolated and the partition may have a new leader by now. A client might keep asking
+  // on the same connection forever, so the connection is closed after such a response.
   [[nodiscard]] bool may_be_stale(const PartitionImage& partition) const;
 
-  // The address of a broker. Null if the broker is unknown, fenced or dead, or does not have the listener.
+  // Returns a broker's address, or null if the broker is unknown, fenced or dead, or lacks the client's listener.
   [[nodiscard]] const ListenerImage* endpoint(BrokerId broker) const;
-  // Calls visit(broker, endpoint), in the order of ids, for the brokers that responses list. Some may be dead.
+  // Calls visit(broker, endpoint) for each broker that responses list, in the order of ids. Some of them may be dead.
   template <class Visit>
   void for_each_listed(Visit&& visit) const {
     for (const auto& [id, broker] : image_.brokers()) {
@@ -48,32 +48,35 @@ class ClusterView {
       }
     }
   }
-  // The broker that responses name as the controller. Any broker will do, since each forwards requests: `self` if it
-  // can be reached, or else the first one that can, or else none.
+  // Returns the broker that responses name as the controller. Any broker will do, since each one forwards requests. The
+  // result is `self` if the client can reach it, or else the first reachable broker, or else kNoBroker.
   [[nodiscard]] BrokerId controller(BrokerId self) const;
 
-  // kNoBroker if the leader cannot be reached, or is this broker and may have been replaced.
+  // Returns kNoBroker if the leader cannot be reached, or if the leader is this broker and may have been replaced.
   [[nodiscard]] BrokerId leader(const PartitionImage& partition) const;
-  // Why leader() is kNoBroker. `names_listeners`: the client knows the error for a leader that lacks the listener.
+  // Returns the error that explains why leader() is kNoBroker. `names_listeners` is true if the client understands
+  // LISTENER_NOT_FOUND.
   [[nodiscard]] ErrorCode no_leader_error(const PartitionImage& partition, bool names_listeners) const;
-  // Replicas whose broker cannot be reached or whose directory is lost.
+  // Returns the replicas whose broker cannot be reached or whose directory is lost.
   [[nodiscard]] wire::Array<int32_t> offline_replicas(const PartitionImage& partition, wire::Arena& arena) const;
   [[nodiscard]] wire::Array<int32_t> reachable(std::span<const BrokerId> brokers, wire::Arena& arena) const;
 
  private:
-  // A response asks for the same few brokers many times.
+  // Lookups are cached, because a response asks for the same few brokers many times.
   struct KnownBroker {
     const BrokerImage* image = nullptr;
     const ListenerImage* endpoint = nullptr;
   };
   [[nodiscard]] KnownBroker look_up(BrokerId broker) const;
 
-  mutable std::array<KnownBroker, 128> known_{};  // by the low bits of the id
+  // The cache is indexed by the low bits of the broker id.
+  mutable std::array<KnownBroker, 128> known_{};
   const MetadataImage& image_;
   std::string_view listener_;
   const NodeLiveness& lost_;
   Instant now_;
-  const Services* isolated_ = nullptr;  // set if this broker is cut off from its cluster
+  // The pointer is set only if this broker is cut off from its cluster.
+  const Services* isolated_ = nullptr;
 };
 
 wire::Array<int32_t> to_broker_ids(std::span<const BrokerId> brokers, wire::Arena& arena);

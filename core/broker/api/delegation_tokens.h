@@ -1,4 +1,5 @@
-// Delegation tokens are not built. Their requests get the errors of a Kafka broker without a secret key for tokens.
+// Delegation tokens are not implemented. Their requests get the same errors as from a Kafka broker that has no secret
+// key for tokens.
 #pragma once
 
 #include "core/broker/connection/request_context.h"

@@ -10,7 +10,7 @@
 namespace ottla {
 namespace {
 
-// The response is passed on as it is. So it is decoded and encoded only to find its errors.
+// The controller's response is passed on unchanged. It is decoded and encoded here only to count its errors.
 void count_errors_in_body(RequestContext& context, BytesView body, Metrics& metrics) {
   if (body.size() > limits::kCountedErrorsBodySizeMax) return;
   const wire::Message& message = context.api().response();
@@ -34,7 +34,7 @@ class DelayedForward final : public DelayedOperation {
         metrics_(metrics),
         mutations_(std::move(mutations)) {}
 
-  // The controller may still carry out the request, so the client has to check before it repeats it.
+  // After a timeout the controller may still carry out the request, so the client has to check before it retries.
   bool wake(Wake why, LogNumber) override {
     refuse_(*context_, request_, ErrorCode::request_timed_out,
             why == Wake::stopping ? "This broker is stopping, and the controller has not answered."
@@ -55,7 +55,7 @@ class DelayedForward final : public DelayedOperation {
 
  private:
   RequestContextPtr context_;
-  const void* request_;  // in the request's arena
+  const void* request_;
   ForwardErrorResponder refuse_;
   Metrics& metrics_;
   MutationCharge mutations_;

@@ -4,7 +4,8 @@
 //
 // When the controller cannot be reached, the broker refuses with the API's own function, `refuse`.
 //
-// The image of an isolated broker does not catch up, for example because its syncs hang. So it refuses changes.
+// An isolated broker refuses changes, because its metadata image does not catch up, for example while its disk syncs
+// hang.
 #pragma once
 
 #include <string_view>
@@ -13,16 +14,15 @@
 
 namespace ottla {
 
-// The shortest time to wait for the controller, whatever the client says. Some clients ask for 0 and mean "answer at
-// once", and could not tell then whether their request was carried out.
+// The broker waits at least this long for the controller, whatever the request's timeout. Some clients send 0 to mean
+// "answer at once", and could not tell otherwise whether their request was carried out.
 inline constexpr Duration kControllerWaitMin = Duration::from_s(1);
-// For requests that do not say how long they wait.
+// This timeout applies to requests that have no timeout field.
 inline constexpr int64_t kControllerWaitMs = 30'000;
 
-// The error message for requests about ACLs.
 inline constexpr std::string_view kNoAuthorizer = "No authorizer is configured on the broker.";
 
-// Responds with `error` for every item of the request. The message lives in the request's arena.
+// Responds with `error` for every item of the request. `request` points to the decoded message in the request's arena.
 using ForwardErrorResponder = void (*)(RequestContext& context, const void* request, ErrorCode error,
                                        std::string_view why);
 void forward(Services& services, RequestContextPtr context, const void* request, int64_t timeout_ms,

@@ -1,4 +1,5 @@
-// The handler of the APIs that each describe the groups of one kind. A group that is named twice is described once.
+// The shared handler of ConsumerGroupDescribe, ShareGroupDescribe and StreamsGroupDescribe. A group that is named twice
+// is described once.
 #pragma once
 
 #include <algorithm>

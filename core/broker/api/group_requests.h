@@ -15,17 +15,18 @@
 
 namespace ottla {
 
-// Refuses every item of the request, in the API's own form.
+// Refuses every item of a request, in the API's own response type.
 template <class M>
 using GroupErrorResponder = void (*)(RequestContext& context, const M& request, ErrorCode error);
 
-// For a response that has one error code for the whole request.
+// Refuses a request whose response has only a top-level error code.
 template <class Response, class M>
 void refuse_whole(RequestContext& context, const M&, ErrorCode error) {
   context.respond_with_error<Response>(error);
 }
 
-// The host has a slash in front, as Java writes an address. Kafka's tools show it, and programs parse it.
+// The client's host gets a leading slash, as Java formats an address. Kafka's tools show that form, and programs parse
+// it.
 inline GroupClient group_client(RequestContext& context) {
   const std::string_view address = context.client_host();
   const std::span<char> host = context.arena().array<char>(address.size() + 1);
@@ -67,21 +68,22 @@ class RequestReply final : public GroupReply {
  private:
   const Services& services_;
   RequestContextPtr context_;
-  const M& request_;  // in the request's arena
+  const M& request_;
   GroupErrorResponder<M> refuse_request_;
   bool encodable_ = true;
   bool has_errors_ = false;
-  BytesView body_;  // in the arena, so that the connection is charged while the response waits
+  // The body is kept in the request's arena, so that the connection is charged for it while the response waits.
+  BytesView body_;
 };
 
-// Whether a request about these groups has to wait for a load.
+// Returns whether the coordinator of any of these groups is still loading.
 inline bool is_any_loading(const RequestAuthorizer& auth, AclOperation operation,
                            const wire::Array<wire::String>& groups) {
   return std::ranges::any_of(
       groups, [&](const wire::String& id) { return auth.quiet().find_group(operation, id.view()).loading; });
 }
 
-// Offsets name their topic by its id, its name or both. A deleted topic may have left only its name.
+// A committed offset names its topic by id, by name or by both. For a deleted topic only the name may be left.
 template <class Topic>
 bool is_offset_topic_authorized(const RequestAuthorizer& auth, AclOperation operation, const Topic& topic) {
   const TopicLookup found = auth.find_topic(operation, topic.topic_id);
@@ -90,8 +92,8 @@ bool is_offset_topic_authorized(const RequestAuthorizer& auth, AclOperation oper
 }
 
 // Handles a request about one group, `request.group_id`. The client must be authorized for `operation` on the group.
-// `act` is a member function of GroupCoordinator that takes the request, optionally a GroupClient, and the reply. Or it is
-// a free function that also needs the request's context or the services.
+// `act` is either a member function of GroupCoordinator that takes the request, optionally a GroupClient, and the
+// reply, or a free function that also takes the request's context and the services.
 template <class M, auto act, GroupErrorResponder<M> refuse, AclOperation operation = AclOperation::read>
 void handle_for_group(Services& services, RequestContextPtr context, const M& request) {
   const GroupCoordinators::Access access =

@@ -24,7 +24,7 @@ namespace wire {
 #undef OTTLA_SERVED
 
 namespace api::api_versions {
-// Responds in version 0 to a client of a later release. The body is not decoded.
+// Responds in version 0 to an ApiVersions request whose version is too new. The request's body is not decoded.
 void handle_unknown_version(Services& services, RequestContextPtr context);
 }  // namespace api::api_versions
 

@@ -1,5 +1,5 @@
-// Creates an internal topic for the first request that needs it. That request waits until the topic exists, whereas Kafka
-// makes the client retry.
+// Creates an internal topic for the first request that needs it. That request waits until the topic exists, whereas
+// Kafka makes the client retry.
 #pragma once
 
 #include <memory>
@@ -24,7 +24,7 @@ class DelayedTopicCreation final : public DelayedOperation {
  private:
   Services& services_;
   RequestContextPtr context_;
-  const M& request_;  // in the request's arena
+  const M& request_;
   RetryHandler<M> retry_;
 };
 

@@ -13,19 +13,21 @@
 
 namespace ottla {
 
-// Long enough to recover a large partition. After that the client gets a retriable error.
+// A request waits this long for a log, which is enough to recover a large partition. After that the client gets a
+// retriable error.
 inline constexpr Duration kReadyWaitMax = Duration::from_s(30);
-// The same for a coordinator's load.
+// A request waits this long for a coordinator to load.
 inline constexpr Duration kCoordinatorLoadWait = Duration::from_s(5);
 
-// The handler of a request that has waited. Unless RequestContext::may_retry(), it must respond even if a log is not ready.
+// Handles a request again after it has waited. If RequestContext::may_retry() is false, the handler must respond even
+// if a log is not ready.
 template <class M>
 using RetryHandler = void (*)(Services&, RequestContextPtr, const M&);
 
 template <class M>
 class DelayedUntilLoaded final : public DelayedOperation {
  public:
-  // Waits until all of `logs` are ready. They lie in the request's arena.
+  // Waits until all of `logs` are ready. The span must point into the request's arena.
   DelayedUntilLoaded(Services& services, RequestContextPtr context, const M& request, RetryHandler<M> again,
                      std::span<const LogNumber> logs = {})
       : services_(services), context_(std::move(context)), request_(request), retry_(again), logs_(logs) {}
@@ -48,9 +50,10 @@ class DelayedUntilLoaded final : public DelayedOperation {
 
   Services& services_;
   RequestContextPtr context_;
-  const M& request_;  // in the request's arena
+  const M& request_;
   RetryHandler<M> retry_;
-  std::span<const LogNumber> logs_;  // those that may still be loading
+  // These logs may still be loading.
+  std::span<const LogNumber> logs_;
 };
 
 template <class M>
@@ -60,7 +63,7 @@ void wait_until_ready(Services& services, RequestContextPtr context, const M& re
   const std::span<LogNumber> kept = context->arena().copy_array(logs);
   const DelayedId id = services.purgatory->park(
       std::make_unique<DelayedUntilLoaded<M>>(services, std::move(context), request, again, kept), deadline, kept);
-  // A request that took several turns has missed the notices of those turns.
+  // If the request took several turns, a log may have become ready before the request began to watch it.
   const auto is_done = [&](LogNumber log) {
     const Replica* replica = services.replicas->find(log);
     return replica == nullptr || replica->ready() || replica->state() == ReplicaState::failed;

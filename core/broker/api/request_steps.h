@@ -1,5 +1,6 @@
-// Requests that may name every partition of a broker work in steps. When the turn's budget is used up, the next turn
-// continues. Anything may happen in between, so a step looks up its topic and its replicas itself.
+// A request that may name every partition of a broker is processed in steps. When the turn's budget is used up, the
+// request continues in the next turn. Anything may happen in between, so each step looks up its topic and its replicas
+// again.
 #pragma once
 
 #include <algorithm>
@@ -64,7 +65,7 @@ class DelayedSteps final : public DelayedOperation {
   DelayedId id_{0};
 };
 
-// The base of an operation that goes through request.topics, a run of partitions in each step.
+// The base class for an operation that goes through request.topics and handles a range of partitions in each step.
 template <class Request, class Response>
 class PartitionSteps {
  public:
@@ -74,7 +75,8 @@ class PartitionSteps {
   [[nodiscard]] bool done() const { return topic_ == request_.topics.size(); }
 
  protected:
-  // Indexes into the request. A topic without partitions has one empty run.
+  // A run is a range of one topic's partitions, given as indexes into the request. A topic without partitions has one
+  // empty run.
   struct Run {
     size_t topic;
     size_t begin;
@@ -83,7 +85,7 @@ class PartitionSteps {
   };
 
   [[nodiscard]] const typename Request::Topic& current_topic() const { return request_.topics[topic_]; }
-  // `partition_count` is that of the current topic.
+  // Returns the next run. `partition_count` is the number of requested partitions in the current topic.
   Run take_run(size_t partition_count, size_t size_max = 64) {
     const Run run{.topic = topic_, .begin = partition_, .end = std::min(partition_ + size_max, partition_count)};
     partition_ = run.end < partition_count ? run.end : 0;
@@ -104,7 +106,8 @@ class PartitionSteps {
     loading_.push_back(access.number);
     return ErrorCode::not_leader_or_follower;
   }
-  // Parks the request until those logs are ready, and then handles it again. Returns false if it must respond now.
+  // Parks the request until the loading logs are ready, and then handles it again. Returns false if the request must be
+  // answered now.
   bool wait_for_logs(bool is_stopping, RetryHandler<Request> again) {
     if (loading_.empty() || !context_->may_retry() || is_stopping) return false;
     wait_until_ready(services_, std::move(context_), request_, loading_, again);
@@ -113,10 +116,11 @@ class PartitionSteps {
 
   Services& services_;
   RequestContextPtr context_;
-  const Request& request_;  // in the request's arena
+  const Request& request_;
   std::span<typename Response::Topic> topics_ =
       context_->arena().template array<typename Response::Topic>(request_.topics.size());
-  std::span<typename Response::Partition> results_;  // of the current topic
+  // These are the results of the current topic.
+  std::span<typename Response::Partition> results_;
 
  private:
   size_t topic_ = 0;

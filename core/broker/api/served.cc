@@ -12,11 +12,14 @@
 namespace ottla {
 namespace {
 
-// What the audit log records of an API.
+// This says which requests of an API the audit log records.
 enum class ApiAudit : uint8_t {
-  none,    // it only reads, or it is the daily work of producers, consumers and copiers
-  change,  // it changes the cluster, so each request gets an entry
-  commit,  // consumers send it all the time, and tools to reset offsets
+  // The API only reads, or is the routine work of producers, consumers and copiers.
+  none,
+  // The API changes the cluster, so each request gets an entry.
+  change,
+  // OffsetCommit gets an entry only when a tool resets offsets, because consumers commit all the time.
+  commit,
 };
 
 template <class M, void (*handler)(Services&, RequestContextPtr, const M&), ApiAudit audit = ApiAudit::none>
@@ -69,12 +72,12 @@ constexpr std::array<int8_t, kKeyCount> index_by_key() {
 }
 constexpr auto kIndex = index_by_key();
 
-// The APIs that Kafka's tools may send to a controller. Nodes use their own protocol among themselves (peers/).
+// Kafka's tools may send these APIs to a controller. Nodes use their own protocol among themselves (peers/).
 constexpr int16_t kForControllers[] = {17, 18, 19, 20, 29, 30, 31, 32, 33, 36, 37, 38, 39, 40, 41,
                                        43, 44, 45, 46, 49, 50, 51, 55, 57, 60, 64, 80, 81, 94, 1001};
 
-// Takes the strings and bytes of a struct from `size_left`, but not its records. False if they are more, or if a string
-// is longer than Kafka reads.
+// Subtracts the sizes of a struct's strings and byte fields, but not of its records, from `size_left`. Returns false if
+// they exceed `size_left`, or if a string is longer than Kafka accepts.
 bool has_text_within(const wire::Schema& schema, const void* structure, size_t& size_left) {
   for (const wire::Field& field : schema.all()) {
     const bool is_struct = field.kind == wire::Kind::structure;

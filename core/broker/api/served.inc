@@ -1,5 +1,6 @@
 // The APIs that are served, by ascending key: OTTLA_SERVED(key, Name, name, order, audit). The handler is
-// api::<name>::handle() in NN_<name>.cc. ApiOrder in served.h explains the order, and ApiAudit in served.cc the audit.
+// api::<name>::handle() in NN_<name>.cc. ApiOrder in supported_api.h explains the order column, and ApiAudit in
+// served.cc the audit column.
 OTTLA_SERVED(0, Produce, produce, pipelined, none)
 OTTLA_SERVED(1, Fetch, fetch, pipelined, none)
 OTTLA_SERVED(2, ListOffsets, list_offsets, exclusive, none)

@@ -15,14 +15,14 @@
 
 namespace ottla {
 
-// Responds in the API's own form, with an error or without.
+// Sends a transaction coordinator's result, which may be an error, in the API's own response type.
 template <class M>
 using TransactionResponder = void (*)(RequestContext& context, const M& request, const TransactionResult& result);
 
 template <class M>
 class TransactionRequest final : public TransactionReply {
  public:
-  // `log` is the one of the coordinator's partition.
+  // `log` is the log of the coordinator's partition.
   TransactionRequest(Services& services, LogNumber log, RequestContextPtr context, const M& request,
                      TransactionResponder<M> respond)
       : services_(services), log_(log), context_(std::move(context)), request_(request), respond_(respond) {}
@@ -42,13 +42,13 @@ class TransactionRequest final : public TransactionReply {
   Services& services_;
   const LogNumber log_;
   RequestContextPtr context_;
-  const M& request_;  // in the request's arena
+  const M& request_;
   TransactionResponder<M> respond_;
   TransactionResult result_;
 };
 
-// Finds the coordinator of the transactional id. If none can serve now, the request is answered or parked, and
-// `context` is empty afterwards.
+// Finds the coordinator of the transactional id. If no coordinator can serve now, the request is answered or parked,
+// and `context` is null afterwards.
 template <class M>
 TransactionCoordinators::Access find_transaction_coordinator(Services& services, std::string_view id,
                                                              RequestContextPtr& context, const M& request,
