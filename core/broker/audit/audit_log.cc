@@ -18,13 +18,14 @@ namespace {
 
 constexpr std::string_view kAuditEventNames[] = {"change", "console", "login", "denial", "offsets"};
 constexpr std::string_view kAuditOutcomeNames[] = {"success", "partial", "unknown", "failure", "denied"};
-constexpr size_t kEntrySizeUsual = 400;  // without the request, and with a short response
+// The typical size of an entry with a short response, not counting the request.
+constexpr size_t kEntrySizeUsual = 400;
 constexpr Duration kAuditRetryDelay = Duration::from_ms(200);
 constexpr Duration kAuditWarningInterval = Duration::from_s(60);
 constexpr Duration kAuditBurst = Duration::from_s(limits::kAuditBurstSize / limits::kAuditBytesPerSecond);
 constexpr Duration kAuditCommonBurst = Duration::from_s(limits::kAuditAllBurstSize / limits::kAuditAllBytesPerSecond);
 
-// "2027-01-01T16:20:00.123Z"
+// Formats a time like "2027-01-01T16:20:00.123Z".
 std::string utc_text(Timestamp time) {
   constexpr int64_t kDayMs = 86'400'000;
   const int64_t ms = time.ms() % kDayMs;
@@ -47,7 +48,8 @@ std::string utc_text(Timestamp time) {
 
 }  // namespace
 
-// Each value of a setting counts, not only the one that applies. So no request turns off what a node's file asks for.
+// An event is recorded if any source of the setting enables it, not only the source that takes precedence. So no
+// request can turn off what a node's configuration file asks for.
 void AuditLog::reconfigure() {
   const auto bit_if = [&](std::string_view setting, std::string_view word, AuditEvent event) {
     const auto has_word = [&](const SettingSynonym& each) {
@@ -66,7 +68,7 @@ void AuditLog::reconfigure() {
 
 // --- Rates
 
-// An administrator is whoever may change users and ACLs, and so can end a flood.
+// An administrator is anyone who may change users and ACLs, and can therefore stop a flood of changes.
 AuditLog::Pool& AuditLog::pool_of_changes(const Principal& principal, std::string_view client) {
   const Authorizer* authorizer = broker_.authorizer.get();
   if (authorizer == nullptr) return user_changes_;
@@ -75,7 +77,7 @@ AuditLog::Pool& AuditLog::pool_of_changes(const Principal& principal, std::strin
   return decision.allowed ? admin_changes_ : user_changes_;
 }
 
-// Users beyond the limit share one rate.
+// Once kAuditRatesMax rate limits exist, all further users share a single one.
 AuditLog::Rate& AuditLog::rate_of(Pool& pool, AuditEvent event, std::string account) const {
   if (pool.rates.size() >= limits::kAuditRatesMax && broker_.now >= pool.prune_at) {
     pool.prune_at = broker_.now + Duration::from_s(1);
@@ -94,7 +96,7 @@ void AuditLog::charge(Rate& rate, size_t size) const {
                    broker_.now);
 }
 
-// A negative size is a refund.
+// Charges the pool's common rate limit. A negative size is a refund.
 void AuditLog::charge_common(Pool& pool, int64_t size) const {
   pool.common.take(TokenBucket::cost(static_cast<double>(size), limits::kAuditAllBytesPerSecond), kAuditCommonBurst,
                    broker_.now);
@@ -110,8 +112,8 @@ void AuditLog::charge_share(const Pool& pool, Rate& rate, size_t size) const {
       std::max(rate.share_paid_until, broker_.now) + TokenBucket::cost(static_cast<double>(size), share);
 }
 
-// Nobody waits for a share while the common rate has tokens left. Only a few of those who wait can get them, so they
-// try again once a second at most.
+// No change waits for its share while the common rate limit has tokens left. Only a few of the waiting changes can get
+// new tokens, so each retries at most once a second.
 Instant AuditLog::next_attempt(const Pool& pool, Instant due) const {
   if (pool.common.paid_until() <= broker_.now) return broker_.now;
   return std::min(due, std::max(pool.common.paid_until(), broker_.now + Duration::from_s(1)));
@@ -138,7 +140,8 @@ AuditLog::Admission AuditLog::request_admission(const Principal& principal, std:
   return {.paid_size = paid_size, .due = rate.share_paid_until};
 }
 
-// The common rate is charged before the change, or any number of changes could begin before the first one has ended.
+// The common rate limit is charged before the change begins. Otherwise any number of changes could begin before the
+// first one has ended.
 std::optional<Instant> AuditLog::try_begin(const Principal& principal, std::string_view client,
                                            const Admission& admission) {
   Pool& pool = pool_of_changes(principal, client);
@@ -162,7 +165,8 @@ void AuditLog::refund(const Principal& principal, std::string_view client, size_
 void AuditLog::add(const AuditEntry& entry) {
   if (!records(entry.event)) return;
   if (entry.event == AuditEvent::change && entry.outcome < AuditOutcome::failure) return add_admitted(entry, 0);
-  // Anybody can claim a name, and must not use up the rate of its owner.
+  // A failed login is charged to the client's address, because anyone can claim a name and must not use up the real
+  // user's rate limit.
   const bool is_claimed = entry.event == AuditEvent::login && entry.outcome != AuditOutcome::success;
   Rate& rate = rate_of(other_events_, entry.event,
                        is_claimed ? std::string(entry.client) : entry.principal.account_name(entry.client));
@@ -188,7 +192,8 @@ void AuditLog::add_admitted(const AuditEntry& entry, size_t paid_size) {
   Rate& rate = rate_of(pool, AuditEvent::change, entry.principal.account_name(entry.client));
   const size_t unpaid_size = text.size() - std::min(paid_size, text.size());
   charge(rate, unpaid_size);
-  // Refused requests do not count, or users without any permission could slow everybody's changes down.
+  // Refused requests do not count against the common rate limit, or users without any permission could slow down
+  // everyone's changes.
   const size_t common_size = entry.outcome < AuditOutcome::failure ? text.size() : 0;
   charge_common(pool, static_cast<int64_t>(common_size) - static_cast<int64_t>(paid_size));
   if (unpaid_size > 0) charge_share(pool, rate, unpaid_size);
@@ -313,7 +318,7 @@ void AuditLog::send_batch(TopicId topic, size_t partition) {
     if (queue.sequence > INT32_MAX / 2) queue.producer = kNoProducer;
   }
   if (queue.producer == kNoProducer) {
-    // No client writes to the topic, so a random id will do. It needs no controller.
+    // No client writes to the audit topic, so a random producer id is enough, and the controller need not allocate one.
     std::array<uint8_t, sizeof(uint64_t)> random{};
     broker_.entropy->fill(random);
     queue.producer = ProducerId(static_cast<int64_t>(load_be<uint64_t>(random.data()) >> 1));
@@ -344,7 +349,8 @@ void AuditLog::on_response(Queue& queue, ErrorCode error) {
     }
     return;
   }
-  // The log has lost earlier batches in an unclean election, or a marker has fenced the producer.
+  // These errors mean that the log has lost earlier batches in an unclean election, or that a marker has fenced the
+  // producer. The queue continues with a new producer id.
   if (error == ErrorCode::out_of_order_sequence_number || error == ErrorCode::invalid_producer_epoch ||
       error == ErrorCode::unknown_producer_id)
     queue.producer = kNoProducer;

@@ -15,13 +15,14 @@ void add_short_member(JsonValue& to, std::string_view name, const JsonValue& val
   to.add(name, value.text().size() <= limits::kAuditNameSizeMax ? value : JsonValue());
 }
 
-// Schemas, their rules and their metadata are left out. They are large, and may have secrets. False: the body is too
-// large to be read on the event loop.
+// Copies the recorded members of a JSON body. Schemas, their rules and their metadata are left out, because they are
+// large and may contain secrets. Returns false if the body is too large to parse on the event loop.
 bool add_registry_members(JsonValue& to, std::string_view body) {
   if (body.size() > limits::kRegistryInlineBodySizeMax) return false;
   const auto parsed = parse_json(body);
   if (!parsed.ok()) return true;
-  if (!parsed->is_object() && to.members().empty()) to.add("versions", *parsed);  // the response to a deletion
+  // The response to a deletion is a bare version or a list of versions, not an object.
+  if (!parsed->is_object() && to.members().empty()) to.add("versions", *parsed);
   for (const auto& [name, value] : parsed->members()) {
     if (!value.is_array() && !value.is_object() &&
         std::ranges::find(kRecordedMembers, name) != std::end(kRecordedMembers))
@@ -34,7 +35,7 @@ bool add_registry_members(JsonValue& to, std::string_view body) {
 
 void audit_registry_write(AuditLog& log, const Principal& principal, std::string_view client,
                           const HttpRequest& request, const HttpResponse* response, size_t paid_size) {
-  // The query may have anything, even a token.
+  // Only known query parameters are recorded, because the query string may contain anything, even a token.
   const HttpTarget target = HttpTarget::parse(request.target).value_or(HttpTarget());
   std::string path;
   for (const std::string& segment : target.path) path += '/' + percent_encode(segment);

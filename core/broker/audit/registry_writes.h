@@ -6,7 +6,7 @@
 
 namespace ottla {
 
-// Adds the entry of a write to the schema registry, which was admitted. `response` is null if the client has gone.
+// Adds the audit entry for an admitted write to the schema registry. `response` is null if the client has disconnected.
 void audit_registry_write(AuditLog& log, const Principal& principal, std::string_view client,
                           const HttpRequest& request, const HttpResponse* response, size_t paid_size);
 
