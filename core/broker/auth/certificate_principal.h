@@ -8,7 +8,8 @@
 
 namespace ottla {
 
-// Applies the listener's ssl.principal.mapping.rules. The error is for the log.
+// Maps a certificate's subject to a principal with the listener's ssl.principal.mapping.rules. An error is a message
+// for the node's log.
 Result<Principal, std::string> principal_of_certificate(const MetadataImage& image, const BrokerListener& listener,
                                                         const std::string& subject);
 

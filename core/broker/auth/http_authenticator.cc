@@ -16,7 +16,7 @@
 namespace ottla {
 namespace {
 
-// An Authorization header, as the first message of a SASL mechanism.
+// An Authorization header, converted to the first message of a SASL mechanism.
 struct HttpCredentials {
   std::string_view mechanism;
   std::string message;
@@ -33,7 +33,8 @@ bool takes_passwords(const BrokerListener& listener) {
 
 std::string scheme_of(std::string_view authorization) { return lower_case(take_token(authorization, ' ')); }
 
-// Basic needs a listener with PLAIN or SCRAM, and Bearer one with OAUTHBEARER. The error is for the log.
+// The Basic scheme needs a listener with PLAIN or SCRAM, and Bearer needs one with OAUTHBEARER. An error is a message
+// for the node's log.
 Result<HttpCredentials, std::string> read_credentials(const BrokerListener& listener, std::string_view authorization) {
   const std::string scheme = scheme_of(authorization);
   const std::string_view value =
@@ -69,7 +70,7 @@ HttpAuthenticator::Pending HttpAuthenticator::authenticate(const HttpRequest& re
     return end_with({Outcome::What::authenticated, *certified});
   }
   const std::optional<std::string_view> header = request.header("authorization");
-  // Many clients send their credentials only after a refusal, so this one is not logged.
+  // Many clients send their credentials only after a refusal, so a request without credentials is not logged.
   if (!header.has_value()) return end_with({});
   const auto credentials = read_credentials(listener, *header);
   if (!credentials.ok()) return end_with(refuse({}, address.text, credentials.error()));
@@ -86,7 +87,8 @@ HttpAuthenticator::Pending HttpAuthenticator::authenticate(const HttpRequest& re
                  [this, done, running = sasl.get(), image = broker_.image, client = address.text](
                      const SaslStep& step) { done(conclude(step, std::string(running->user()), *image, client)); });
   if (!sasl->waits()) return nullptr;
-  // Clients that know no password must not take the places of those whose passwords are cached.
+  // The limit applies only to checks that have to wait, so clients with wrong passwords cannot lock out those whose
+  // passwords are cached.
   if (*pending_count_ <= limits::kHttpPasswordChecksMax) return sasl;
   return end_with({Outcome::What::overloaded});
 }

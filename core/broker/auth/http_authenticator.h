@@ -1,5 +1,5 @@
-// Authenticates the clients of a node's HTTP ports as a listener authenticates Kafka's clients: Basic with the password
-// of a user, Bearer with a token, or by the certificate of the connection.
+// Authenticates the clients of a node's HTTP ports the way a listener authenticates Kafka clients. A client can use
+// Basic with a user's password, Bearer with a token, or the connection's certificate.
 #pragma once
 
 #include <functional>
@@ -22,24 +22,26 @@ class SaslAuthenticator;
 class HttpAuthenticator {
  public:
   struct Outcome {
-    enum class What : uint8_t { authenticated, refused, overloaded };  // the last also if the issuer's keys are missing
-    What what = What::refused;                                         // it never says whether a user exists
+    // The outcome is also `overloaded` if the keys of the token's issuer are missing.
+    enum class What : uint8_t { authenticated, refused, overloaded };
+    // The outcome never reveals whether a user exists.
+    What what = What::refused;
     Principal principal{};
   };
-  // Dropping it cancels the authentication. It may outlive the authenticator.
+  // Dropping this handle cancels the authentication. The handle may outlive the authenticator.
   using Pending = std::shared_ptr<void>;
 
   // All arguments must outlive this object.
   HttpAuthenticator(const BrokerState& broker, PasswordVerifier& passwords, AuditLog& audit)
       : broker_(broker), passwords_(passwords), audit_(audit) {}
 
-  // Calls `done` exactly once, either at once or in a later turn. Returns null in the first case.
+  // Calls `done` exactly once, either immediately or in a later turn. Returns null if `done` has already been called.
   [[nodiscard]] Pending authenticate(const HttpRequest& request, ListenerId listener, const ClientAddress& address,
                                      std::function<void(Outcome)> done);
   // Whether authenticate() would check the signature of a token, which is slow.
   [[nodiscard]] static bool has_token(const HttpRequest& request);
 
-  // The status 401, with the schemes that the listener takes. `error` makes the body.
+  // Returns a 401 response that lists the schemes which the listener accepts. `error` builds the body.
   [[nodiscard]] HttpResponse refusal(ListenerId listener,
                                      const std::function<HttpResponse(const std::string& why)>& error) const;
 

@@ -1,6 +1,6 @@
-// Authorizes the client of a request. This is a handler's only way to a topic, a group or a transaction that the client
-// names, and each lookup requires a permission. `.ci/layers.py` finds any other lookup in a handler. A group
-// coordinator authorizes its topics through GroupReply. Changes of the metadata are authorized by the controller
+// Authorizes the client of a request. A handler must look up every topic, group or transaction that the client names
+// through this class, and each lookup requires a permission. `.ci/layers.py` rejects any other lookup in a handler. A
+// group coordinator authorizes its topics through GroupReply. The controller authorizes metadata changes
 // (core/replication/controller/operation.cc).
 //
 //   const TopicLookup topic = RequestAuthorizer(services, *context).find_topic(AclOperation::read, name);
@@ -19,7 +19,7 @@
 
 namespace ottla {
 
-// The permission that a lookup needs: an operation on the resource itself, or one on the cluster.
+// The permission that a lookup needs, which is an operation either on the resource itself or on the cluster.
 struct Permission {
   enum class On : uint8_t { resource, cluster };
 
@@ -33,7 +33,8 @@ struct Permission {
 
 struct TopicLookup {
   bool allowed = false;
-  const TopicImage* image = nullptr;  // null if the topic does not exist, or if the client is not authorized
+  // The image is null if the topic does not exist or the client is not authorized.
+  const TopicImage* image = nullptr;
 };
 
 class RequestAuthorizer {
@@ -42,8 +43,8 @@ class RequestAuthorizer {
       : services_(&services), context_(&context) {}
 
   // --- Lookups
-  // A topic that does not exist is authorized by its name. An id that nobody knows has no name, so there is nothing to
-  // hide.
+  // A topic that does not exist is still authorized by its name. An unknown topic id has no name, so there is nothing
+  // to hide.
   [[nodiscard]] TopicLookup find_topic(Permission permission, std::string_view name) const;
   [[nodiscard]] TopicLookup find_topic(Permission permission, const TopicId& id) const;
   // Visits the topics on which the client has the permission, as MetadataImage::for_each_topic() does.
@@ -56,10 +57,12 @@ class RequestAuthorizer {
         },
         from);
   }
-  // Without the permission, the error is the API's authorization error.
+  // If the client lacks the permission, these two return GROUP_AUTHORIZATION_FAILED or
+  // TRANSACTIONAL_ID_AUTHORIZATION_FAILED.
   [[nodiscard]] GroupCoordinators::Access find_group(Permission permission, std::string_view id) const;
   [[nodiscard]] TransactionCoordinators::Access find_transaction(Permission permission, std::string_view id) const;
-  // The same client, but denials are not logged. Use it where another lookup of the request logs them.
+  // Returns an authorizer for the same client that does not log denials. Use it where another lookup in the request
+  // logs them.
   [[nodiscard]] RequestAuthorizer quiet() const {
     RequestAuthorizer copy = *this;
     copy.is_quiet_ = true;
@@ -82,7 +85,7 @@ class RequestAuthorizer {
   // An idempotent producer gets an id if it has WRITE on some topic, or IDEMPOTENT_WRITE on the cluster.
   [[nodiscard]] bool is_any_topic_write_authorized() const;
 
-  // The same without a line in the log: lists leave out what the client may not see.
+  // Checks a permission without logging a denial. Listings use this to leave out what the client may not see.
   [[nodiscard]] bool is_allowed(AclOperation operation, ResourceType type, std::string_view name) const;
   [[nodiscard]] bool is_describe_authorized(ResourceType type, std::string_view name) const {
     return is_allowed(AclOperation::describe, type, name);
@@ -90,7 +93,7 @@ class RequestAuthorizer {
   [[nodiscard]] bool is_cluster_describe_authorized() const {
     return is_describe_authorized(ResourceType::cluster, kClusterResourceName);
   }
-  // A bit for each authorized operation.
+  // Returns a mask with one bit for each operation that the client may perform on the resource.
   [[nodiscard]] int32_t authorized_operations(ResourceType type, std::string_view name) const;
 
  private:

@@ -15,7 +15,7 @@ bool is_jaas_user(const BrokerListener& listener, std::string_view user) {
   return listener.jaas_users != nullptr && listener.jaas_users->credentials.contains(user);
 }
 
-// As in Kafka, a listener with JAAS users has no others, unless it also offers SCRAM.
+// As in Kafka, a listener with JAAS users accepts no other users, unless it also offers SCRAM.
 std::optional<ScramCredential> find_plain_credential(const BrokerState& broker, const BrokerListener& listener,
                                                      ScramMechanism kind, std::string_view user) {
   if (is_jaas_user(listener, user)) {
@@ -40,7 +40,8 @@ std::unique_ptr<SaslServer> make_sasl_server(const BrokerState& broker, Password
   }
   if (mechanism == kBearerMechanism) {
     const auto is_local_user = [&broker](std::string_view user) {
-      // As "CN=billing", and not as base64, which may end with "=".
+      // A name such as "CN=billing" may be a certificate's principal. A trailing "=" does not count, because base64
+      // names end that way.
       const bool is_of_certificate = user.find_first_not_of('=', user.find('=')) != user.npos;
       return is_of_certificate || user == kAdmin || user == Principal::anonymous().name ||
              has_password(*broker.image, user) ||

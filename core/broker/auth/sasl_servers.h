@@ -1,4 +1,4 @@
-// The server side of the SASL mechanisms, on the users of the cluster and the JAAS users of a listener.
+// The server side of the SASL mechanisms, which authenticate the cluster's users and a listener's JAAS users.
 #pragma once
 
 #include <memory>
@@ -11,7 +11,7 @@ namespace ottla {
 
 class PasswordVerifier;
 
-// `mechanism` is one that the settings allow. The other arguments must outlive the result.
+// `mechanism` must be one that the settings allow. The other arguments must outlive the returned server.
 std::unique_ptr<SaslServer> make_sasl_server(const BrokerState& broker, PasswordVerifier& passwords,
                                              const BrokerListener& listener, std::string_view mechanism);
 
