@@ -16,7 +16,8 @@ constexpr void (*kConditionChecks[])(const Services&, ConditionSet&) = {
 #undef OTTLA_CONDITION
 };
 
-// A detail may quote a client or a foreign node, so it is cut, and is not searched for placeholders itself.
+// Fills in the placeholders of a condition's text. A detail may quote a client or a foreign node, so it is truncated,
+// and is not itself searched for placeholders.
 std::string fill_in(std::string_view text, const std::string& node, const std::string& subject,
                     const std::string& detail) {
   constexpr size_t kDetailSizeMax = 2000;
@@ -38,7 +39,8 @@ std::string rough_duration_text(Duration duration) {
       {86'400'000, "days"}, {3'600'000, "hours"}, {60'000, "minutes"}};
   const int64_t ms = std::abs(duration.ms());
   for (const auto& [size, name] : kUnits) {
-    // A value just below two units is written as two.
+    // A unit is used from two upwards, with a small tolerance, so that a value just below two hours is written as "2
+    // hours".
     if (ms + size / 100 >= 2 * size) return std::to_string((ms + size / 2) / size) + " " + name;
   }
   const int64_t seconds = (ms + 500) / 1000;

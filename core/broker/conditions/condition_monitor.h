@@ -1,8 +1,9 @@
-// Finds the conditions of this node (core/foundation/model/conditions.inc), and logs when they begin and end.
+// Detects the conditions of this node, which are the problems listed in core/foundation/model/conditions.inc, and logs
+// when they begin and end.
 //
-// A check is a function that looks at the node, and raises what it finds. It keeps no state, and a condition ends when
-// its check no longer raises it. All checks run about once a second, and when somebody asks. A node with many replicas
-// runs them less often, so that they take a small part of its time however often it is asked.
+// A check is a function that inspects the node and raises the conditions that it finds. It keeps no state, and a
+// condition ends when its check no longer raises it. All checks run about once a second, and on request. A node with
+// many replicas runs them less often, so that they take only a small part of its time however often they are requested.
 #pragma once
 
 #include <array>
@@ -24,10 +25,11 @@ struct Services;
 
 class ConditionSet {
  public:
-  // The first call for a condition provides the {subject} and the {detail} of its texts. The others are counted.
+  // Raises a condition. The first call for a condition provides the {subject} and the {detail} of its texts. Later
+  // calls add to its count and its list of subjects.
   void raise(Condition condition, std::string_view subject = {}, std::string_view detail = {});
-  // Returns for how long each run of the checks has named this symptom of the log, with the same `position`. A pause of
-  // the process does not count.
+  // Returns how long every run of the checks has observed this symptom in the log at the same `position`. Time in which
+  // the process was paused does not count.
   Duration observe(Condition symptom, LogNumber log, Offset position);
 
  private:
@@ -61,13 +63,13 @@ class ConditionMonitor {
   // The services must outlive this object.
   explicit ConditionMonitor(const Services& services);
 
-  // It needs no deadline, because heartbeats cause turns.
+  // The monitor needs no deadline, because heartbeats cause turns often enough.
   void tick();
-  // Returns the conditions in the order of their table.
+  // Returns the current conditions in the order of conditions.inc.
   std::vector<ConditionReport> reports();
 
  private:
-  // Says how long a run of the checks may take.
+  // Estimates how long one run of the checks takes.
   [[nodiscard]] Duration cost() const;
   [[nodiscard]] Duration interval() const;
   void refresh();

@@ -1,4 +1,4 @@
-// The checks of a node's disks, links, memory and clock. The module core/broker/health does the watching.
+// The checks of a node's disks, links, memory and clock. They report what the classes in core/broker/health observe.
 #include <algorithm>
 
 #include "core/broker/conditions/condition_monitor.h"
@@ -70,8 +70,9 @@ void check_links(const Services& node, ConditionSet& found) {
     found.raise(Condition::node_isolated);
   for (const std::string& other : node.foreign_nodes->list()) found.raise(Condition::foreign_node, other);
 
-  // A link that may be congested gets more time than ottla.replica.stall.timeout.ms, and commits wait meanwhile. A
-  // follower without a stream is named sooner, because clients may have waited behind the same link at the last leader.
+  // A follower on a link that may be congested gets more time than ottla.replica.stall.timeout.ms, and commits wait
+  // meanwhile. A follower without a replication stream is reported sooner, because the same link may already have kept
+  // clients waiting under the previous leader.
   constexpr Duration kRemovalTime = Duration::from_s(1);
   const Duration stall = IsrTimeouts::of(*node.settings).stall;
   for (const auto& [id, follower] : node.replicas->replication_stats().followers) {

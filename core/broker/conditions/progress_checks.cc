@@ -1,4 +1,4 @@
-// The checks for work that stands still. They look at what clients would notice, and so need not know the cause.
+// The checks for work that has stalled. They look at what clients would notice, and so need not know the cause.
 #include <algorithm>
 
 #include "core/broker/conditions/condition_monitor.h"
@@ -16,7 +16,7 @@ constexpr Duration kCoordinatorLoadMax = Duration::from_s(30);
 
 void check_high_watermark(const Replica& leader, ConditionSet& found) {
   const Offset committed = leader.high_watermark();
-  // Below min.insync.replicas the high watermark must stand still, and clients can see that cause themselves.
+  // Below min.insync.replicas the high watermark is expected to stall, and clients can see that cause for themselves.
   if (committed == leader.log_end() || !leader.has_min_isr()) return;
   Offset shared_end = leader.log_end();
   if (leader.as_leader() != nullptr) {
@@ -33,8 +33,8 @@ void check_high_watermark(const Replica& leader, ConditionSet& found) {
                   std::to_string(shared_end.value()));
 }
 
-// A leader does not know a transaction's coordinator. But each coordinator ends its transactions within
-// transaction.max.timeout.ms, so an older one has ended there.
+// A leader cannot ask a transaction's coordinator, because it does not know which one that is. But every coordinator
+// ends its transactions within transaction.max.timeout.ms, so a transaction that stays open longer is hanging.
 void check_last_stable_offset(const Replica& leader, Duration timeout_max, ConditionSet& found) {
   const Offset stable = leader.last_stable_offset();
   if (stable >= leader.high_watermark()) return;

@@ -1,4 +1,4 @@
-// The checks for replicas that are damaged, offline or different.
+// The checks for replicas that are damaged, are offline, or differ from each other.
 #include "core/broker/conditions/condition_monitor.h"
 #include "core/broker/health/replica_comparisons.h"
 #include "core/broker/services.h"
