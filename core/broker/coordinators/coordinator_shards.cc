@@ -9,14 +9,16 @@
 namespace ottla {
 namespace {
 
-// It will serve soon: its log is being recovered or read, or it has not learned yet that it leads.
+// Whether the coordinator will serve soon, because its log is being recovered or read, or it has not yet learned that
+// it leads.
 bool will_load(const CoordinatorRuntime& runtime) {
   return runtime.state() == CoordinatorRuntime::State::loading || runtime.state() == CoordinatorRuntime::State::idle;
 }
 
 }  // namespace
 
-// The absolute value of Java's String.hashCode() of the UTF-16 text. As in Kafka's Utils.abs(), -2^31 counts as 0.
+// The hash is the absolute value of Java's String.hashCode() of the key in UTF-16. As in Kafka's Utils.abs(), -2^31
+// counts as 0.
 PartitionIndex coordinating_partition(std::string_view key, size_t partition_count) {
   uint32_t hash = 0;
   for (size_t at = 0; at < key.size();) {
@@ -57,8 +59,8 @@ void CoordinatorShards::apply(const ImagePtr& image, const MetadataDelta& delta)
     // The lookup makes the replica catch up with the image, so a coordinator learns of a new leader at once.
     const bool has_left = shards_.contains(index) && options_.replicas->find(topic, index) == nullptr;
     if (topic.partitions[i].leader != options_.self) {
-      // Requests that wait for this coordinator must be rejected now. Their clients go on at the new leader, so in a
-      // later leadership of this broker an old commit would overwrite newer ones.
+      // Requests that wait for this coordinator must be rejected now. Their clients continue at the new leader, so if
+      // this broker led again later, an old offset commit would overwrite newer ones.
       load_ended_ |= shards_.contains(index);
       if (has_left && find_shard(index) != nullptr) shards_.extract(index).mapped().runtime.reset();
     } else if (!is_empty(topic, index)) {
@@ -135,7 +137,8 @@ std::vector<CoordinatorShards::Access> CoordinatorShards::all() {
   for (size_t i = 0; i < topic->partitions.size(); ++i) {
     const PartitionIndex index(static_cast<int32_t>(i));
     if (topic->partitions[i].leader != options_.self) continue;
-    if (find_shard(index) == nullptr && is_empty(*topic, index)) continue;  // it was never used
+    // A coordinator that was never used has nothing to list.
+    if (find_shard(index) == nullptr && is_empty(*topic, index)) continue;
     found.push_back(access(*topic, index));
   }
   return found;
@@ -229,10 +232,11 @@ void CoordinatorShards::end_transaction(PartitionIndex partition, const Transact
 
 void CoordinatorShards::activate(PartitionIndex index, Shard& shard) {
   if (!std::exchange(shard.is_active, true)) active_.push_back(index);
-  if (shard.runtime != nullptr) shard.runtime->set_time(now_, wall_);  // null: its constructor runs
+  // The runtime is null while its constructor is running.
+  if (shard.runtime != nullptr) shard.runtime->set_time(now_, wall_);
 }
 
-// A coordinator has the time of its last tick, so each operation needs one in the same turn.
+// A coordinator takes the current time from its last tick, so it must be ticked in any turn in which it is used.
 void CoordinatorShards::tick_once(Shard& shard) {
   if (std::exchange(shard.last_tick, tick_count_) != tick_count_) shard.runtime->tick(now_, wall_);
 }
@@ -251,7 +255,7 @@ void CoordinatorShards::deactivate_idle() {
   });
 }
 
-// What one coordinator does may activate another one, so the list may grow during a loop over it.
+// One coordinator may activate another, so active_ may grow while it is being iterated.
 void CoordinatorShards::tick(Instant now, Timestamp wall) {
   now_ = now;
   wall_ = wall;
@@ -264,7 +268,8 @@ void CoordinatorShards::tick(Instant now, Timestamp wall) {
       if (!shard.is_active) inactive_deadline_ = std::min(inactive_deadline_, shard.deadline);
     }
   }
-  // Loads come last, because they use up the budget, and the others' markers and timeouts must not wait for them.
+  // Loading coordinators are ticked last, because they use up the budget, and the markers and timeouts of the other
+  // coordinators must not wait for them.
   for (size_t at = 0; at < active_.size(); ++at) {
     if (Shard* shard = find_shard(active_[at]); shard != nullptr && !will_load(*shard->runtime)) tick_once(*shard);
   }

@@ -5,8 +5,8 @@
 //
 // A turn visits only the active coordinators: those that were used in it, are busy, or have reached their deadline.
 //
-// Turn: apply() with the image, after ReplicaManager::apply(); tick(); requests; turn() when there is nothing left to
-// do at once.
+// In each turn, the broker calls apply() after ReplicaManager::apply(), then tick(), then handles requests, and calls
+// turn() when nothing else is left to do.
 #pragma once
 
 #include <map>
@@ -31,7 +31,8 @@ struct CoordinatorAccess {
   ErrorCode error = ErrorCode::none;
   Coordinator* coordinator = nullptr;
   bool loading = false;
-  LogNumber log{0};  // the log of the coordinator's partition; 0: there is no coordinator
+  // The log of the coordinator's partition, or 0 if no coordinator was found.
+  LogNumber log{0};
   PartitionIndex partition{0};
 
   template <class Derived>
@@ -45,14 +46,17 @@ class CoordinatorShards {
   struct Options {
     BrokerId self = kNoBroker;
     std::string_view topic;
-    CoordinatorShardFactory* factory = nullptr;  // this and the following outlive the shards
+    // Everything that the options point to must outlive the shards.
+    CoordinatorShardFactory* factory = nullptr;
     ReplicaManager* replicas = nullptr;
     Purgatory* purgatory = nullptr;
     LogSink* sink = nullptr;
     CompressionType compression = CompressionType::none;
     Duration commit_timeout = Duration::from_s(5);
-    int64_t turn_work_max = kTurnWorkDefault;  // for loads, timers and expiration, in all coordinators together
-    CoordinatorMemory* memory = nullptr;       // null: there is no limit
+    // All coordinators share this work budget for loads, timers and expiration.
+    int64_t turn_work_max = kTurnWorkDefault;
+    // If `memory` is null, the coordinators have no memory limit.
+    CoordinatorMemory* memory = nullptr;
   };
   using Access = CoordinatorAccess<CoordinatorShard>;
 
@@ -64,15 +68,16 @@ class CoordinatorShards {
   void apply(const ImagePtr& image, const MetadataDelta& delta);
   void tick(Instant now, Timestamp wall);
   [[nodiscard]] Instant next_deadline() const;
-  // Appends what the coordinators have written, and wakes requests when a coordinator has loaded. True if anything
-  // happened.
+  // Appends the records that the coordinators have written, and wakes waiting requests when a coordinator has loaded.
+  // Returns true if anything happened.
   bool turn();
   [[nodiscard]] int64_t turn_work() const { return budget_.spent(); }
 
-  // Begins to load the coordinator if it is not loaded.
+  // Finds the coordinator of a key or a partition, and begins to load it if necessary.
   Access find(std::string_view key);
   Access find(PartitionIndex index);
-  // One for each partition that this broker leads and that is not empty; those that cannot serve now have an error.
+  // Returns an entry for each non-empty partition that this broker leads. The entry has an error if its coordinator
+  // cannot serve now.
   std::vector<Access> all();
   template <class Coordinator>
   std::vector<CoordinatorAccess<Coordinator>> all_as() {
@@ -80,40 +85,46 @@ class CoordinatorShards {
     for (const Access& shard : all()) found.push_back(shard.as<Coordinator>());
     return found;
   }
-  // Writes a transaction's marker into a partition of the topic. Refused if its coordinator cannot serve now.
+  // Writes a transaction marker to a partition of the internal topic. The reply is refused if that partition's
+  // coordinator cannot serve now.
   void end_transaction(PartitionIndex partition, const TransactionEnd& end, int16_t transaction_version,
                        ReplyPtr reply);
-  // The coordinators that can serve now.
+  // Returns the coordinators that can serve requests now.
   std::vector<CoordinatorShard*> serving();
-  // As CoordinatorRuntime::catch_up(), for all. Returns the partition of one that has not finished, or nothing.
+  // Makes all coordinators run their expiration after a test has advanced time. Returns the partition name of one that
+  // has not finished, or an empty string.
   std::string catch_up(uint64_t round);
-  // Lists the coordinators that this node should run, and that are loading or have failed. It begins no load.
+  // A coordinator that this node should run, but that is still loading or has failed. Listing these starts no load.
   struct Unavailable {
     TopicPartition partition;
     LogNumber log;
     std::string failure;
   };
   [[nodiscard]] std::vector<Unavailable> unavailable() const;
-  // Why a coordinator cannot follow its log any more; empty if all can.
+  // Returns why a coordinator can no longer replay its log, or an empty string if all can.
   [[nodiscard]] std::string error() const;
-  // Includes those of each coordinator.
+  // Checks the invariants of this object and of each coordinator.
   void check_invariants(const InvariantCheck& check) const;
   // Wakes the request (DelayedOperation::Wake::completed) when any coordinator has loaded.
   void wake_after_load(DelayedId waiting) { waiting_.push_back(waiting); }
 
   // Refuses requests that wait for other clients. Requests that wait for a commit are still answered.
   void stop_waiting();
-  // Refuses everything.
+  // Refuses all waiting and future requests.
   void stop();
 
  private:
   struct Shard {
     LogNumber number{0};
     std::unique_ptr<CoordinatorRuntime> runtime;
-    bool was_loading = true;              // when turn() last looked
-    bool is_active = false;               // listed in active_
-    uint64_t last_tick = 0;               // the value of tick_count_ then
-    Instant deadline = Instant::never();  // of its runtime, while it is not active
+    // Whether the coordinator was loading when turn() last visited it.
+    bool was_loading = true;
+    // An active shard is listed in active_.
+    bool is_active = false;
+    // The value of tick_count_ when the shard was last ticked.
+    uint64_t last_tick = 0;
+    // The runtime's next deadline, which is valid only while the shard is inactive.
+    Instant deadline = Instant::never();
   };
 
   Access access(const TopicImage& topic, PartitionIndex index);
@@ -130,11 +141,14 @@ class CoordinatorShards {
   TurnBudget budget_;
   ImagePtr image_;
   std::map<PartitionIndex, Shard> shards_;
-  std::vector<PartitionIndex> active_;            // some may have been dropped
-  Instant inactive_deadline_ = Instant::never();  // no later than the first deadline of the others
+  // The list of active shards may name some that have been dropped.
+  std::vector<PartitionIndex> active_;
+  // This is no later than the earliest deadline of any inactive shard.
+  Instant inactive_deadline_ = Instant::never();
   uint64_t tick_count_ = 1;
   std::vector<DelayedId> waiting_;
-  bool load_ended_ = false;  // a coordinator was dropped or lost its leadership, so waiting requests start again
+  // This is set when a coordinator has loaded, was dropped or has lost its leadership, so that waiting requests retry.
+  bool load_ended_ = false;
   bool stopped_ = false;
   Instant now_;
   Timestamp wall_;

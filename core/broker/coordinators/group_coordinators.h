@@ -1,6 +1,6 @@
-// The coordinators of groups on this broker: one for each partition of __consumer_offsets that it leads
-// (core/broker/coordinators/coordinator_shards.h). A request for one that is still loading waits (wait_until_loaded() in
-// api/ready_wait.h).
+// The group coordinators on this broker, one for each partition of __consumer_offsets that it leads
+// (core/broker/coordinators/coordinator_shards.h). A request for a coordinator that is still loading waits in
+// wait_until_loaded() (api/ready_wait.h).
 #pragma once
 
 #include <memory>
@@ -18,7 +18,8 @@ class GroupCoordinators final : private CoordinatorShardFactory {
  public:
   struct Options {
     BrokerId self = kNoBroker;
-    const SettingValues* node = nullptr;  // this and the following outlive the coordinators
+    // Everything that the options point to must outlive the coordinators.
+    const SettingValues* node = nullptr;
     ReplicaManager* replicas = nullptr;
     Purgatory* purgatory = nullptr;
     Entropy* entropy = nullptr;
@@ -32,20 +33,21 @@ class GroupCoordinators final : private CoordinatorShardFactory {
   GroupCoordinators(const Options& options, Instant now, Timestamp wall);
 
   void apply(const ImagePtr& image, const MetadataDelta& delta);
-  // The node's settings have changed.
+  // Reads the node's settings again after they have changed.
   void reconfigure();
   void tick(Instant now, Timestamp wall, const NodeHealth& health = {}) {
     context_.is_clock_trusted = health.is_clock_trusted;
     shards_.tick(now, wall);
   }
-  // The operations that are the same for all kinds of coordinators, such as turn() and stop().
+  // The shards provide the operations that all kinds of coordinators share, such as turn() and stop().
   [[nodiscard]] CoordinatorShards& shards() { return shards_; }
 
   [[nodiscard]] bool serves(OptionalProtocol protocol) const { return context_.serves(protocol); }
   Access find(std::string_view group) { return shards_.find(group).as<GroupCoordinator>(); }
-  // One for each partition that this broker leads; those that cannot serve now have an error.
+  // Returns an entry for each non-empty partition that this broker leads. The entry has an error if its coordinator
+  // cannot serve now.
   std::vector<Access> all() { return shards_.all_as<GroupCoordinator>(); }
-  // The coordinators of transactions share it.
+  // The group coordinators share this memory account with the transaction coordinators.
   [[nodiscard]] CoordinatorMemory& memory() { return memory_; }
   [[nodiscard]] size_t memory_size() const { return memory_.all.size(); }
   [[nodiscard]] uint64_t rebalance_count() const { return context_.rebalance_count; }

@@ -11,10 +11,10 @@
 namespace ottla {
 namespace {
 
-// The transaction coordinator retries after that.
+// If a marker is not committed within this time, the transaction coordinator gets an error and retries.
 constexpr Duration kMarkerWaitMax = Duration::from_s(30);
 
-// Translates the codes of a group's coordinator into those of a partition's leader.
+// Translates a group coordinator's error codes into those that a partition leader would return.
 class GroupMarkerReply final : public Reply {
  public:
   explicit GroupMarkerReply(Markers::Done done) : done_(std::move(done)) {}
@@ -58,8 +58,9 @@ void Markers::write(const Marker& marker, const TopicPartition& partition, Done 
     return groups_.shards().end_transaction(partition.partition, marker.end, marker.transaction_version,
                                             std::make_unique<GroupMarkerReply>(std::move(done)));
   }
-  // A producer can add a mirror's partition to its transaction, but cannot write there. Its coordinator would retry a
-  // refusal for ever.
+  // A producer can add a mirror topic's partition to its transaction, but cannot write there. Unless the mirrored log
+  // has an open transaction of that producer, the marker succeeds without being written, because the coordinator would
+  // retry a refusal forever.
   const auto outcome_in_mirror = [producer = marker.end.producer_id](const Replica& replica) {
     const auto known = replica.log().producers().find(producer);
     return known && known->transaction_first_offset ? kMirrorRefusal : ErrorCode::none;

@@ -2,8 +2,8 @@
 // after all records of the transaction; it lets read_committed consumers continue. A partition refuses markers of
 // earlier epochs.
 //
-// A marker for __consumer_offsets goes through the coordinator of groups in that partition, because it also decides
-// about the offsets that are pending there.
+// A marker for __consumer_offsets goes through that partition's group coordinator, because the marker also commits or
+// aborts the offsets that are pending there.
 #pragma once
 
 #include <functional>
@@ -23,16 +23,19 @@ class PartitionLookup;
 class Markers final : public MarkerChannel {
  public:
   struct Marker {
-    TransactionEnd end;  // the time, the offset and the leader epoch are set when it is written
+    // The timestamp, the offset and the leader epoch of `end` are set when the marker is written.
+    TransactionEnd end;
     int16_t transaction_version = 0;
-    // A marker from another node is refused unless this node leads the partition in the epoch that it names, and is
-    // dropped when the link by which it came is gone (coordinators/transaction_router.h).
+    // A marker from another node is refused unless this node leads the partition in this epoch. It is dropped if the
+    // link on which it arrived has closed (coordinators/transaction_router.h).
     LeaderEpoch leader_epoch = kNoLeaderEpoch;
-    std::shared_ptr<const bool> link = {};  // whether it is open; null: the marker is not for another node
+    // Points to whether the link on which the marker arrived is still open. It is null if the marker comes from this
+    // node.
+    std::shared_ptr<const bool> link = {};
 
     static Marker of(const TransactionMarkers& markers);
   };
-  // Gets an error as MarkerReply::on_result() does.
+  // The callback gets the same error codes as MarkerReply::on_result().
   using Done = std::function<void(ErrorCode)>;
 
   // All arguments must outlive this object.
@@ -40,8 +43,8 @@ class Markers final : public MarkerChannel {
       : broker_(broker), partitions_(partitions), appends_(appends), groups_(groups) {}
 
   void write_markers(const TransactionMarkers& markers, MarkerReplyPtr reply) override;
-  // Writes one marker into one partition. `done` is called once, perhaps before this returns: when the marker is
-  // committed or refused, or when that has taken too long.
+  // Writes one marker to one partition. `done` is called once when the marker is committed, is refused or times out,
+  // which may be before this function returns.
   void write(const Marker& marker, const TopicPartition& partition, Done done);
 
  private:

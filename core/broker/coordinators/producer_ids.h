@@ -1,4 +1,4 @@
-// Gives ids to producers, out of blocks that the controller allocates. An id is given out once in the lifetime of a
+// Assigns producer ids from blocks that the controller allocates. An id is assigned only once in the lifetime of a
 // cluster, so the rest of a block is never used after a restart. Only one block is requested at a time, however many
 // requests wait for it.
 #pragma once
@@ -16,7 +16,7 @@
 
 namespace ottla {
 
-// How long a request waits for a block before its client gets a retriable error.
+// How long a request waits for a block of producer ids before its client gets a retriable error.
 inline constexpr Duration kProducerIdWaitMax = Duration::from_s(10);
 
 class ProducerIdManager {
@@ -25,12 +25,13 @@ class ProducerIdManager {
   ProducerIdManager(const BrokerState& broker, Purgatory& purgatory) : broker_(broker), purgatory_(purgatory) {}
 
   [[nodiscard]] bool empty() const { return blocks_.empty(); }
-  // Nothing if all blocks are used up: then request_block() for another.
+  // Returns the next producer id, or nothing if all blocks are used up. The caller then has to call request_block().
   std::optional<ProducerId> take();
-  // Requests a block from the controller, unless a request is in flight.
+  // Requests a block of producer ids from the controller, unless a request is in flight.
   void request_block();
 
-  // Wakes the request when a block has arrived, or with Wake::deadline if the broker could not get one.
+  // Parks the request until a block of producer ids arrives. It is woken with Wake::deadline if the broker cannot get
+  // one.
   void wait(std::unique_ptr<DelayedOperation> request, Instant received);
 
  private:
@@ -39,7 +40,8 @@ class ProducerIdManager {
 
   const BrokerState& broker_;
   Purgatory& purgatory_;
-  std::deque<ProducerIdBlock> blocks_;  // none is empty
+  // Every block in the queue has at least one id left.
+  std::deque<ProducerIdBlock> blocks_;
   bool requesting_ = false;
   std::vector<DelayedId> waiting_;
 };

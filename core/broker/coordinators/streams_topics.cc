@@ -21,7 +21,7 @@ class DelayedStreamsTopics final : public DelayedOperation {
   DelayedStreamsTopics(Services& services, std::string_view group, MutationCharge mutations)
       : services_(services), group_(group), mutations_(std::move(mutations)) {}
 
-  // No client waits for it, so it does not delay a stop.
+  // No client waits for the topics to be created, so the operation need not delay a shutdown.
   [[nodiscard]] bool is_read_only() const override { return true; }
   bool wake(Wake why, LogNumber) override {
     return why == Wake::stopping || end("The controller did not respond in time.");
@@ -55,7 +55,8 @@ class DelayedStreamsTopics final : public DelayedOperation {
   MutationCharge mutations_;
 };
 
-// The first topic is always among them. If it is too large, the controller says so.
+// Returns the leading topics that fit into one request. The first topic is always included, and the controller refuses
+// it if it is too large.
 std::span<const StreamsTopic> topics_of_one_request(std::span<const StreamsTopic> topics) {
   size_t partition_count = 0;
   for (size_t i = 0; i < topics.size(); ++i) {

@@ -93,7 +93,8 @@ class TransactionChecks::Pending : public std::enable_shared_from_this<Pending> 
   const Instant until_;
   Duration backoff_ = kFirstBackoff;
   TransactionCheckResult result_;
-  LogNumber log_{0};  // of the coordinator's partition
+  // The log of the coordinator's partition.
+  LogNumber log_{0};
 };
 
 TransactionChecks::TransactionChecks(const BrokerState& broker, TransactionCoordinators& coordinators,

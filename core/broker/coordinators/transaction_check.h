@@ -5,11 +5,11 @@
 //   transactions v1   the producer should have added the partition; the coordinator verifies that it has
 //   transactions v2   the coordinator adds the partition now (KIP-890)
 //
-// The coordinator may still be ending the producer's previous transaction: the producer was answered when that end was
-// decided, and goes on at once. In that case the check is retried for a moment.
+// The coordinator may still be ending the producer's previous transaction, because the producer gets its response as
+// soon as the outcome is decided, and continues at once. In that case the check is retried for a short time.
 //
-// The coordinator may be on another node (coordinators/transaction_router.h). Its response may come late, and it may have been
-// replaced without knowing it yet. So the receiver calls effective_error().
+// The coordinator may be on another node (coordinators/transaction_router.h). Its response may arrive late, and it may
+// have been replaced without knowing it yet. So the caller must pass the result through effective_error().
 #pragma once
 
 #include <functional>
@@ -29,7 +29,7 @@ class Purgatory;
 class TransactionCoordinators;
 class TransactionRouter;
 
-// May be called before TransactionChecks::check() returns, and is not called at all if the broker is destroyed.
+// The callback may run before TransactionChecks::check() returns. It never runs if the broker is destroyed first.
 using TransactionCheckCallback = std::function<void(const TransactionCheckResult&)>;
 class TransactionChecks {
  public:
@@ -38,7 +38,7 @@ class TransactionChecks {
                     LeadershipConfirmations& confirmations, Purgatory& purgatory, TransactionRouter* router);
 
   void check(TransactionCheck check, TransactionCheckCallback checked);
-  // The same, but it fails unless the coordinator is on this node.
+  // Like check(), but fails unless the coordinator is on this node.
   void check_locally(TransactionCheck check, TransactionCheckCallback checked);
 
  private:
@@ -51,16 +51,16 @@ class TransactionChecks {
   TransactionRouter* const router_;
 };
 
-// The error for one partition, checked against the partition's producer state. A deposed coordinator may report a
-// transaction as open although its successor has ended it. If this partition has the marker already, the result is
-// invalid: nobody would ever end what is written after it.
+// Returns the result's error for one partition, after comparing the result with the partition's producer state. A
+// deposed coordinator may report a transaction as open although its successor has ended it. If this partition already
+// has the successor's marker, the result is invalid, because nobody would ever end what is written after that marker.
 ErrorCode effective_error(const TransactionCheckResult& result, size_t partition, const ProducerState& producers,
                           ProducerId producer);
 
-// Translates the coordinator's code for clients of Produce and TxnOffsetCommit.
+// Translates a transaction coordinator's error code for clients of Produce and TxnOffsetCommit.
 //
-// `abortable`: the version has TRANSACTION_ABORTABLE. If the coordinator is not available now, the client gets
-// `retriable`, which makes it repeat the request to the same broker. The coordinator's own code would make it look for
+// `abortable` says whether the client's API version knows TRANSACTION_ABORTABLE. If the coordinator is unavailable, the
+// client gets `retriable`, which makes it retry at the same broker. The coordinator's own code would make it look for
 // another broker.
 ErrorCode error_for_producer(ErrorCode error, bool abortable, ErrorCode retriable);
 

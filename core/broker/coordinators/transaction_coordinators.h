@@ -18,7 +18,8 @@ class TransactionCoordinators final : private CoordinatorShardFactory, private P
  public:
   struct Options {
     BrokerId self = kNoBroker;
-    const SettingValues* node = nullptr;  // this and the following outlive the coordinators
+    // Everything that the options point to must outlive the coordinators.
+    const SettingValues* node = nullptr;
     ProducerIdManager* producer_ids = nullptr;
     ReplicaManager* replicas = nullptr;
     Purgatory* purgatory = nullptr;
@@ -32,17 +33,18 @@ class TransactionCoordinators final : private CoordinatorShardFactory, private P
   TransactionCoordinators(const Options& options, Instant now, Timestamp wall);
 
   void apply(const ImagePtr& image, const MetadataDelta& delta);
-  // The node's settings have changed.
+  // Reads the node's settings again after they have changed.
   void reconfigure();
   void tick(Instant now, Timestamp wall, const NodeHealth& health = {}) {
     context_.is_clock_trusted = health.is_clock_trusted;
     shards_.tick(now, wall);
   }
-  // The operations that are the same for all kinds of coordinators, such as turn() and stop().
+  // The shards provide the operations that all kinds of coordinators share, such as turn() and stop().
   [[nodiscard]] CoordinatorShards& shards() { return shards_; }
 
   Access find(std::string_view transactional_id) { return shards_.find(transactional_id).as<TransactionCoordinator>(); }
-  // One for each partition that this broker leads; those that cannot serve now have an error.
+  // Returns an entry for each non-empty partition that this broker leads. The entry has an error if its coordinator
+  // cannot serve now.
   std::vector<Access> all() { return shards_.all_as<TransactionCoordinator>(); }
 
  private:

@@ -11,7 +11,7 @@
 namespace ottla {
 namespace {
 
-// After a timeout the producer gets a retriable error.
+// If the coordinator does not respond to a check within this time, the producer gets a retriable error.
 constexpr Duration kCheckTimeout = Duration::from_s(2);
 
 TransactionCheckResult result_of(size_t partition_count, ErrorCode error) {
@@ -28,8 +28,8 @@ class TransactionRouter::CombinedResult {
   }
   void on_result(size_t begin, const TransactionCheckResult& part) {
     std::copy(part.errors.begin(), part.errors.end(), combined_.errors.begin() + static_cast<std::ptrdiff_t>(begin));
-    // The coordinator may have been replaced in between. The older epoch counts. A part without an epoch is an
-    // error for all its partitions, and says nothing about the others.
+    // The coordinator may have been replaced between two parts, so the combined result takes the oldest coordinator
+    // epoch. A part without an epoch is an error for all its partitions, and says nothing about the other parts.
     const bool is_first = combined_.coordinator_epoch == kNoLeaderEpoch;
     if (part.coordinator_epoch != kNoLeaderEpoch &&
         (is_first || part.coordinator_epoch < combined_.coordinator_epoch)) {
@@ -141,8 +141,8 @@ void TransactionRouter::write(const Requester& coordinator, const WriteMarkersRe
   }
 }
 
-// This node may not know a new partition yet. If it were added, the coordinator would take it for a deleted one, and
-// end the transaction without a marker there.
+// This node may not know a new partition yet. If that partition were added to the transaction, the coordinator would
+// treat it as deleted, and would end the transaction without writing a marker to it.
 void TransactionRouter::look_up(const Requester& leader, TransactionCheck check) {
   const auto respond = [&peers = peers_, leader](const TransactionCheckResult& result) {
     peers.respond(leader, result);

@@ -1,21 +1,21 @@
-// Routes requests between transaction coordinators and the leaders of partitions on other nodes. A coordinator has
-// leaders write the markers that end a transaction. A leader checks with the coordinator before a transaction's first
-// record (core/broker/coordinators/transaction_check.h). What concerns only this node is a direct call, as in a
-// single-node cluster.
+// Routes requests between transaction coordinators and partition leaders on other nodes. A coordinator asks the leaders
+// to write the markers that end a transaction. A leader checks with the coordinator before a transaction's first record
+// (core/broker/coordinators/transaction_check.h). A request for this node itself is a direct call, as in a single-node
+// cluster.
 //
-// Below transactions v2 a producer keeps its epoch from one transaction to the next. If a request for a marker were
-// read when its transaction is complete, it would end half of the next one. So no such request may be in flight by
-// then:
+// Before transactions v2, a producer keeps its epoch from one transaction to the next. If a marker request were handled
+// after its transaction had completed, it would end half of the next one. These rules ensure that no such request is
+// still in flight by then:
 //
-//   * A request for markers ends when it was answered, or when its link is gone. The coordinator never gives up
-//     waiting.
-//   * When a link is gone, the other end drops what came by it and still waits there, for example for a log to load.
-//     Messages of one link are read in their order.
-//   * The request names the leader epoch for which it is meant. A node that was the leader, and is again, may not have
-//     noticed yet that an old link is gone.
+//   * A marker request ends only when it gets a response or its link closes. The coordinator never gives up waiting.
+//   * When a link closes, the receiver drops the requests from that link that are still waiting, for example for a log
+//     to load. The messages of one link are read in order.
+//   * The request names the leader epoch for which it is meant. A node that has become the leader again may not have
+//     noticed yet that an old link has closed.
 //
-// A request for a coordinator may end by a time-out. If it is read late, the coordinator compares the producer's
-// epoch. If the response is late, the partition compares it with what it knows (effective_error(), VerificationGuard).
+// A request to a coordinator may time out. If the request arrives late, the coordinator checks the producer's epoch. If
+// the response arrives late, the leader checks it against the partition's producer state (effective_error(),
+// VerificationGuard).
 #pragma once
 
 #include <memory>
@@ -35,17 +35,19 @@ class TransactionRouter final : public MarkerChannel {
   // All arguments must outlive this object.
   TransactionRouter(const BrokerState& broker, PeerRequests& peers, Markers* markers);
 
-  // Passes the checks that other nodes send to this function.
+  // Registers the function that handles the transaction checks from other nodes.
   void serve_checks(CheckLocally check_locally);
 
   void write_markers(const TransactionMarkers& markers, MarkerReplyPtr reply) override;
-  // False: no other node has the coordinator, and nothing was sent.
+  // Sends the check to the coordinator's node. Returns false and sends nothing unless the coordinator is on another
+  // node.
   bool check(const TransactionCheck& check, const TransactionCheckCallback& checked);
 
  private:
-  class CombinedResult;  // of partitions whose results come in parts
+  // Collects the results for a list of partitions that arrive in several parts.
+  class CombinedResult;
 
-  // `on_result` gets an error for each of the partitions, even if the request fails.
+  // Sends a request to another node. `on_result` gets an error code for each partition, even if the request fails.
   void send(BrokerId node, PeerMessage request, size_t partition_count, TransactionCheckCallback on_result);
   void send_markers(BrokerId leader, WriteMarkersRequest request, const std::shared_ptr<MarkerReply>& shared_reply);
   void write(const Requester& coordinator, const WriteMarkersRequest& request);
