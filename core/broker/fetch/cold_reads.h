@@ -1,5 +1,6 @@
-// The cold reads that run. A reader starts one when its bytes have to be read from the disk and checked first, and
-// readers of the same place share it. The notice of the log wakes them when it has ended, and they read again.
+// Tracks the cold reads in progress. A reader starts a cold read when its bytes first have to be read from disk and
+// verified, and readers of the same offset share it. When the read ends, the log's notification wakes the readers, and
+// they try again.
 #pragma once
 
 #include <set>
@@ -13,7 +14,7 @@ namespace ottla {
 
 class ColdReads {
  public:
-  // False: it could not be started, because the log has failed.
+  // Starts a cold read unless one is running for this offset. Returns false if the log has failed.
   bool start(Log& log, const ReadRequest& request) {
     if (pending(log.number(), request.offset)) return true;
     const auto job = log.reader.start_cold_read(request);

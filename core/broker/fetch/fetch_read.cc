@@ -9,11 +9,12 @@
 namespace ottla {
 namespace {
 
-// The other fields are what Kafka returns beside an error.
+// Sets the error, and gives the other fields the values that Kafka returns with an error.
 void refuse(FetchRead& read, ErrorCode error, const FetchLimits& limits) {
   constexpr wire::Version kStorageErrorMinVersion = 6;
   if (error == ErrorCode::kafka_storage_error && limits.version < kStorageErrorMinVersion) {
-    error = ErrorCode::not_leader_or_follower;  // an older client knows how to retry on this one
+    // An older client does not know KAFKA_STORAGE_ERROR, but retries on this error.
+    error = ErrorCode::not_leader_or_follower;
   }
   read.response.error_code = static_cast<int16_t>(error);
   read.response.high_watermark = -1;
@@ -24,8 +25,8 @@ void refuse(FetchRead& read, ErrorCode error, const FetchLimits& limits) {
   read.refused = true;
 }
 
-// A consumer that is ahead of this leader may come from its successor. OFFSET_OUT_OF_RANGE would make it reset its
-// position to the earliest or the latest offset. So the leader first makes sure that it has no successor.
+// A consumer that is ahead of this leader may have read from a newer leader. OFFSET_OUT_OF_RANGE would make it reset
+// its position to the earliest or the latest offset. So this broker first confirms that it is still the leader.
 bool needs_leadership_check(Replica& replica, FetchPartition& item) {
   const bool is_ahead = item.offset > replica.log().log_end() || item.last_fetched > replica.leader_epoch();
   if (!is_ahead || !replica.is_leader()) return false;
@@ -36,7 +37,8 @@ bool needs_leadership_check(Replica& replica, FetchPartition& item) {
   return !replica.has_confirmed(item.probe_number);
 }
 
-// KIP-595's check: whether the epoch of the reader's last record ended earlier here, or is not known here.
+// Checks for divergence as in KIP-595. The logs diverge if the epoch of the reader's last record ended earlier in this
+// log, or is unknown here.
 bool diverges(const FetchPartition& item, const Log& log, FetchRead& read, const FetchLimits& limits) {
   // A follower whose records were all deleted has no epoch to compare. The check is made when its next batch arrives.
   if (item.last_fetched == kNoLeaderEpoch || log.epochs().empty()) return false;
@@ -47,11 +49,13 @@ bool diverges(const FetchPartition& item, const Log& log, FetchRead& read, const
   }
   if (end.epoch >= item.last_fetched && end.end_offset >= item.offset) return false;
   read.response.diverging_epoch = {.epoch = end.epoch.value(), .end_offset = end.end_offset.value()};
-  read.refused = true;  // the reader has to truncate its log first
+  // The response is sent at once, because the reader has to truncate its log before it can continue.
+  read.refused = true;
   return true;
 }
 
-// False: the list is not all in memory. A cold read was started, or an error is returned because it could not be.
+// Adds the aborted transactions to the response. Returns false if they are not all in memory, in which case either a
+// cold read has started or the response has an error.
 bool list_aborted(Services& services, Log& log, const FetchPartition& item, Offset end, FetchRead& read,
                   const FetchLimits& limits) {
   auto found = log.reader.aborted_in(item.offset, end);
@@ -83,12 +87,13 @@ void read_records(Services& services, Log& log, FetchPartition& item, Offset end
                             .at_least_one = limits.at_least_one,
                             .may_block = waited,
                             .is_kept = true};
-  if (waited) services.budget.spend(kChunkSize / 4096);  // the log may have to check a whole chunk again
+  // After a cold read, the log may have to verify a whole chunk again.
+  if (waited) services.budget.spend(kChunkSize / 4096);
   auto found = log.reader.read(request);
   if (!found.ok()) return refuse(read, error_code(found.error()), limits);
   if (found->needs_cold_read) {
-    // The disk cannot read the records if they are still not there right after their cold read. At any later time, their
-    // segment may only have dropped its indexes again.
+    // If the records are still not in memory right after their cold read, the disk cannot read them. At any later time,
+    // the cause may just be that their segment has dropped its indexes again.
     const bool has_failed = waited && (item.totals.cold || item.totals.refused);
     if (has_failed || !services.cold_reads->start(log, request)) {
       item.cold_started = false;
@@ -103,7 +108,7 @@ void read_records(Services& services, Log& log, FetchPartition& item, Offset end
   if (limits.isolation == Isolation::committed && !list_aborted(services, log, item, found->end_max, read, limits)) {
     return;
   }
-  // A small batch may lie inside thousands of aborted transactions, so their list counts, too.
+  // A small batch may overlap thousands of aborted transactions, so their list also counts against the size limit.
   const auto aborted_count = static_cast<int64_t>(read.response.aborted_transactions.or_empty().size());
   services.budget.spend(aborted_count / 32);
   limits.size_left -= std::min(limits.size_left, found->records.size + 16 * aborted_count);
@@ -111,7 +116,8 @@ void read_records(Services& services, Log& log, FetchPartition& item, Offset end
   read.records = std::move(found->records);
 }
 
-// A replica in the consumer's rack that is up, in sync, and has what the consumer wants. kNoBroker: the leader will do.
+// Returns a replica in the consumer's rack that is up, is in sync and has the offset. Returns kNoBroker if the consumer
+// should stay with the leader.
 BrokerId preferred_read_replica(const Services& services, const PartitionImage& partition, const Replica& leader,
                                 Offset offset, std::string_view rack) {
   BrokerId found = kNoBroker;
@@ -124,8 +130,9 @@ BrokerId preferred_read_replica(const Services& services, const PartitionImage& 
   return found;
 }
 
-// A follower serves the consumers that come to it. One that has fallen behind sends them back to the leader. Otherwise
-// they would wait here for records that others have long read. Only the leader needs replica.selector.class, as in Kafka.
+// A follower in the ISR serves any consumer that comes to it. A follower that has fallen behind sends consumers back to
+// the leader, or they would wait for records that others read long ago. As in Kafka, only the leader needs
+// replica.selector.class.
 bool serves_as_follower(const Services& services, const TopicImage* topic, PartitionIndex index) {
   const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(index);
   return partition != nullptr && std::ranges::find(partition->isr(), services.self) != partition->isr().end();
@@ -158,14 +165,16 @@ FetchRead read_for_fetch(Services& services, FetchPartition& item, FetchLimits& 
                                      ? services.partitions->access_replica(topic, index, item.current_leader_epoch)
                                      : services.partitions->access_leader(topic, index, item.current_leader_epoch);
   read.log = access.number;
-  if (read.log != item.log) item.probe_epoch = kNoLeaderEpoch;  // a recreated topic has the same epochs again
+  // A probe for another log does not count, because a recreated topic reuses the same leader epochs.
+  if (read.log != item.log) item.probe_epoch = kNoLeaderEpoch;
   if (access.error != ErrorCode::none) {
     const bool unknown = access.error == ErrorCode::unknown_topic_or_partition;
     refuse(read, topic == nullptr && by_id ? ErrorCode::unknown_topic_id : access.error, limits);
-    read.refused = !unknown;  // a topic may be created while the fetch waits for other partitions
+    // An unknown partition does not end the wait, because it may be created while the fetch waits for other partitions.
+    read.refused = !unknown;
     return read;
   }
-  // Our brokers do not replicate by Fetch, so a client that claims to be a follower is none of them.
+  // Ottla's brokers do not replicate with Fetch, so a client that claims to be a follower cannot be one.
   if (limits.from_follower) {
     refuse(read, ErrorCode::not_leader_or_follower, limits);
     return read;
@@ -190,14 +199,15 @@ FetchRead read_for_fetch(Services& services, FetchPartition& item, FetchLimits& 
   read.response.high_watermark = replica.high_watermark().value();
   read.response.last_stable_offset = replica.last_stable_offset().value();
   read.response.log_start_offset = log.log_start().value();
-  // What this replica has copied as a follower may have been compacted before.
+  // Records that this replica copied as a follower may already have been compacted, so the result covers everything
+  // below the current epoch.
   if (limits.includes_compaction && !log.epochs().empty()) {
     read.response.ottla_removed_tombstones_end =
         log.compaction.removed_tombstones_end(log.epochs().lines().back().start_offset).value();
   }
   if (limits.isolation == Isolation::committed) read.response.aborted_transactions = wire::empty;
-  // This comes before the check against the log's end: a reader whose epoch ended earlier learns where, even if it is
-  // beyond that end.
+  // Divergence is checked before the log end offset, so that a reader learns where its epoch ended even if its offset
+  // is beyond the log end.
   if (diverges(item, log, read, limits)) return read;
   if (item.offset > log.log_end()) {
     refuse(read, replica.is_leader() ? ErrorCode::offset_out_of_range : ErrorCode::offset_not_available, limits);
@@ -209,8 +219,9 @@ FetchRead read_for_fetch(Services& services, FetchPartition& item, FetchLimits& 
     if (closest != kNoBroker) {
       read.response.preferred_read_replica = closest.value();
       read.refused = true;
-      read.more =
-          true;  // a consumer that cannot read there comes back in the same session without naming the partition
+      // The partition stays dirty, because a consumer that cannot read from the other replica returns to this session
+      // without naming the partition again.
+      read.more = true;
       return read;
     }
   }

@@ -1,4 +1,4 @@
-// One partition of a Fetch: looked up, checked and read, within what is left of the response's size.
+// Looks up, checks and reads one partition of a Fetch request, within the space that is left in the response.
 #pragma once
 
 #include <cstdint>
@@ -23,32 +23,43 @@ struct FetchLimits {
   wire::Version version = 0;
   bool from_follower = false;
   bool includes_compaction = false;
-  std::string_view rack{};  // the consumer's; empty: it reads from leaders only
+  // The consumer's rack. A consumer without a rack is never redirected to a follower.
+  std::string_view rack{};
   int64_t size_left = 0;
-  bool at_least_one = true;  // nothing was found so far: the first batch is returned whatever its size
+  // Until the response has any records, the first batch is returned whatever its size.
+  bool at_least_one = true;
 };
 
-// A consumer needs READ on the topic, and a client that calls itself a follower CLUSTER_ACTION.
+// A consumer needs READ on the topic. A client that claims to be a follower needs CLUSTER_ACTION on the cluster.
 TopicLookup find_fetched_topic(const FetchLimits& limits, const FetchPartition& item);
 
 struct FetchRead {
-  wire::FetchResponse::Partition response;  // without the records
+  // The response does not include the records, which are in `records`.
+  wire::FetchResponse::Partition response;
   FileSlice records;
-  LogNumber log{0};   // the log to watch; 0: none
-  bool cold = false;  // a cold read runs; the log's notice reports when it has ended
-  bool more =
-      false;  // there may be records that were not returned: no space, not in memory, or another replica has them
-  bool loading = false;  // the log is being recovered
-  bool unconfirmed =
-      false;             // the offset is out of range if this broker still leads, and a leadership probe is in flight
-  bool refused = false;  // an error, or another replica to read from, which is returned at once
+  // The log that the fetch has to watch, or 0 if there is none.
+  LogNumber log{0};
+  // `cold` is set while a cold read is running. The log sends a notification when the read ends.
+  bool cold = false;
+  // `more` is set if records may have been left out, because they did not fit, were not in memory, or should be read
+  // from another replica.
+  bool more = false;
+  // `loading` is set while the log is being recovered.
+  bool loading = false;
+  // `unconfirmed` is set if the offset is out of range, but the followers have yet to confirm that this broker still
+  // leads.
+  bool unconfirmed = false;
+  // `refused` is set if the response has an error or a redirect, which the client must get without delay.
+  bool refused = false;
 };
 
 // Scratch memory for building one Fetch response, in addition to the request's arena. The broker has one, which all
 // fetches reuse.
 struct FetchScratch {
-  std::vector<FileSlice> slices;  // the records of the partitions that returned some, in order
-  wire::Arena aborted;            // their lists of aborted transactions
+  // There is one slice for each partition that returned records, in the order of the response.
+  std::vector<FileSlice> slices;
+  // This arena holds the partitions' lists of aborted transactions.
+  wire::Arena aborted;
 
   void clear() {
     slices.clear();

@@ -9,9 +9,10 @@
 namespace ottla {
 namespace {
 
-// With its places in the vectors, which double, and its entries in the maps. A session keeps a slot that it has freed.
+// The memory of one slot, including spare vector capacity and its map entries. A session keeps a freed slot for reuse.
 constexpr size_t kSessionSlotSize = 2 * sizeof(FetchPartition) + 160;
-constexpr size_t kSessionNameSize = 96;  // without the text
+// The memory of one topic name's entry, not counting its characters.
+constexpr size_t kSessionNameSize = 96;
 
 }  // namespace
 
@@ -19,7 +20,8 @@ void FetchSession::begin_fetch(Instant now) {
   epoch = epoch == INT32_MAX ? 1 : epoch + 1;
   used_ = now;
   advanced.clear();
-  for (const uint32_t slot : dirty_) items[slot].totals = {};  // it was of the fetch before
+  // The totals belong to the previous fetch.
+  for (const uint32_t slot : dirty_) items[slot].totals = {};
 }
 
 void FetchSession::mark_dirty(uint32_t slot) {
@@ -44,7 +46,7 @@ void FetchSession::responded() {
     }
   }
   dirty_.erase(dirty_.begin() + static_cast<ptrdiff_t>(kept), dirty_.begin() + static_cast<ptrdiff_t>(count));
-  // A fetch that took several turns has not seen what came after it had read the partition.
+  // A fetch that took several turns has missed the records that arrived after it had read their partition.
   for (const uint32_t slot : advanced) mark_dirty(slot);
   advanced.clear();
 }
@@ -77,7 +79,7 @@ FetchSession* FetchSessions::create(std::span<const FetchPartition> items, bool 
   return &session;
 }
 
-// Ids are drawn at random, so that a client cannot guess another's by counting.
+// Session ids are random, so that a client cannot guess another client's id by counting.
 int32_t FetchSessions::new_id() {
   while (true) {
     uint8_t bytes[4];
@@ -101,7 +103,8 @@ bool FetchSessions::evict_one(size_t size, Instant now) {
     remove(unused->id);
     return true;
   }
-  // A session in use gives up its slot to a larger one, but not its share of the partitions.
+  // A session in use is evicted for a larger one only if there are too many sessions, not if there are too many
+  // partitions.
   if (sessions_.size() < sessions_max_ || smallest == nullptr || smallest->size() >= size) return false;
   remove(smallest->id);
   return true;
@@ -133,7 +136,8 @@ bool FetchSessions::upsert(FetchSession& session, const FetchPartition& item) {
     known.last_fetched = item.last_fetched;
     known.cold_started = false;
     known.probe_epoch = kNoLeaderEpoch;
-    // Only in a session's first fetch are these set here. If that names a partition twice, the last one counts.
+    // The flags below are set in `item` only in a session's first fetch. If that fetch names a partition twice, the
+    // last entry wins.
     known.returned_records = item.returned_records;
     known.more = item.more;
     known.failed = item.failed;
@@ -154,7 +158,8 @@ bool FetchSessions::upsert(FetchSession& session, const FetchPartition& item) {
     session.free_.pop_back();
   }
   FetchPartition& added = session.items[slot];
-  const bool listed = added.dirty;  // the slot may still be in the list, from the item that was here before
+  // The slot may still be in the dirty list from the item that used it before.
+  const bool listed = added.dirty;
   added = item;
   added.used = true;
   added.dirty = listed;
@@ -178,7 +183,8 @@ void FetchSessions::forget(FetchSession& session, const FetchSession::Key& key) 
   unwatch(session, slot);
   FetchPartition& item = session.items[slot];
   const auto name = session.names_.find(item.name);
-  const bool listed = item.dirty;  // the next fetch takes unused slots off the list
+  // The slot stays in the dirty list until the next fetch removes it.
+  const bool listed = item.dirty;
   item = FetchPartition();
   item.used = false;
   item.dirty = listed;
@@ -224,8 +230,8 @@ void FetchSessions::on_log_advanced(LogNumber log) {
   waking_ = std::move(waking);
 }
 
-// A fetch that waits looks for the missing partitions again, and watches their logs if they are there. A missing
-// partition has an error, and so is dirty: the session's next fetch looks for it anyway.
+// A waiting fetch looks for its missing partitions again, and watches their logs if they exist now. Other sessions need
+// no wake-up, because a missing partition has an error and so stays dirty for their next fetch.
 void FetchSessions::partitions_added() {
   std::vector<DelayedId> waking;
   for (const auto& [id, session] : sessions_) {

@@ -1,13 +1,14 @@
 // Fetch sessions (KIP-227): the broker remembers what a client fetches, so that the client's next request names only
 // what changes and the response only what is new.
 //
-// A session watches the logs of its partitions for its whole lifetime. A log that advances makes its partition dirty,
-// and a fetch looks at dirty partitions alone: a thousand idle ones cost nothing. A partition stays dirty while it has
-// something to return, and moves behind the others when it has returned records, so that each has its turn.
+// A session watches the logs of its partitions for its whole lifetime. When a log advances, its partition becomes
+// dirty. A fetch looks only at dirty partitions, so a thousand idle ones cost nothing. A partition stays dirty while it
+// has something to return. After it has returned records, it moves to the back of the list, so that every partition
+// gets a turn.
 //
-// The sessions are bounded in number, and so are their partitions and their memory. A new session may take the place of one
-// that was not used for two minutes, or of a smaller one that is at least as old. Otherwise the client fetches
-// without a session (id 0). So does a client that names many partitions which it cannot read here.
+// The number of sessions is limited, and so are their partitions and their memory. A new session may evict one that has
+// been idle for two minutes, or a smaller one that is at least two minutes old. Otherwise the client fetches without a
+// session (id 0). So does a client that names many partitions which it cannot read on this broker.
 //
 // No ACL covers a session's id, and it is short enough to be guessed. So unlike in Kafka, a session exists only for the
 // user who has created it.
@@ -32,39 +33,49 @@
 
 namespace ottla {
 
-// What a fetch found in one partition when it last looked there. The fetch keeps sums of these.
+// What a fetch found in one partition when it last read it. The fetch adds these values up over all its partitions.
 struct FetchTotals {
-  int64_t size = 0;          // of the records
-  bool cold = false;         // the records are being read from the disk, or the log is being loaded
-  bool readable = false;     // records may come
-  bool unconfirmed = false;  // as FetchRead::unconfirmed
-  bool refused = false;      // as FetchRead::refused
+  // The size of the records in bytes.
+  int64_t size = 0;
+  // `cold` is set while the records are being read from disk or the log is being loaded.
+  bool cold = false;
+  // `readable` is set if waiting may bring records from this partition.
+  bool readable = false;
+  // `unconfirmed` and `refused` are copied from the FetchRead.
+  bool unconfirmed = false;
+  bool refused = false;
 };
 
-// What a client wants of one partition, and what it last received about it.
+// What a client requests from one partition, and what it last received for that partition.
 struct FetchPartition {
-  std::string_view name;  // the client names the topic by this or by its id
+  // The client identifies the topic either by name or by id.
+  std::string_view name;
   TopicId topic_id;
   int32_t index = 0;
   int32_t size_max = 0;
   Offset offset;
   LeaderEpoch current_leader_epoch = kNoLeaderEpoch;
   LeaderEpoch last_fetched = kNoLeaderEpoch;
-  LogNumber log{0};  // where the partition was found last; 0: nowhere
-  // For an offset beyond the log's end: the leader epoch and the number of the leadership probe.
+  // The log in which the partition was last found, or 0 if it was not found.
+  LogNumber log{0};
+  // If the offset is beyond the log end, these are the leader epoch and the number of the probe that checks the
+  // leadership.
   LeaderEpoch probe_epoch = kNoLeaderEpoch;
   uint64_t probe_number = 0;
-  bool cold_started = false;      // a cold read was started for this offset
-  bool more = false;              // there were records that could not be returned
-  bool returned_records = false;  // the response has records of it
-  bool failed = false;            // the response has an error or a diverging epoch for it
+  // `cold_started` is set once a cold read has been started for this offset.
+  bool cold_started = false;
+  // `more` is set if the partition had records that could not be returned.
+  bool more = false;
+  bool returned_records = false;
+  // `failed` is set if the response has an error or a diverging epoch for the partition.
+  bool failed = false;
   int64_t sent_high_watermark = -1;
   int64_t sent_log_start = -1;
   FetchTotals totals;
 
-  // In a session:
-  bool used = true;    // the slot is taken
-  bool dirty = false;  // the slot is in the list of dirty ones
+  // In a fetch session, `used` says that this slot holds a partition, and `dirty` that the slot is in the dirty list.
+  bool used = true;
+  bool dirty = false;
 };
 
 class FetchSession {
@@ -79,23 +90,27 @@ class FetchSession {
 
   int32_t id = 0;
   Principal owner;
-  int32_t epoch = 1;    // which the next request must have
-  bool by_id = false;   // the client names topics by id
-  DelayedId parked{0};  // the fetch that waits in this session; 0: none
+  // The epoch that the session's next request must have.
+  int32_t epoch = 1;
+  // `by_id` is set if the client identifies topics by id instead of by name.
+  bool by_id = false;
+  // The fetch that is waiting in this session, or 0 if there is none.
+  DelayedId parked{0};
   std::vector<FetchPartition> items;
-  std::vector<uint32_t>
-      advanced;  // slots of items whose logs advanced while a fetch waited, until it has looked at them
+  // The slots of the items whose logs advanced while a fetch was waiting, and that the fetch has not read since.
+  std::vector<uint32_t> advanced;
 
   [[nodiscard]] size_t size() const { return slots_.size(); }
 
-  // The next request of the session is here.
+  // Advances the session's epoch when its next request arrives.
   void begin_fetch(Instant now);
   [[nodiscard]] size_t dirty_count() const { return dirty_.size(); }
-  // Calls `stays` with `count` dirty items from position `from` on, in the order in which partitions have their turn.
-  // An item for which it returns false is no longer dirty. Returns the position of the next one.
+  // Calls `stays` for `count` dirty items, starting at position `from` in the dirty list. An item for which `stays`
+  // returns false is no longer dirty. Returns the position of the next item to visit.
   template <class Stays>
   size_t keep_dirty(size_t from, size_t count, Stays&& stays);
-  // A response was sent. Items that returned records move behind the others. Those in `advanced` stay dirty.
+  // Updates the dirty list after a response was sent. Items that returned records move to the back. Items in `advanced`
+  // stay dirty.
   void responded();
 
  private:
@@ -106,10 +121,12 @@ class FetchSession {
   MemoryAccount memory_;
   Instant created_;
   Instant used_;
-  std::vector<uint32_t> dirty_;  // slots of dirty items in the order of their turns; some may be unused by now
+  // The slots of the dirty items, in the order in which they are served. Some slots may no longer be in use.
+  std::vector<uint32_t> dirty_;
   HashMap<Key, uint32_t> slots_;
   std::vector<uint32_t> free_;
-  std::map<std::string, uint32_t, std::less<>> names_;  // the names that items point to, with the number of items
+  // Owns the topic names that the items point to, and counts the items that use each name.
+  std::map<std::string, uint32_t, std::less<>> names_;
 };
 
 template <class Stays>
@@ -138,15 +155,15 @@ class FetchSessions {
   FetchSession* find(int32_t id);
   void remove(int32_t id);
 
-  // Adds the item, or changes what is wanted of it, and makes it dirty. False: the cache is full, or no topic can have
-  // that name.
+  // Adds the item to the session or updates it, and marks it dirty. Returns false if the cache is full or the topic
+  // name is too long.
   bool upsert(FetchSession& session, const FetchPartition& item);
   void forget(FetchSession& session, const FetchSession::Key& key);
-  // The item's partition is in this log now. The item becomes dirty when the log advances.
+  // Records which log holds the item's partition, so that the item becomes dirty when that log advances.
   void watch(FetchSession& session, FetchPartition& item, LogNumber log);
 
   void on_log_advanced(LogNumber log);
-  // Call it when partitions were added. Those that a session has not found so far may exist now.
+  // Wakes the waiting fetches that have unknown partitions. Call it when partitions have been added to the cluster.
   void partitions_added();
 
   [[nodiscard]] size_t count() const { return sessions_.size(); }
@@ -173,7 +190,8 @@ class FetchSessions {
   std::map<int32_t, std::unique_ptr<FetchSession>> sessions_;
   CounterMap<LogNumber, std::vector<Watcher>> watchers_;
   size_t partition_count_ = 0;
-  std::vector<DelayedId> waking_;  // empty between two calls; kept for its memory
+  // This vector is empty between calls, and is a member only to reuse its memory.
+  std::vector<DelayedId> waking_;
 };
 
 }  // namespace ottla
