@@ -15,7 +15,7 @@ void ClockCheck::tick(Instant now, Timestamp wall) {
   now_ = now;
   wall_ = wall;
   if (exceeds_clock_tolerance(jump)) {
-    // A second jump may have put the clock right.
+    // Clock jumps add up, so a second jump may have corrected the first.
     skew_ = exceeds_clock_tolerance(skew_ + jump) ? skew_ + jump : Duration();
     jumped_at_ = now;
     correction_ = Duration();
@@ -25,9 +25,9 @@ void ClockCheck::tick(Instant now, Timestamp wall) {
   }
 }
 
-// When all clocks jump together, the first broker to report is compared with what the others reported before. So a
-// majority counts only after a while. The correction outlasts the majority, because nodes restart. It ignores small
-// changes, which are the delays of the heartbeats.
+// When all clocks jump together, the first broker to report is compared with the others' earlier reports. So a majority
+// has to persist for a while before the clock is corrected. The correction stays when the majority is lost, because
+// nodes restart. Small changes of the skew are ignored, because they come from delayed heartbeats.
 void ClockCheck::update_correction(const ClockComparison& comparison) {
   constexpr Duration kConfirmationTime = Duration::from_s(3);
   outvoted_since_ = comparison.is_outvoted ? std::min(outvoted_since_, now_) : Instant::never();

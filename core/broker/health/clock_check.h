@@ -1,11 +1,11 @@
-// Decides whether this node may delete by time. Retention, compaction and the expiry of offsets, producers and
+// Decides whether this node may delete data by age. Retention, compaction and the expiry of offsets, producers and
 // transactional ids all trust the wall clock, and what they delete is gone from every replica.
 //
-// The controller compares the clocks of the brokers, by their heartbeats. Without a majority to compare with, a node
-// distrusts its clock for a while after that has jumped against the monotonic clock.
+// The controller compares the brokers' clocks using their heartbeats. Without a majority to compare with, a node
+// distrusts its wall clock for a while after it has jumped relative to the monotonic clock.
 //
-// A node whose clock a majority contradicts works with the majority's time. Otherwise it would refuse records as too new,
-// and write timestamps by which other nodes delete offsets and abort transactions.
+// If a majority disagrees with a node's clock, the node uses the majority's time. Otherwise it would refuse records as
+// too new, and write timestamps that make other nodes delete offsets and abort transactions.
 #pragma once
 
 #include "core/foundation/base/time.h"
@@ -16,15 +16,17 @@ namespace ottla {
 class ClockCheck {
  public:
   void tick(Instant now, Timestamp wall);
-  // The node has started in a cluster. It deletes nothing until the first comparison, or for a few seconds.
+  // Distrusts the clock until the controller's first comparison, or for a few seconds at most. A node calls this when
+  // it starts in a cluster.
   void await_comparison();
-  // `sent_at`: when the heartbeat was sent that this is the result of.
+  // Applies the controller's comparison of the clocks. `sent_at` is the time at which the compared heartbeat was sent.
   void on_comparison(const ClockComparison& comparison, Instant sent_at);
 
   [[nodiscard]] bool is_trusted() const { return skew_ == Duration() && now_ >= awaited_until_; }
-  // By how much the clock is ahead of the majority's, or has jumped ahead. 0 unless it counts as wrong.
+  // Returns how far the clock is ahead of the majority's, or how far it has jumped ahead. The skew is 0 unless the
+  // clock counts as wrong.
   [[nodiscard]] Duration skew() const { return skew_; }
-  // The time of the last tick that the node works with.
+  // Returns the wall time of the last tick, corrected to the majority's time if this node's clock is wrong.
   [[nodiscard]] Timestamp corrected_wall() const { return wall_ + (Duration() - correction_); }
   [[nodiscard]] bool has_jumped() const { return skew_ != Duration() && jumped_at_ != Instant::never(); }
 
@@ -34,7 +36,8 @@ class ClockCheck {
   Instant now_;
   Timestamp wall_;
   Instant awaited_until_;
-  Instant jumped_at_ = Instant::never();  // never: no jump since the last comparison
+  // The time of the last jump is Instant::never() if the clock has not jumped since the last comparison.
+  Instant jumped_at_ = Instant::never();
   Duration skew_;
   Duration correction_;
   Instant outvoted_since_ = Instant::never();

@@ -19,7 +19,7 @@ DigestResponse digest_refusal(std::string reason) {
   return {.status = DigestResponse::Status::refused, .reason = std::move(reason)};
 }
 
-// Says why the replica cannot take part, or nothing.
+// Returns why the replica cannot take part in the comparison, or an empty string if it can.
 std::string_view find_obstacle(const Replica* replica, const DigestRequest& request) {
   if (replica == nullptr) return "has no replica";
   if (replica->state() == ReplicaState::failed) return "has a damaged or offline replica";
@@ -43,7 +43,7 @@ DigestServer::~DigestServer() = default;
 
 void DigestServer::receive(const Requester& requester, const DigestRequest& request) {
   auto task = std::ranges::find(tasks_, requester.node, [](const Task& each) { return each.requester.node; });
-  // The next process of that node numbers its comparisons anew, and uses another link.
+  // The links are compared too, because a restarted node reuses its comparison numbers but has a new link.
   if (task != tasks_.end() &&
       (task->request.comparison != request.comparison || task->requester.link != requester.link)) {
     remove(task);
@@ -117,7 +117,7 @@ std::optional<DigestResponse> DigestServer::advance(Task& task, bool is_first) {
     if (!replica->is_leader()) return describe(*replica);
     // Followers may know a higher high watermark than a new leader, and may have compacted up to it.
     if (!replica->is_high_watermark_current()) return digest_refusal("has just been elected");
-    // The check brings the high watermark to the followers, even if no record follows.
+    // The leadership check sends the high watermark to the followers, even if no further record is written.
     (void)replica->request_leadership_check();
     return describe(*replica);
   }
@@ -140,14 +140,15 @@ std::optional<DigestResponse> DigestServer::advance(Task& task, bool is_first) {
     return std::nullopt;
   }
   if (!task.pass->error().empty()) {
-    // If the replica is damaged, the scrub has it repaired.
+    // The scrubber checks the unreadable replica, and has it repaired if it is damaged.
     replicas_.scrubber(directory_of(task.log)).request(replica->partition());
     return digest_refusal("cannot read its replica: " + task.pass->error());
   }
   DigestResponse response = describe(*replica);
   response.digest = task.pass->digest();
-  // All transactions in the range have ended. A replica that takes one for open would stop its consumers there. One that
-  // began below the range does not count, because a replica that was copied from the log start cannot know it.
+  // All transactions in the range have ended. A replica that still considers one open would block its consumers there,
+  // so its digest is made to differ. A transaction that began below the range does not count, because a replica that
+  // was copied from the log start cannot know about it.
   const DigestRange& range = *task.request.range;
   const Offset open = replica->log().producers().first_unstable_offset(replica->high_watermark()).value_or(range.end);
   if (open >= range.start && open < range.end) response.digest.sums[range.by_key ? 0 : range.slice_of(open)] ^= 1;
@@ -172,7 +173,7 @@ std::optional<DigestResponse> DigestServer::begin_digest(Task& task, Replica& re
     (void)log.reader.start_cold_read({.offset = aborted->cold_offset, .end = log.log_end(), .size_max = 1});
     return std::nullopt;
   }
-  // While the map grows, the old table exists beside the new one.
+  // The key map gets half of the job's memory, because its old table exists beside the new one while it grows.
   DigestPass::Input input{.disk = &replicas_.logs().directory(task.log).disk,
                           .directory = log.directory(),
                           .sources = DigestPass::sources_of(log, range),

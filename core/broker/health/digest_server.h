@@ -1,8 +1,8 @@
 // Responds to the nodes that compare replicas (replica_comparisons.h).
 //
-// Each of them has at most one task here. A task holds the compaction of its log from its first request until it has
-// sent the digest, or until its node stops asking. Digests are computed one at a time, in the order of their requests and
-// within the scrub's rate. So all comparisons together use one thread, one file and the memory of one job.
+// Each requesting node has at most one task here. A task suspends the compaction of its log from the first request
+// until the digest is sent, or until the node stops asking. Digests are computed one at a time, in request order and
+// within the scrub's rate limit. So all comparisons together use one thread, one file and the memory of one job.
 #pragma once
 
 #include <list>
@@ -23,7 +23,7 @@ class ReplicaManager;
 
 class DigestServer {
  public:
-  // A request gets a response within this time, which is `pending` if there is no other yet.
+  // Every request gets a response within this time. The status is `pending` if the result is not ready by then.
   static constexpr Duration kResponseDelayMax = Duration::from_s(2);
 
   // All arguments must outlive this object.
@@ -46,7 +46,8 @@ class DigestServer {
     uint64_t generation = 0;
     Instant asked_at{};
     bool owes_response = false;
-    // The replica began to wait for the leader's high watermark, or for an aborted index, at this time.
+    // The time at which the replica began to wait for the leader's high watermark, or for its index of aborted
+    // transactions.
     Instant waits_since = Instant::never();
     Instant next_index_read{};
     std::unique_ptr<DigestPass> pass{};

@@ -118,7 +118,8 @@ void DirectoryHealth::watch_syncs(Registration& registration, Quorum& quorum, co
   if (!stalls_[0].is_stalled() || !stalls_[0].is_slow() || now < next_resignation_) return;
   if (quorum.leader() != broker_.self || !quorum.has_synced_less()) return;
   next_resignation_ = now + kResignationInterval;
-  // As for a partition (remove_stalled_leader()), storage that is slow for all gains nothing by an election.
+  // The controller does not resign if most voters are stalled, because an election does not help when storage is slow
+  // everywhere. remove_stalled_leader() applies the same rule to partitions.
   const auto stalled_count = std::ranges::count_if(quorum.voters(), [&](const Voter& voter) {
     const BrokerImage* broker = latest.find_broker(voter.id);
     return voter.id == broker_.self || (broker != nullptr && !broker->fenced && !broker->stalled.empty());

@@ -1,5 +1,5 @@
-// Watches the data directories of a broker: whether they are full, have failed, or their syncs hang. It tells the
-// replicas, and the controller through the broker's registration.
+// Watches whether a broker's data directories are full, have failed, or have hanging syncs. It informs the replicas
+// directly, and the controller through the broker's registration.
 #pragma once
 
 #include <span>
@@ -26,11 +26,12 @@ class DirectoryHealth {
 
   void watch_disks(Registration& registration);
   [[nodiscard]] Instant next_disk_deadline() const;
-  // For a broker that serves. A controller whose first directory is stalled resigns. It judges the other voters by
-  // `latest`, which has the records that are not committed, because it can commit none.
+  // Checks for hanging syncs. Call it only while the broker serves clients. A controller whose first directory is
+  // stalled resigns. It judges the other voters by `latest`, the image with the uncommitted records, because a stalled
+  // controller cannot commit any.
   void watch_syncs(Registration& registration, Quorum& quorum, const MetadataImage& latest);
   [[nodiscard]] Instant next_sync_deadline() const;
-  // False if the job belongs to another owner.
+  // Returns false if the job belongs to another owner.
   bool completed(JobId id, const Job& result);
   void report(Registration& registration) const;
   // Treats all directories as full, or stops doing so (Broker::set_disks_full()).
@@ -40,9 +41,11 @@ class DirectoryHealth {
     return is_set_full_ || (!disks_.empty() && disks_[directory].is_full());
   }
 
-  [[nodiscard]] const std::vector<StallCheck>& stalls() const { return stalls_; }           // by directory
-  [[nodiscard]] std::span<const size_t> critical_directories() const { return critical_; }  // see NodeHealth
-  // Why the broker cannot go on: the directory with the metadata log has failed. Empty if it has not.
+  // There is one stall check per data directory.
+  [[nodiscard]] const std::vector<StallCheck>& stalls() const { return stalls_; }
+  // Returns the indexes of the data directories that have less than half of their reserve left.
+  [[nodiscard]] std::span<const size_t> critical_directories() const { return critical_; }
+  // Returns the error that stops the broker if the directory with the metadata log has failed, or else an empty string.
   [[nodiscard]] const std::string& fatal_error() const { return fatal_error_; }
 
  private:
@@ -53,7 +56,8 @@ class DirectoryHealth {
   const BrokerState& broker_;
   const OpenDirectories& directories_;
   ReplicaManager& replicas_;
-  std::vector<DiskMonitor> disks_;  // by directory
+  // There is one monitor per data directory, or none if the directories are ephemeral.
+  std::vector<DiskMonitor> disks_;
   std::vector<StallCheck> stalls_;
   std::vector<size_t> critical_;
   Instant next_usage_;

@@ -7,8 +7,10 @@ namespace {
 
 constexpr size_t kForeignNodesMax = 16;
 constexpr size_t kForeignAddressSizeMax = 300;
-constexpr Duration kForeignNodeRetention = Duration::from_s(10);  // after its last attempt to open a link
-// A stray caller must not stop the writes of a cluster that has been running for a while.
+// A foreign node stays in the list for this long after its last attempt to open a link.
+constexpr Duration kForeignNodeRetention = Duration::from_s(10);
+// A foreign node can block writes only this soon after the start, so that a stray connection cannot stop an established
+// cluster.
 constexpr Duration kClaimablePeriod = Duration::from_s(60);
 
 }  // namespace

@@ -26,7 +26,8 @@ IsolationCheck::IsolationCheck(const BrokerState& broker, PeerRequests& requests
   });
 }
 
-// The wait for a peer begins with the first request. So a process that was paused does not suspect its peers.
+// A peer's timeout starts with the first request to it. So a process that was paused does not suspect its peers when it
+// resumes.
 bool IsolationCheck::tick(Instant confirmed_at, bool may_be_replaced, Duration election_timeout) {
   const Instant now = broker_.now;
   if (!may_be_replaced) replaceable_since_ = now;

@@ -1,11 +1,12 @@
 // Notices that this broker is cut off from its cluster. Its clients may still reach it, and would wait for minutes at a
 // leader that has long been replaced.
 //
-// A broker whose metadata the controller has not confirmed for a session asks the other brokers whether it is fenced.
-// It is isolated if one says so, or if at least half of all brokers have not responded for two election timeouts. So an
-// ordinary election isolates no broker, and neither does the loss of the quorum alone.
+// If the controller has not confirmed a broker's metadata for one session timeout, the broker asks the other brokers
+// whether it is fenced. It is isolated if one says so, or if at least half of all brokers have not responded for two
+// election timeouts. So an ordinary election isolates no broker, and neither does the loss of the quorum alone.
 //
-// An isolated broker refuses the partitions that one of those brokers could have taken (ReplicaManager::is_leader_uncertain()).
+// An isolated broker refuses requests for the partitions that a broker from which it is cut off could have taken over
+// (ReplicaManager::is_leader_uncertain()).
 #pragma once
 
 #include <map>
@@ -23,18 +24,21 @@ class IsolationCheck {
   // Both arguments must outlive this object.
   IsolationCheck(const BrokerState& broker, PeerRequests& requests);
 
-  // `confirmed_at`: when the metadata were last known to be current. `may_be_replaced`: the broker serves, and other
-  // nodes could take over from it. Returns whether cut_off_from() has changed.
+  // Returns whether cut_off_from() has changed. `confirmed_at` is when the metadata was last known to be current.
+  // `may_be_replaced` says that the broker is serving clients and that other nodes could take over from it.
   bool tick(Instant confirmed_at, bool may_be_replaced, Duration election_timeout);
-  // The arguments may have changed since the tick, and then the isolation ends at once.
+  // Takes the same arguments as tick(), because they may have changed since then in a way that ends the isolation at
+  // once.
   [[nodiscard]] Instant next_deadline(Instant confirmed_at, bool may_be_replaced) const;
 
   [[nodiscard]] bool is_isolated() const { return !cut_off_from_.empty(); }
-  [[nodiscard]] std::span<const BrokerId> cut_off_from() const { return cut_off_from_; }  // see NodeHealth
+  // If this broker is isolated, returns the brokers that it cannot reach or that say it is fenced.
+  [[nodiscard]] std::span<const BrokerId> cut_off_from() const { return cut_off_from_; }
 
  private:
   struct Peer {
-    Instant responded_at;  // or when it was first asked
+    // The time of the peer's last response, or of the first request if it has not responded yet.
+    Instant responded_at;
     bool says_fenced = false;
     bool is_asked = false;
   };
@@ -45,7 +49,8 @@ class IsolationCheck {
   const BrokerState& broker_;
   PeerRequests& requests_;
   const Duration session_timeout_;
-  std::map<BrokerId, Peer> peers_;  // empty while the metadata are current
+  // The map of peers is empty while the metadata is current.
+  std::map<BrokerId, Peer> peers_;
   std::vector<BrokerId> cut_off_from_;
   Instant replaceable_since_;
   Instant next_round_ = Instant::never();

@@ -16,7 +16,7 @@ MemoryCheck MemoryCheck::of(const BrokerState& broker, const ReplicaManager& rep
                     .failover_size = size + (broker_count < 2 || is_one_down ? 0 : size / (broker_count - 1)),
                     .size_max = broker.memory.of(MemoryShare::coordinators),
                     .producers_max = broker.memory.producers_max()};
-  // Each data directory has an equal part of the limit, so the fullest one decides.
+  // Each data directory has an equal part of the producer limit, so the fullest directory decides.
   const auto& directories = replicas.logs().directories();
   for (const OpenDirectory& directory : directories)
     check.producer_count = std::max(check.producer_count, directory.logs->producers.count * directories.size());

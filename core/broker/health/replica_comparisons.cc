@@ -102,7 +102,8 @@ Instant ReplicaComparisons::next_deadline() const {
   return std::min(review, std::max(next_attempt_, broker_.now));
 }
 
-// All directories have the same interval, and only the first one cannot fail.
+// The first directory's scrubber stands for all, because they have the same interval, and only the first directory can
+// never be offline.
 bool ReplicaComparisons::has_scrub_ended() const { return replicas_.scrubber(0).pass_count() != scrub_pass_count_; }
 
 void ReplicaComparisons::tick() {
@@ -170,7 +171,8 @@ void ReplicaComparisons::on_response(BrokerId node, PeerRequests::Outcome<Digest
   if (outcome->status == Status::pending && run.step == Step::digesting) return ask(node);
   run.responses[node] = std::move(*outcome);
   if (run.awaited_count > 0) return;
-  // A replica ends its hold unless it is asked again, so all are asked while one finishes a pass of compaction.
+  // A replica resumes compaction unless it is asked again, so all replicas are polled while one finishes a compaction
+  // pass.
   if (std::ranges::any_of(run.responses, [](const auto& each) { return each.second.status == Status::pending; }))
     return ask_all(Step::holding);
   if (run.step == Step::holding) return ask_all(Step::choosing);
@@ -213,10 +215,11 @@ void ReplicaComparisons::judge() {
     compacted |= response.digest.compacted_slices;
     if (response.has_lost_records) with_losses = node;
   }
-  // A gap that all replicas share, as in a mirror, explains no difference.
+  // An offset gap that all replicas share, as in a mirror topic, cannot explain a difference between them.
   compacted &= other_layouts;
   if (differing == 0 && run.suspected.has_value()) {
-    // Retention may have deleted that difference, and there may be others behind it.
+    // The second run found nothing, but retention may have deleted the suspected difference, and there may be others
+    // after it. So the whole range is compared again.
     run.suspected.reset();
     if (++run.failure_count < kComparisonAttemptsMax) return retry(Duration());
     return give_up("a second run has not confirmed what the first one found");
@@ -224,7 +227,8 @@ void ReplicaComparisons::judge() {
   if (differing == 0) {
     if (run.absent_replica != kNoBroker) return give_up(node_text(run.absent_replica) + " is not in sync");
     if (run.falls_back_to_keys) {
-      // Newer records may only have hidden a difference that was found earlier, so it stays.
+      // An earlier finding is kept even though the keys agree now, because newer records may merely have hidden the
+      // difference.
       if (const auto earlier = findings_.find(run.partition); earlier != findings_.end() && earlier->second.differs) {
         earlier->second.reason = "they agree about each key now, but their batches still differ";
         earlier->second.outlier = kNoBroker;
@@ -307,13 +311,15 @@ void ReplicaComparisons::end_run(std::optional<Finding> finding) {
     }
     findings_.emplace(run.partition, std::move(*finding));
   }
-  // Many differences share one write of the file, at the next review. The other findings of a round wait for its end.
+  // New differences are saved at the next review, so that many share one write of the file. Other findings wait until
+  // the round ends.
   has_unsaved_findings_ |= differs != differed || (!is_in_round_ && earlier.empty() == finding.has_value());
   if (has_unsaved_findings_ && queue_.empty()) save_findings();
 }
 
-// --- The file has a line for each finding: the id of the topic, a blank, the index, and " unknown" if the partition was
-// not compared. One more line says that a round was unfinished.
+// --- The file ottla.differences
+// The file has one line per finding, with the topic id, a space, the partition index, and " unknown" if the partition
+// was not compared. An additional line marks an unfinished round.
 
 void ReplicaComparisons::load_findings() {
   const std::string self = node_text(broker_.self);
@@ -340,7 +346,8 @@ void ReplicaComparisons::load_findings() {
   }
 }
 
-// A failed write is repeated at the next review. The file is not synced, because the loop must not wait for the disk.
+// A failed write is retried at the next review. The file is not synced, because the event loop must not wait for the
+// disk.
 void ReplicaComparisons::save_findings() {
   if (!is_enabled()) {
     has_unsaved_findings_ = false;

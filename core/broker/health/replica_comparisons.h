@@ -1,19 +1,20 @@
 // Compares the replicas of partitions, one partition at a time, and remembers those that differ or were not compared.
 //
-// The first unfenced broker among a partition's replicas compares it. That need not be the leader, so an election loses
-// no finding. A run has three steps, which DigestServer performs on each replica in the ISR:
+// The first unfenced broker among a partition's replicas runs the comparison. That need not be the leader, so an
+// election loses no finding. A run has three steps, which DigestServer performs on each replica in the ISR:
 //
-//   1. All hold their compaction.
-//   2. The leader names its last stable offset, which ends the range. The highest log start begins it.
-//   3. All compute a digest of that range.
+//   1. All replicas suspend their compaction.
+//   2. The leader reports its last stable offset, which ends the range. The range begins at the highest log start.
+//   3. All replicas compute a digest of that range.
 //
 // The order prevents this false alarm: the leader names offset 100, a follower then drops the record at 90 for a newer
 // one at 110, and its digest lacks a key that the others have.
 //
-// A difference counts only if a second run confirms it. Whatever else interferes makes the result "not compared". Both
-// results are checked again when the partition's leader or ISR changes. Nothing is repaired here, because the leader may
-// be the wrong one. The file ottla.differences lists the findings, so that a restart does not hide them. Each compared
-// replica remembers a difference, and checks it again by itself, so that the loss of a node does not hide it either.
+// A difference counts only if a second run confirms it. Any other interference makes the result "not compared". Both
+// results are checked again when the partition's leader or ISR changes. Nothing is repaired here, because the leader
+// may be the replica that is wrong. The file ottla.differences lists the findings, so that a restart does not hide
+// them. Each compared replica remembers a difference and rechecks it by itself, so that the loss of a node does not
+// hide it either.
 #pragma once
 
 #include <map>
@@ -36,7 +37,7 @@ class ReplicaComparisons {
     TopicPartition partition;
     bool differs = false;
     std::string reason;
-    // This is the only replica that differs from the majority, or kNoBroker.
+    // The outlier is the only replica that differs from the majority, or kNoBroker if there is no such replica.
     BrokerId outlier = kNoBroker;
     int32_t partition_epoch = -1;
   };
@@ -50,16 +51,16 @@ class ReplicaComparisons {
   ReplicaComparisons(const BrokerState& broker, PeerRequests& peers, ReplicaManager& replicas)
       : broker_(broker), peers_(peers), replicas_(replicas) {}
 
-  // Queues the partition if this node is the one that compares it, or has a finding for it. Returns true in the first
-  // case.
+  // Queues the partition if this node is responsible for comparing it, or has a finding for it. Returns whether this
+  // node is responsible.
   bool request(const TopicImage& topic, PartitionIndex index);
   void request_all();
-  // Takes the result of a comparison that another node has run.
+  // Records a difference that a comparison on another node has found.
   void remember(const TopicIdPartition& partition, const DigestRequest::Difference& difference);
   // Queues the partitions whose findings may be outdated, and forgets those of deleted topics.
   void review_findings();
 
-  // Only a broker that serves calls these two.
+  // The broker calls tick() and next_deadline() only while it serves clients.
   void tick();
   [[nodiscard]] Instant next_deadline() const;
 
@@ -72,12 +73,12 @@ class ReplicaComparisons {
   struct Run {
     TopicIdPartition partition;
     int failure_count = 0;
-    // The first run has found a difference in this range.
+    // If the first run has found a difference, this is the range that the second run has to confirm.
     std::optional<DigestRange> suspected{};
-    // The batches differ where compaction has been at work, so only the keys can be compared.
+    // This is set if the batches differ only in compacted ranges, so that only the keys can be compared.
     bool falls_back_to_keys = false;
 
-    // Each attempt sets the members below anew.
+    // Each attempt resets the members below.
     Step step = Step::none;
     DigestRequest request{};
     int32_t partition_epoch = -1;
@@ -89,7 +90,8 @@ class ReplicaComparisons {
 
   [[nodiscard]] bool is_enabled() const;
   [[nodiscard]] bool has_scrub_ended() const;
-  // A round compares all partitions of this node, after each periodic scrub. A restart begins it again.
+  // A round compares all partitions for which this node is responsible, and follows each periodic scrub. An unfinished
+  // round starts over after a restart.
   void begin_round();
   void begin_attempt();
   void ask_all(Step step);

@@ -1,10 +1,10 @@
 // Notices that the syncs of a data directory hang.
 //
-// A directory is stalled when one sync is still unfinished ottla.replica.stall.timeout.ms after another replica was
-// seen to have synced more than this node, or when slow syncs follow each other for that long. Storage that is slow for all
-// nodes may stall several of them, and then the controller moves no more leaders (remove_stalled_leader()). The stall
-// ends when the syncs have been quick for kRecoveryTime. Until then a second hung disk looks like slow storage, so that
-// time is short.
+// A directory is stalled if a sync is still unfinished ottla.replica.stall.timeout.ms after another replica was seen to
+// have synced more than this node, or if slow syncs follow each other for that long. Storage that is slow everywhere
+// may stall several nodes, and then the controller stops moving leaders (remove_stalled_leader()). The stall ends when
+// syncs have been fast for kRecoveryTime. That time is short, because until then a second hung disk looks like storage
+// that is slow everywhere.
 #pragma once
 
 #include <algorithm>
@@ -16,15 +16,17 @@ namespace ottla {
 
 class StallCheck {
  public:
-  // A new leader needs several syncs in a row before it serves.
+  // A sync that takes this long is reported as slow, because a new leader needs several syncs in a row before it can
+  // serve.
   static constexpr Duration kSlowSyncMin = Duration::from_s(1);
   static constexpr Duration kRecoveryTime = Duration::from_s(5);
 
   explicit StallCheck(Duration timeout)
       : timeout_(timeout), interval_(std::clamp(timeout / 4, Duration::from_ms(10), Duration::from_ms(250))) {}
 
-  // `sync_began`: of the oldest unfinished sync; never() if there is none. `has_synced_less()` says whether another replica
-  // has synced more. It is called only while a sync is slow. Returns whether is_stalled() has changed.
+  // Returns whether is_stalled() has changed. `sync_began` is the start of the oldest unfinished sync, or never() if
+  // there is none. `has_synced_less()` says whether another replica has synced more than this node, and is called only
+  // after a sync has been running for a while.
   template <class HasSyncedLess>
   bool tick(Instant now, Instant sync_began, HasSyncedLess has_synced_less) {
     if (sync_began != sync_began_) on_other_sync(now, sync_began);
@@ -39,16 +41,17 @@ class StallCheck {
     const bool is_stalled = is_stalled_ ? now - slow_at_ < kRecoveryTime : lags;
     return std::exchange(is_stalled_, is_stalled) != is_stalled;
   }
-  // While no sync runs, heartbeats cause enough turns.
+  // There is no deadline while no sync is running, because heartbeats cause turns often enough.
   [[nodiscard]] Instant next_deadline(Instant sync_began) const {
     return sync_began == Instant::never() ? sync_began : std::max(sync_began, looked_at_) + interval_;
   }
 
   [[nodiscard]] bool is_stalled() const { return is_stalled_; }
-  [[nodiscard]] bool is_slow() const { return is_slow_; }  // a sync is, at this moment
+  // Whether a sync that is running right now is slow.
+  [[nodiscard]] bool is_slow() const { return is_slow_; }
 
-  // How long the latest sync of at least kSlowSyncMin has taken, if that was a moment ago; otherwise 0. Such syncs delay
-  // clients, also when they cause no failover.
+  // Returns the duration of the latest sync that took at least kSlowSyncMin, or 0 if there was none recently. Such
+  // syncs delay clients even when they cause no failover.
   [[nodiscard]] Duration slow_sync_time(Instant now) const {
     return now - reported_.end < kSlowSyncMin * 3 ? reported_.end - reported_.start : Duration();
   }
@@ -59,7 +62,8 @@ class StallCheck {
     Instant end;
   };
 
-  // A record that comes during one sync also waits for the next. So the lag goes on if one slow sync follows another.
+  // A record that arrives during one sync also waits for the next. So the lag keeps counting if one slow sync follows
+  // another.
   void on_other_sync(Instant now, Instant sync_began) {
     const Instant before = std::exchange(sync_began_, sync_began);
     const bool goes_on =
@@ -71,9 +75,11 @@ class StallCheck {
   Duration timeout_;
   Duration interval_;
   Instant sync_began_ = Instant::never();
-  Instant changed_at_;  // when sync_began_ was set
+  // The time at which sync_began_ last changed.
+  Instant changed_at_;
   Instant behind_since_ = Instant::never();
-  Interval reported_;  // of the latest sync of at least kSlowSyncMin
+  // The start and end of the latest sync that took at least kSlowSyncMin.
+  Interval reported_;
   Instant looked_at_;
   Instant slow_at_;
   bool is_slow_ = false;
