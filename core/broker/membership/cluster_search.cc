@@ -12,10 +12,11 @@ namespace {
 constexpr Duration kSearchPollInterval = Duration::from_ms(100);
 constexpr Duration kSearchLogInterval = Duration::from_s(10);
 constexpr Duration kMemberTimeout = Duration::from_s(2);
-// How long another process may have this node's id. It may be an earlier incarnation of this node whose machine has
-// failed, which the cluster has not detected yet.
+// How long the search waits while another process has this node's id. That process may be an earlier incarnation of
+// this node whose machine has failed, which the cluster has not detected yet.
 constexpr Duration kDuplicateIdTimeout = Duration::from_s(10);
-constexpr size_t kQueriesMax = 16;  // of one round. The controller may be any contact of a large cluster
+// The most contacts that one round queries. Later rounds query the rest, because any contact may be the controller.
+constexpr size_t kQueriesMax = 16;
 
 }  // namespace
 
@@ -28,7 +29,8 @@ bool has_metadata_records(Disk& disk) {
   const auto entries = disk.list(folder);
   return entries.ok() && std::ranges::any_of(*entries, [&](const DirectoryEntry& entry) {
            if (!entry.name.ends_with(".log") && !entry.name.ends_with(".checkpoint")) return false;
-           std::array<uint8_t, 16> head{};  // a power cut may have left zeros in place of the first batch
+           // The first bytes are checked, because a power cut may have left zeros in place of the first batch.
+           std::array<uint8_t, 16> head{};
            const auto file = disk.open(folder + "/" + entry.name, Access::read);
            return file.ok() && read_exactly(**file, 0, head).ok() && head != decltype(head){};
          });
@@ -133,7 +135,8 @@ bool ClusterSearch::check(size_t at, const NodeDescription& description) {
          options_.directory + " belongs to " + own +
          ". One of the two nodes may have lost its disk and bootstrapped a new cluster, so find out which has your "
          "records before you remove anything. To join that cluster, use another directory (log.dirs)");
-  } else if (is_foreign && is_member_) {  // the other members may still run
+  } else if (is_foreign && is_member_) {
+    // A foreign contact is not fatal, because the other members of this node's cluster may still be running.
     contact.problem = "belongs to another cluster";
     options_.sink->warn("a contact belongs to a different cluster than this node's data",
                         {{"address", contact.at.address}, {"directory", options_.directory}});
@@ -165,7 +168,8 @@ void ClusterSearch::learn(size_t contact, const NodeDescription& description) {
   duplicate_id_deadline_ = Instant::never();
   has_seen_cluster_ = true;
   found_.has_existed |= options_.joins || description.leader != kNoBroker;
-  // A cluster without a leader may lose its name with one disk. A node without an id has to wait for a leader anyway.
+  // A cluster without a leader can still lose its cluster id if a single disk is lost. So a node without a node id,
+  // which has to wait for a leader anyway, adopts the cluster id only then.
   if (self().cluster.empty() && (self().id != kNoBroker || description.leader != kNoBroker)) {
     found_.self.cluster = node.cluster;
     found_.self.founding = node.founding;
@@ -176,7 +180,8 @@ void ClusterSearch::learn(size_t contact, const NodeDescription& description) {
     if (found_.addresses.emplace(id, other).second && options_.joins) contacts_.push_back({{.address = other}});
   }
   if (self().id != kNoBroker) return;
-  // Any other node would refuse, and could keep the controller from being asked, round after round.
+  // Only the controller is asked for admission. Any other node would refuse, and could keep the request from reaching
+  // the controller in every round.
   if (description.leader == node.id) return request_admission(address);
   contacts_[contact].problem = "this node is not the controller";
 }
@@ -199,7 +204,8 @@ void ClusterSearch::on_secure_member(size_t contact, const std::string& controll
   if (!controller.empty()) request_admission(controller);
 }
 
-// One request at a time: the controller may be known by two addresses, and would admit the node twice.
+// Only one admission request is in flight at a time, because the controller may be known by two addresses and would
+// admit the node twice.
 void ClusterSearch::request_admission(const std::string& address) {
   if (now_ < admission_at_ || std::exchange(is_requesting_admission_, true)) return;
   admission_problem_ = "the controller at " + address;
@@ -232,7 +238,7 @@ void ClusterSearch::conclude() {
     const bool is_alone = options_.has_metadata && all([](const Contact& contact) { return !contact.problem.empty(); });
     if (has_waited || is_alone || (found_.has_existed && self().id != kNoBroker)) finish();
   } else if (is_founder()) {
-    // Other nodes learn the id only from the broker, which has stored it by then.
+    // Other nodes learn the new cluster id only from the broker, which has stored it by then.
     if (!options_.is_secure)
       found_.self.cluster =
           options_.new_cluster_id.empty() ? Uuid::random(*options_.entropy).text() : options_.new_cluster_id;
@@ -243,7 +249,8 @@ void ClusterSearch::conclude() {
   }
 }
 
-// A majority would not do: two of three voters that have lost their disks would name a second cluster.
+// All initial voters must report that they have no cluster. A majority is not enough, because two of three voters that
+// have lost their disks would found a second cluster.
 bool ClusterSearch::is_founder() const {
   const auto is_self = [&](const Contact& contact) {
     return contact.at.id == self().id && (contact.at.id != kNoBroker || contact.has_no_cluster);
@@ -253,7 +260,8 @@ bool ClusterSearch::is_founder() const {
          std::ranges::all_of(contacts_, [&](const Contact& each) { return is_self(each) || gives_way(each); });
 }
 
-// Without the ids of all initial voters, the node leaves itself out, so that it bootstraps no quorum of a part of them.
+// If the node does not know the ids of all initial voters, it leaves itself out of the list, so that it cannot
+// bootstrap a quorum with only some of them.
 void ClusterSearch::finish() {
   if (!is_member_ && !has_seen_cluster_) found_.self.founding = self().incarnation;
   const bool knows_all = std::ranges::none_of(contacts_, [](const Contact& each) { return each.at.id == kNoBroker; });
@@ -266,7 +274,8 @@ void ClusterSearch::finish() {
   for (const auto& [id, address] : found_.addresses) {
     if (options_.joins) found_.voters.push_back(id);
   }
-  // The nodes compare their lists. One may name the voters in another order, or one of them by two addresses.
+  // The voters are sorted and deduplicated because nodes compare their lists. A node's settings may name the voters in
+  // another order, or one voter by two addresses.
   std::ranges::sort(found_.voters);
   found_.voters.erase(std::unique(found_.voters.begin(), found_.voters.end()), found_.voters.end());
   outcome_.emplace(found_);

@@ -12,15 +12,19 @@ namespace ottla {
 
 // A node as it describes itself to others.
 struct PeerNode {
-  std::string cluster;  // cluster.id; empty while it belongs to none
+  // The cluster.id is empty while the node belongs to no cluster.
+  std::string cluster;
   BrokerId id = kNoBroker;
   Incarnation incarnation;
-  uint16_t first_version = 1;  // of peer.capnp's protocol
+  // The node supports this range of versions of the protocol in peer.capnp.
+  uint16_t first_version = 1;
   uint16_t last_version = 1;
   std::vector<std::string> features;
-  std::string address;  // "host:port", where it accepts connections; empty: nowhere
-  Offset recovery{0};   // as Broker::recovery()
-  Uuid founding{};      // as Broker::founding()
+  // The node accepts connections at this "host:port". The address is empty if it accepts none.
+  std::string address;
+  // Broker::recovery() and Broker::founding() explain these two ids.
+  Offset recovery{0};
+  Uuid founding{};
 
   [[nodiscard]] bool is_of_other_cluster(const PeerNode& other) const {
     return cluster != other.cluster || founding != other.founding;
@@ -31,13 +35,17 @@ struct PeerNode {
 
 struct NodeDescription {
   PeerNode node;
-  std::map<BrokerId, std::string> others;  // to which it has links, with their addresses
-  BrokerId leader = kNoBroker;             // of the metadata quorum. If there is one, the cluster was bootstrapped
+  // The addresses of the other nodes to which this node has links.
+  std::map<BrokerId, std::string> others;
+  // The leader of the metadata quorum. If there is one, the cluster has been bootstrapped.
+  BrokerId leader = kNoBroker;
 };
 
 struct VoterAddress {
-  BrokerId id = kNoBroker;  // kNoBroker: not known, because the settings name only the address
-  std::string address;      // "host:port"
+  // The id is kNoBroker if the settings give only the voter's address.
+  BrokerId id = kNoBroker;
+  // The address has the form "host:port".
+  std::string address;
 };
 
 }  // namespace ottla
