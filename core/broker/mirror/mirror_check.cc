@@ -7,7 +7,8 @@
 namespace ottla {
 namespace {
 
-// The rules beyond check_stored(), on which the log's offsets and its producer state rely. Empty: the batch keeps them.
+// Checks the rules beyond check_stored() on which the log's offsets and producer state rely. Returns the violation, or
+// an empty string if there is none.
 std::string_view find_mirror_violation(const BatchView& batch, Offset end) {
   if (batch.base_offset() < end) return "It begins before the end of the previous batch, or of the log.";
   if (batch.next_offset() > Offset(limits::kMirroredOffsetMax)) return "Its offsets are above 2^62.";
@@ -26,7 +27,8 @@ size_t MirrorCheckJob::check_next_batch(Run& run) {
     run.error = error;
     run.message = "The batch after offset " + std::to_string(run.end.value()) + " is refused. " + std::string(why);
     run.unchecked = {};
-    return uncompressed_size_max_;  // nobody knows how far the check has come
+    // It is unknown how much the failed check has read, so the maximum is charged.
+    return uncompressed_size_max_;
   };
   const auto batch = BatchView::first_of(run.unchecked);
   if (!batch.ok()) return refuse(error_code(batch.error().kind), batch_error_message(batch.error().kind));

@@ -1,5 +1,6 @@
-// What copiers have last reported about the partitions of mirror topics. A leader keeps it in memory only. So the lag of
-// a mirror is among the cluster's own metrics, and is known when the source and the copier are gone.
+// Holds what copiers last reported about the partitions of mirror topics. A leader keeps the reports in memory only.
+// They make a mirror's lag part of the cluster's own metrics, which remain available when the source and the copier are
+// gone.
 #pragma once
 
 #include <map>
@@ -19,11 +20,12 @@ class MirrorReports {
  public:
   struct Report {
     Instant received;
-    Offset source_end{-1};  // -1: unknown
+    // The source partition's end offset is -1 if it is unknown.
+    Offset source_end{-1};
     std::string problem{};
   };
 
-  // The report of this partition, to be filled in.
+  // Returns the partition's report for the caller to fill in, and creates it if necessary.
   Report& of(const TopicId& topic, PartitionIndex index) { return reports_[{topic, index}]; }
   [[nodiscard]] const Report* find(const TopicId& topic, PartitionIndex index) const;
   // Forgets the topics that were deleted or promoted.
