@@ -1,7 +1,7 @@
-// What a broker remembers of the recent past: its throughput, and the cluster's elections and changes of ISRs. A client
-// asks for it with DescribeCluster. So the console can show what happened before somebody opened it.
+// A broker's recent history, which consists of its throughput and the cluster's elections and ISR changes. A client
+// requests it with DescribeCluster. This lets the console show what happened before it was opened.
 //
-// It sets no timer, and has a bound (limits.h). Nothing of it outlives the process.
+// The history sets no timer, is limited in size (limits.h), and is kept in memory only.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +22,7 @@ class Activity {
  public:
   static constexpr Duration kSampleInterval = Duration::from_s(10);
 
-  // Counters since the broker's start.
+  // A sample holds the totals since the broker started.
   struct Sample {
     Timestamp at;
     uint64_t bytes_in = 0;
@@ -44,17 +44,20 @@ class Activity {
   struct Event {
     Timestamp at;
     Kind kind;
-    BrokerId node;  // the new controller or leader; for `offline` the last leader; otherwise the node that came or left
+    // The node is the new controller or leader, or the last leader for `offline`. For the other kinds it is the node
+    // that joined or left.
+    BrokerId node;
     int32_t partition_count = 0;
-    TopicPartition example{};  // one of them, if possible not of an internal topic
+    // One of the affected partitions, preferably not from an internal topic.
+    TopicPartition example{};
   };
 
-  // Takes a sample at the first call in each interval.
+  // Takes a throughput sample on the first call in each kSampleInterval, and records a change of the controller.
   void tick(Timestamp wall, const Metrics& metrics, BrokerId controller);
   void apply(const MetadataDelta& delta, Timestamp wall);
 
   static Sample sample_of(const Metrics& metrics, Timestamp wall);
-  // The oldest come first.
+  // Samples and events are ordered from oldest to newest.
   [[nodiscard]] const std::deque<Sample>& samples() const { return samples_; }
   [[nodiscard]] const std::deque<Event>& events() const { return events_; }
 
@@ -64,8 +67,10 @@ class Activity {
 
   std::deque<Sample> samples_;
   std::deque<Event> events_;
-  uint64_t dropped_count_ = 0;                                // of events
-  std::map<std::pair<Kind, BrokerId>, uint64_t> last_event_;  // its number, counted since the start
+  // The number of old events that have been dropped.
+  uint64_t dropped_count_ = 0;
+  // Maps a kind and a node to the sequence number of their latest event, counted from the broker's start.
+  std::map<std::pair<Kind, BrokerId>, uint64_t> last_event_;
   BrokerId controller_ = kNoBroker;
 };
 

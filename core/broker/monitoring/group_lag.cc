@@ -24,14 +24,15 @@ std::string group_labels(std::string_view group, std::string_view topic) {
 
 void EndOffsetHistory::add(Offset end, Instant now) {
   if (!samples_.empty() && samples_.back().end == end) return;
-  // The end falls after an unclean election.
+  // The end offset can decrease after an unclean election.
   while (!samples_.empty() && samples_.back().end >= end) {
     now = samples_.back().seen_at;
     samples_.pop_back();
   }
   samples_.push_back({end, now});
   if (samples_.size() <= kSamplesMax) return;
-  // Without a sample, the records before it get the age of the next one. The error is relative to the age.
+  // If a sample is dropped, the records before it get the age of the next sample. The error is measured relative to
+  // their age.
   const auto error_without = [&](size_t at) {
     return static_cast<double>((samples_[at + 1].seen_at - samples_[at - 1].seen_at).ns()) /
            static_cast<double>((now - samples_[at - 1].seen_at).ns() + 1);
@@ -65,12 +66,13 @@ GroupLagMonitor::GroupLagMonitor(const BrokerState& broker, GroupCoordinators& g
           std::clamp<int64_t>(turn_work_max / kWorkPerCommit, 1, limits::kEndOffsetsPartitionsMax))),
       due_(is_enabled ? broker.now : Instant::never()) {}
 
-// A turn does one step: a batch, or a part of the pruning.
+// Each turn does one step, which handles either one batch of offsets or a part of the pruning.
 void GroupLagMonitor::tick() {
   if (broker_.now < due_) return;
   if (!round_.has_value()) {
     round_.emplace(Round());
-    // A part of the lag would mislead.
+    // If this broker cannot ask the other leaders, the round reports nothing, because a partial lag would be
+    // misleading.
     round_->has_walked = !log_bounds_.may_ask_others() && broker_.image->brokers().size() > 1;
     ++round_number_;
   }
@@ -117,7 +119,8 @@ void GroupLagMonitor::read_offsets(Round& round, const GroupState& state, size_t
 }
 
 void GroupLagMonitor::read_shares(Round& round, const ShareState& state, size_t& left) const {
-  constexpr size_t kSizePerCommit = 256;  // of a snapshot that takes as long as a committed offset
+  // Decoding this many bytes of a share snapshot takes about as long as reading one committed offset.
+  constexpr size_t kSizePerCommit = 256;
   state.partitions.for_each_committed_from(
       *std::exchange(round.shares_from, std::nullopt),
       [&](const SharePartitionKey& key, const StoredShareState& stored) {
@@ -198,7 +201,7 @@ void GroupLagMonitor::add_batch(Round& round) {
   round.batch.clear();
 }
 
-// Forgets what no group needs. Returns true when it has seen all partitions.
+// Drops the end offset history that no group needs any more. Returns true once it has visited all partitions.
 bool GroupLagMonitor::prune(Round& round) {
   auto at = round.pruned_to.has_value() ? watched_.lower_bound(*round.pruned_to) : watched_.begin();
   for (size_t left = batch_count_max_; left > 0 && at != watched_.end(); --left) {

@@ -1,8 +1,8 @@
 // Measures the lag of the groups that this broker coordinates, in the background. A scrape only reads the result.
 //
 // A round walks through all committed offsets in batches. For each batch it asks the leaders for their high watermarks,
-// and waits for their responses. No log is loaded or read for this. If a leader does not respond, the last known end of
-// its partitions counts. The lag of a share group is the number of records that it has not finished.
+// and waits for their responses. No log is loaded or read for this. If a leader does not respond, the last known end
+// offsets of its partitions are used. The lag of a share group is the number of records that it has not finished.
 //
 // The lag in seconds is the time since this broker first saw an end offset above the committed one. So it is a lower
 // bound for the age of the oldest unread record, and begins again at 0 when another broker becomes the coordinator.
@@ -28,7 +28,8 @@ class LogBoundsRouter;
 // sample whose loss causes the smallest relative error in the ages.
 class EndOffsetHistory {
  public:
-  static constexpr size_t kSamplesMax = 32;  // over a week, neighbours then differ in age by about half
+  // With this many samples over a week, the ages of neighbouring samples differ by about 50 %.
+  static constexpr size_t kSamplesMax = 32;
 
   void add(Offset end, Instant now);
   [[nodiscard]] std::optional<Offset> end() const {
@@ -36,7 +37,7 @@ class EndOffsetHistory {
   }
   // Returns a lower bound for the age of the record at this offset, or 0 if it does not exist yet.
   [[nodiscard]] Duration age_of(Offset offset, Instant now) const;
-  // Nobody will ask for the ages of records below this offset.
+  // Drops the samples that are needed only for the ages of records below this offset.
   void forget_below(Offset offset);
 
  private:
@@ -44,30 +45,33 @@ class EndOffsetHistory {
     Offset end;
     Instant seen_at;
   };
-  std::vector<Sample> samples_;  // both members rise
+  // The samples are sorted by both offset and time.
+  std::vector<Sample> samples_;
 };
 
 class GroupLagMonitor {
  public:
   struct Lag {
-    std::string labels;  // of its series
+    // The Prometheus labels of the series.
+    std::string labels;
     int64_t records = 0;
     Duration time{};
   };
   struct Result {
-    // For each group and topic. Those beyond limits::kGroupTopicsWithMetricsMax share the last one.
+    // There is one entry per group and topic. All pairs beyond limits::kGroupTopicsWithMetricsMax share the last entry.
     std::vector<Lag> topics;
-    std::vector<Lag> partitions;  // the first ottla.metrics.partitions.max
+    // Only the first ottla.metrics.partitions.max partitions get an entry.
+    std::vector<Lag> partitions;
   };
 
-  // The references must outlive this object. It does nothing unless `is_enabled`.
+  // The references must outlive this object. The monitor does nothing unless `is_enabled` is true.
   GroupLagMonitor(const BrokerState& broker, GroupCoordinators& groups, LogBoundsRouter& log_bounds, bool is_enabled,
                   int64_t turn_work_max);
 
   void tick();
   [[nodiscard]] Instant next_deadline() const { return due_; }
 
-  // Of the last complete round.
+  // Returns the lags from the last complete round.
   [[nodiscard]] const Result& result() const { return result_; }
 
  private:
@@ -76,24 +80,31 @@ class GroupLagMonitor {
     OffsetKey key;
     Partition partition;
     Offset offset;
-    std::optional<ShareSnapshot> share{};  // of a share group; `offset` is its start offset
+    // The snapshot is set for a share group, and `offset` is then the share-partition's start offset.
+    std::optional<ShareSnapshot> share{};
   };
   struct Watched {
     EndOffsetHistory history;
     Offset log_start{0};
-    uint64_t round = 0;      // the last in which a group had an offset here
-    Offset least_committed;  // in that round
+    // The last round in which a group had a committed offset in this partition, and the lowest such offset in that
+    // round.
+    uint64_t round = 0;
+    Offset least_committed;
   };
   struct Round {
-    PartitionIndex coordinator{0};                     // where the walk continues
-    std::optional<OffsetKey> from = first_key_of({});  // nothing: it has read all of that coordinator
+    // The round continues at the coordinator of this partition.
+    PartitionIndex coordinator{0};
+    // The next offset key to read, or nothing once all offsets of the current coordinator have been read.
+    std::optional<OffsetKey> from = first_key_of({});
     std::optional<SharePartitionKey> shares_from{std::in_place};
     bool has_walked = false;
     std::vector<Commit> batch;
-    size_t awaited_count = 0;  // the requests for the batch that have no response yet
+    // The number of requests for the current batch that have no response yet.
+    size_t awaited_count = 0;
     std::set<BrokerId> unresponsive;
     Result result;
-    std::pair<std::string, std::string> last_summed;  // the group and the topic of result.topics.back()
+    // The group and the topic of the last entry in result.topics.
+    std::pair<std::string, std::string> last_summed;
     std::optional<Partition> pruned_to;
   };
 
@@ -109,7 +120,8 @@ class GroupLagMonitor {
   GroupCoordinators& groups_;
   LogBoundsRouter& log_bounds_;
   const size_t batch_count_max_;
-  Instant due_;  // of the next step; never while responses are awaited
+  // The time of the next step, which is Instant::never() while responses are outstanding.
+  Instant due_;
   std::optional<Round> round_;
   uint64_t round_number_ = 0;
   std::map<Partition, Watched> watched_;

@@ -120,7 +120,8 @@ void write_logs(PrometheusPage& page, const ReplicaManager& replicas, size_t par
   size_t failed_count = 0;
   size_t waiting_count = 0;
   size_t open_count = 0;
-  std::vector<std::pair<std::string, const Log*>> listed;  // each with its labels
+  // Each listed log is paired with its Prometheus labels.
+  std::vector<std::pair<std::string, const Log*>> listed;
   for (const OpenDirectory& directory : replicas.logs().directories()) {
     LogDirectory& logs = *directory.logs;
     log_count += logs.log_count;
@@ -135,7 +136,8 @@ void write_logs(PrometheusPage& page, const ReplicaManager& replicas, size_t par
           label("topic", partition.topic) + "," + label("partition", std::to_string(partition.partition.value())), log);
     }
   }
-  page.one("ottla_logs", "gauge", "Partitions that have a log here.", log_count - 1);  // without the metadata log
+  // The count leaves out the metadata log.
+  page.one("ottla_logs", "gauge", "Partitions that have a log here.", log_count - 1);
   page.one("ottla_logs_offline", "gauge", "Logs that are damaged or whose disk failed.", failed_count);
   page.one("ottla_replicas_in_use", "gauge", "Partitions in use; the others cost next to nothing.",
            replicas.table().all().size());
@@ -452,7 +454,8 @@ void write_quorum_metrics(std::string& text, const Quorum& quorum, Timestamp now
   const auto each = [&](std::string_view name, std::string_view help, auto write) {
     page.describe(name, "gauge", help);
     for (const QuorumNode& node : nodes) {
-      if (node.log_end < Offset(0)) continue;  // it has not contacted this leader
+      // A node that has not contacted this leader has no known log end.
+      if (node.log_end < Offset(0)) continue;
       write(name,
             label("node", std::to_string(node.node.id.value())) + (node.is_voter ? ",votes=\"yes\"" : ",votes=\"no\""),
             node);

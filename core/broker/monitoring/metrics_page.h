@@ -19,27 +19,26 @@ class AutoBalancer;
 class Connections;
 class SchemaRegistry;
 
-// Appends to `page`. Without an image or replicas (null) their metrics are left out. At most `partitions_max` logs get
-// series of their own. Nothing else on the page grows with the partitions.
+// Appends the broker's basic metrics to `page`. If `image` or `replicas` is null, its metrics are left out. At most
+// `partitions_max` logs get their own series. Nothing else on the page grows with the number of partitions.
 void write_metrics_page(std::string& page, const Metrics& metrics, const MetadataImage* image,
                         const ReplicaManager* replicas, size_t partitions_max = 0);
 
-// The same for leaders, ISRs and followers. It looks at each replica in use.
+// Appends the metrics of leaders, ISRs and followers. This visits every replica in use.
 void write_replication_metrics(std::string& page, const Services& services, bool is_controller);
-// `balancer` is null unless this node is the controller.
+// Appends the metrics of journals, compaction, scrubs and balancing. `balancer` is null unless this node is the
+// controller.
 void write_storage_metrics(std::string& text, const Services& services, const AutoBalancer* balancer, Offset recovery);
-// The same for the faults that leave a node running: older copies, syncs that hang, isolation and a wrong clock.
+// Appends the metrics of faults that leave a node running, such as restored directories, hanging syncs, isolation and a
+// wrong clock.
 void write_health_metrics(std::string& text, const Services& services);
-// The same for groups and transactions.
 void write_coordinator_metrics(std::string& page, const Services& services, const GroupLagMonitor::Result& lags);
-// The same for the jobs under way, and for the limits that were reached.
 void write_memory_metrics(std::string& page, const Services& services, const Connections& connections);
+// Appends the metrics of the jobs in progress and of the limits that were reached.
 void write_load_metrics(std::string& page, const JobQueue& jobs, const LimitMonitor& monitor);
-// The same for client quotas.
 void write_quota_metrics(std::string& page, const Connections& connections);
-// The same for the metadata quorum. The leader also reports the lag of the others.
+// Appends the metrics of the metadata quorum. The quorum's leader also reports the lag of the other nodes.
 void write_quorum_metrics(std::string& page, const Quorum& quorum, Timestamp now);
-// The same for the schema registry.
 void write_registry_metrics(std::string& page, const SchemaRegistry& schemas);
 
 }  // namespace ottla

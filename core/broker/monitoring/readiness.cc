@@ -41,7 +41,8 @@ bool InitialCatchUp::is_done(const MetadataImage& image, BrokerId self) {
     const TopicImage* topic = image.find_topic(behind_->back().first);
     if (topic != nullptr && has_to_catch_up(*topic->find(behind_->back().second), self)) return false;
   }
-  behind_.emplace();  // frees the list
+  // Replacing the empty list frees its memory.
+  behind_.emplace();
   return true;
 }
 

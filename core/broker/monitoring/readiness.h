@@ -1,4 +1,4 @@
-// Whether a node has done its part after a start, so that the next node of a rolling restart may stop.
+// Readiness says whether a node has caught up after its start, so that a rolling restart may stop the next node.
 //
 // Readiness says nothing about other nodes. Otherwise one failure would make all nodes unready, and an orchestrator
 // would take them all out of service. So a node that was ready stays ready until it stops, unless it is itself cut
@@ -17,16 +17,17 @@ namespace ottla {
 
 enum class Readiness : uint8_t { starting, awaits_vote, catching_up, ready, isolated, stopping };
 
-// Returns the text for the response to a readiness probe. Anybody may read that, so it names no topic and no node.
+// Returns the text for the response to a readiness probe. Anyone may read that response, so it names no topic and no
+// node.
 std::string_view text(Readiness readiness);
 
-// Finds out when each replica of a broker has been in the ISR since its start. A replica does not count while its
-// partition has no leader, or while a reassignment adds it.
+// Detects when every replica of a broker has joined its ISR since the broker started. A replica does not count while
+// its partition has no leader, or while a reassignment is adding it.
 class InitialCatchUp {
  public:
-  // The image must have the broker's registration, which has taken it out of the ISRs. The first call looks at all
-  // partitions of topics that are not settled. Each call then removes partitions that have caught up from that list,
-  // and stops at the first one that has not.
+  // Returns whether all replicas have caught up. The image must include the broker's registration, which removed it
+  // from the ISRs. The first call lists the lagging partitions of all unsettled topics. Each call then removes the
+  // partitions that have caught up from that list, and stops at the first one that has not.
   bool is_done(const MetadataImage& image, BrokerId self);
 
  private:
