@@ -1,10 +1,10 @@
-// Gathers the small batches that Produce requests bring in one turn, so that each log takes them with one write.
+// Collects the small batches that Produce requests bring in one turn, so that each log can append them with one write.
 //
-// A queued batch has no offset yet, and its log knows nothing of it. So nothing has to be undone if the write fails:
-// the batches are then appended one by one, and each gets its own result. The queue keeps the order in which the
-// batches came, and is emptied before anything but a client's request can change a replica.
+// A queued batch has no offset yet, and its log knows nothing about it. So nothing has to be undone if the write fails.
+// The batches are then appended one by one, and each gets its own result. The queue keeps the batches in arrival order,
+// and is flushed before anything other than a client's request can change a replica.
 //
-// api/00_produce.cc implements it, because it holds that handler's requests.
+// The queue is implemented in api/00_produce.cc, because it holds the requests of the Produce handler.
 #pragma once
 
 #include <memory>
@@ -18,7 +18,7 @@ class AppendQueue {
   static std::unique_ptr<AppendQueue> make(Services& services);
   virtual ~AppendQueue() = default;
 
-  // Appends what is queued, and lets its requests continue. Returns whether there were any.
+  // Appends the queued batches, and lets their requests continue. Returns whether any batches were queued.
   virtual bool flush() = 0;
 };
 

@@ -39,8 +39,8 @@ bool has_high_level(const TopicLogConfig& topic) {
 
 }  // namespace
 
-// The check stops at the first error. A record that breaks a rule of the topic may be one of many, and the response
-// lists them all.
+// check_append() stops at the first error. Many records may break the same rule of the topic, so this function finds
+// them all for the response.
 BatchValidationError BatchValidator::find_error(const BatchView& batch, const AppendConstraints& rules,
                                                 BatchError refusal, Where where) {
   std::vector<BatchError> record_errors;
@@ -55,14 +55,14 @@ BatchValidationError BatchValidator::find_error(const BatchView& batch, const Ap
   if (refusal.kind == BatchErrorKind::uncompressed_too_large)
     return where == Where::event_loop ? needs_job() : expands_too_far(rules.uncompressed_size_max);
   if (refusal.kind == BatchErrorKind::record_too_large) {
-    // Kafka lists no record for this error.
+    // Kafka's response does not name the offending record when a record is too large.
     return {.code = error_code(refusal.kind),
             .message = batch_error_message(refusal.kind),
             .records = {},
             .record_size_max = rules.record_size_max};
   }
   if (record_errors.empty()) return to_error(refusal);
-  // One error code stands for the whole batch. Kafka lets a wrong timestamp decide it.
+  // The response has one error code for the whole batch. As in Kafka, an invalid timestamp takes precedence.
   const auto timestamp_error = std::find_if(
       record_errors.begin(), record_errors.end(),
       [](const BatchError& record_error) { return record_error.kind == BatchErrorKind::timestamp_out_of_range; });
@@ -80,7 +80,7 @@ Result<LeaderAppend, BatchValidationError> BatchValidator::validate(const BatchT
   const TopicLogConfig& topic = input.rules;
 
   const bool is_compressed = batch->attributes().compression() != CompressionType::none;
-  // A stream may take long without any output.
+  // The compressed size is limited too, because decompression can take a long time without producing any output.
   if (event_loop && is_compressed && batch->body().size() > limits::kInlineUncompressedMax) return Failure(needs_job());
 
   AppendConstraints rules;
@@ -101,7 +101,8 @@ Result<LeaderAppend, BatchValidationError> BatchValidator::validate(const BatchT
   const auto facts = check_append(*batch, rules, scratch_);
   if (schemas.has_value()) last_work_ = schemas->step_count() / 32;
   if (!facts.ok()) {
-    // Nobody knows how far the check has come, and the search for the error reads the records again.
+    // The worst case is charged, because it is unknown how far the check got, and the search for the error reads the
+    // records again.
     last_work_ += (batch->size() + (is_compressed ? rules.uncompressed_size_max : 0)) / 128;
     return Failure(find_error(*batch, rules, facts.error(), where));
   }
@@ -139,12 +140,14 @@ Result<LeaderAppend, BatchValidationError> BatchValidator::validate(const BatchT
 Result<Bytes, BatchValidationError> BatchValidator::convert(const BatchView& batch, size_t records_size,
                                                             const BatchToValidate& input) {
   const TopicLogConfig& rules = input.rules;
-  // The builder chooses its own base timestamp, which can make each record longer, and a codec can add a sixth.
+  // The rebuilt batch can be larger than the original. The builder chooses its own base timestamp, which can make each
+  // record longer, and a codec can add another sixth.
   const size_t built_size = (records_size + kVarlongMax * static_cast<size_t>(batch.record_count())) / 5 * 6;
   const size_t size_max = std::max(limits::kConvertedSizeMax, rules.batch_size_max);
   if (records_size > size_max) return Failure(expands_too_far(size_max));
   if (built_size > limits::kBatchSizeMax) return Failure(expands_too_far(limits::kBatchSizeMax));
-  // The tables of zstd's highest levels take up to 34 times the size of the records.
+  // A large batch is compressed at the default level, because the tables of zstd's highest levels take up to 34 times
+  // the size of the records.
   const size_t high_level_size_max = std::min(limits::kHighlyCompressedSizeMax, input.uncompressed_size_max / 16);
   const bool is_too_costly = has_high_level(rules) && records_size > high_level_size_max;
   builder_.start({.base_offset = batch.base_offset(),
@@ -159,7 +162,9 @@ Result<Bytes, BatchValidationError> BatchValidator::convert(const BatchView& bat
   RecordView record;
   while (true) {
     const auto more = records.next(record);
-    if (!more.ok()) {  // the check should have refused it, but a batch is input
+    // Validation should have refused a malformed record, but the batch is client input, so this is an error and not an
+    // assertion.
+    if (!more.ok()) {
       builder_.abandon();
       return Failure(to_error(more.error()));
     }
@@ -171,7 +176,8 @@ Result<Bytes, BatchValidationError> BatchValidator::convert(const BatchView& bat
     converted_.clear();
     return Failure(to_error(BatchErrorKind::size_too_large));
   }
-  // A codec reserves space for the worst case, and the log may keep the result until its next sync.
+  // A mostly empty buffer is copied, because a codec reserves space for the worst case, and the log may keep the batch
+  // until its next sync.
   const Bytes converted = converted_.freeze();
   return converted.size() < converted.block_size() / 2 ? Bytes::copy_of(converted) : converted;
 }

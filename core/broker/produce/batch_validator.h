@@ -1,9 +1,9 @@
 // Validates a producer's batch against the format and the topic's configuration before it is appended, and recompresses
 // it if compression.type requires that. That takes one pass over the bytes for the checksum and one over the records.
 //
-// The event loop does this only for small batches. One that decompresses to more than limits::kInlineUncompressedMax,
-// or has more than kInlineConvertedMax to be recompressed, goes to a job, which has a validator of its own. So does
-// every batch whose payloads have to be decoded, because a schema can make that slow.
+// The event loop validates only small batches. A batch goes to a job, which has its own validator, if it decompresses
+// to more than limits::kInlineUncompressedMax, or has more than kInlineConvertedMax to recompress. So does every batch
+// whose payloads have to be decoded, because a schema can make decoding slow.
 #pragma once
 
 #include <optional>
@@ -23,7 +23,8 @@
 
 namespace ottla {
 
-// Of a compressed batch. Whoever reads it may hold it three times: in the codec's window, as a record, and converted.
+// Returns the largest size to which a batch may decompress. A job may hold the data three times: in the codec's window,
+// as a record, and recompressed.
 constexpr size_t uncompressed_size_max(MemoryBudget memory) {
   return std::min(limits::kBatchUncompressedSizeMax, memory.of_one_job() / 3);
 }
@@ -32,12 +33,14 @@ struct BatchToValidate {
   Bytes batch;
   TopicLogConfig rules;
   Timestamp now;
-  bool zstd_allowed = true;                                          // not with Produce below version 7
-  size_t uncompressed_size_max = limits::kBatchUncompressedSizeMax;  // see the function of this name
-  // Only with rules.schemas (schema_check.h).
+  // zstd is not allowed before Produce version 7.
+  bool zstd_allowed = true;
+  size_t uncompressed_size_max = limits::kBatchUncompressedSizeMax;
+  // The members below are needed only if the topic validates schemas (schema_check.h).
   std::shared_ptr<const KnownSchemas> schemas{};
   std::string_view topic{};
-  ImagePtr image{};  // it owns the topic's name
+  // The image keeps the string behind `topic` alive.
+  ImagePtr image{};
   bool are_schemas_current = false;
 };
 
@@ -45,22 +48,30 @@ struct BatchToValidate {
 struct BatchValidationError {
   ErrorCode code = ErrorCode::none;
   std::string_view message;
-  std::vector<BatchError> records;           // the records at fault; empty where the batch as a whole is
-  bool too_large_for_event_loop = false;     // not refused: a job has to validate the batch
-  SchemaCheck::Findings schemas{};           // if it needs schemas, the batch is not refused either
-  bool exceeds_topic_limit = false;          // max.message.bytes
-  std::optional<int32_t> record_size_max{};  // max.decompressed.message.bytes, which a record exceeds
-  std::optional<size_t> job_size_max{};      // which it exceeds when it is decompressed
+  // The invalid records. The list is empty if the batch as a whole is invalid.
+  std::vector<BatchError> records;
+  // If this flag is set, the batch is not refused, but has to be validated again in a job.
+  bool too_large_for_event_loop = false;
+  // If the findings list needed schemas, the batch is not refused, but has to be validated again after they are looked
+  // up.
+  SchemaCheck::Findings schemas{};
+  // This flag is set if the batch exceeds max.message.bytes.
+  bool exceeds_topic_limit = false;
+  // If a record exceeds max.decompressed.message.bytes, this is the value of that setting.
+  std::optional<int32_t> record_size_max{};
+  // If the decompressed batch is too large for a job, this is the limit that it exceeds.
+  std::optional<size_t> job_size_max{};
 };
 
 class BatchValidator {
  public:
   enum class Where : uint8_t { event_loop, background_job };
 
-  // The batch as it may be appended. The caller adds the guard of its transaction.
+  // Validates the batch, and returns it ready to be appended. The caller adds the verification guard of the batch's
+  // transaction.
   Result<LeaderAppend, BatchValidationError> validate(const BatchToValidate& input, Where where,
                                                       const std::atomic<bool>* is_cancelled = nullptr);
-  // Of the last call, in units of TurnBudget.
+  // Returns the work of the last validate() call, in TurnBudget units.
   [[nodiscard]] int64_t last_work() const { return static_cast<int64_t>(last_work_); }
 
  private:
@@ -75,8 +86,8 @@ class BatchValidator {
   size_t last_work_ = 0;
 };
 
-// Validates one batch in each step. It ends early when it holds much or has worked for long, so that its results are
-// appended, and other users have their turn.
+// Validates one batch per step. The job ends early once its results are large or it has run for long, so that they can
+// be appended and other users get a turn.
 class BatchValidationJob final : public Job {
  public:
   static constexpr std::string_view kName = "batch validation";
@@ -85,7 +96,7 @@ class BatchValidationJob final : public Job {
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
 
-  // Of the first batches, in their order.
+  // Returns the results in the order of the batches. If the job ended early, the last batches have no result.
   [[nodiscard]] const std::vector<Result<LeaderAppend, BatchValidationError>>& results() const { return results_; }
   [[nodiscard]] size_t converted_size() const { return converted_size_; }
 

@@ -12,7 +12,7 @@ class InternalAppends::Delayed final : public DelayedOperation {
  public:
   Delayed(InternalAppends& owner, InternalAppend request) : owner_(owner), request_(std::move(request)) {}
 
-  // True: `done` was called.
+  // Returns true once the append has ended and `done` has been called.
   bool advance() { return (end_ != Offset(0) || append()) && check_committed(); }
   [[nodiscard]] LogNumber log() const { return log_; }
   [[nodiscard]] bool abandoned() const override { return end_ == Offset(0) && is_dropped(); }
@@ -29,7 +29,7 @@ class InternalAppends::Delayed final : public DelayedOperation {
 
  private:
   [[nodiscard]] bool is_dropped() const { return request_.link != nullptr && !*request_.link; }
-  // False: not yet.
+  // Tries to append the batch. Returns false if the log is not ready yet.
   bool append() {
     if (is_dropped()) return finish(ErrorCode::network_exception);
     const TopicImage* topic = owner_.broker_.image->find_topic(request_.partition.topic);
@@ -37,7 +37,8 @@ class InternalAppends::Delayed final : public DelayedOperation {
         owner_.partitions_.access_leader(topic, request_.partition.partition, request_.leader_epoch);
     log_ = access.number;
     if (access.error != ErrorCode::none) return finish(access.error);
-    if (!access.replica->ready()) return false;  // the log's notice wakes it
+    // The log's notification wakes this operation when the replica is ready.
+    if (!access.replica->ready()) return false;
     if (owner_.topics_.rules(*owner_.broker_.image, *topic).is_mirror)
       return finish(request_.outcome_in_mirror(*access.replica));
     if (!access.replica->has_min_isr()) return finish(ErrorCode::not_enough_replicas);
@@ -51,8 +52,8 @@ class InternalAppends::Delayed final : public DelayedOperation {
     if (finished_) return true;
     const Replica* replica = owner_.replicas_.find(log_);
     if (replica == nullptr) return finish(ErrorCode::not_leader_or_follower);
-    // The epoch comes first: after a change of the leader the batch may be truncated, and the high watermark may rise
-    // past its offset nevertheless.
+    // The epoch is checked before the high watermark. After a leader change, the batch may be truncated and the high
+    // watermark may still rise past its offset.
     if (replica->leader_epoch() != epoch_) return finish(ErrorCode::not_leader_or_follower);
     if (replica->high_watermark() >= end_) return finish(ErrorCode::none);
     const ErrorCode error = replica->check_leader(kNoLeaderEpoch);
@@ -69,7 +70,8 @@ class InternalAppends::Delayed final : public DelayedOperation {
   bool finished_ = false;
   LogNumber log_{0};
   LeaderEpoch epoch_ = kNoLeaderEpoch;
-  Offset end_{0};  // after the batch; 0: not appended yet
+  // The offset after the appended batch, or 0 if the batch has not been appended yet.
+  Offset end_{0};
 };
 
 void InternalAppends::append_and_commit(InternalAppend request) {

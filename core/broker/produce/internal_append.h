@@ -1,5 +1,5 @@
-// Appends a batch that a broker has made, such as a transaction's marker, to a partition that this broker leads. It
-// waits for the log to be ready, and then for the commit, as acks=all does.
+// Appends a batch that a broker has built, such as a transaction marker, to a partition that this broker leads. The
+// append waits for the log to be ready, and then for the commit, as acks=all does.
 #pragma once
 
 #include <functional>
@@ -18,13 +18,17 @@ class TopicConfigCache;
 
 struct InternalAppend {
   TopicPartition partition;
-  LeaderEpoch leader_epoch = kNoLeaderEpoch;  // a leader in another epoch refuses; kNoLeaderEpoch: any
-  std::shared_ptr<const bool> link = {};      // nothing is appended once this is false, and `done` may not be called
+  // The append is refused unless this broker leads in this epoch. kNoLeaderEpoch accepts any epoch.
+  LeaderEpoch leader_epoch = kNoLeaderEpoch;
+  // Points to whether the link that carried the request is open. Once it has closed, nothing is appended, and `done`
+  // may never be called.
+  std::shared_ptr<const bool> link = {};
   Duration timeout;
   std::function<Result<AppendedBatch, ErrorCode>(Replica&)> append;
-  // Nothing is appended to a mirror topic.
+  // Nothing is appended to a mirror topic. This function decides which error code `done` gets instead.
   std::function<ErrorCode(const Replica&)> outcome_in_mirror = [](const Replica&) { return kMirrorRefusal; };
-  std::function<void(ErrorCode)> done;  // called once, perhaps before append_and_commit() returns
+  // `done` is called once, possibly before append_and_commit() returns.
+  std::function<void(ErrorCode)> done;
 };
 
 class InternalAppends {

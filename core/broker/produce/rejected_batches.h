@@ -1,19 +1,20 @@
 // Remembers batches that were refused with a retriable error, such as a full disk or too few replicas in sync, while
 // the producer's next batches are in flight.
 //
-// The producer sends the refused batch again, and the next ones behind it. If those that are in flight already were
-// checked on their own, two things could go wrong:
+// The producer will resend the refused batch, followed by the later ones. If the batches that are already in flight
+// were checked on their own, two things could go wrong:
 //
-//   A partition that does not know the producer accepts any first sequence, since its knowledge may have expired. It
-//   would store the second batch, and the first one could never be stored.
-//   One that knows the producer would say OUT_OF_ORDER_SEQUENCE_NUMBER. librdkafka takes that for lost records, begins a
-//   new epoch, and sends records again that are stored.
+//   * A partition that does not know the producer accepts any first sequence, since the producer's state may have
+//     expired. It would store the second batch, and the first one could never be stored.
+//   * A partition that knows the producer would return OUT_OF_ORDER_SEQUENCE_NUMBER. librdkafka takes that to mean lost
+//     records, begins a new epoch, and resends records that are already stored.
 //
-// So they are refused for the same reason, until the refused batch comes again. This is kept in memory only, and
-// bounded: when there are too many producers, the older half is forgotten. Most of those went to a new leader long ago.
+// So the later batches are refused with the same error until the refused batch arrives again. The refusals are kept in
+// memory only. When there are too many producers, the older half is forgotten, since most of them moved to a new leader
+// long ago.
 //
-// A partition that does not know the producer waits only for a minute. Another leader may have stored the batch, and the
-// producer may have expired since. That batch never comes again.
+// A partition that does not know the producer waits only a minute for the refused batch. Another leader may have stored
+// that batch and the producer may have expired since, in which case the batch never arrives again.
 #pragma once
 
 #include <cstddef>
@@ -34,7 +35,7 @@ namespace ottla {
 
 class RejectedBatches {
  public:
-  // `now` is the broker's clock, and outlives this object.
+  // `now` refers to the broker's clock, and must outlive this object.
   RejectedBatches(LogSink& sink, const Instant& now) : sink_(sink), now_(now) {}
 
   void refused(const Log& log, const BatchView& batch, ErrorCode why) {
@@ -89,7 +90,8 @@ class RejectedBatches {
   static Key key_of(const Log& log, const BatchView& batch) {
     return {.log = log.number(), .producer = batch.producer_id(), .epoch = batch.producer_epoch()};
   }
-  // Whether the log still waits for the refused batch. Another leader may have stored it, and the log has it by now.
+  // Whether the log still expects the refused batch next. Another leader may have stored that batch, and this log may
+  // have replicated it since.
   [[nodiscard]] bool is_next(const Log& log, const BatchView& batch, const Refused& refused) const {
     const auto known = log.producers().find(batch.producer_id());
     if (!known.has_value()) return refused.at >= advanced_at_ && now_ - refused.at < kUnknownProducerWait;
@@ -101,7 +103,8 @@ class RejectedBatches {
   const Instant& now_;
   Instant advanced_at_;
   HashMap<Key, Refused> batches_;
-  HashMap<Key, Refused> older_;  // from before batches_ was last full
+  // The entries that batches_ held when it was last full.
+  HashMap<Key, Refused> older_;
 };
 
 }  // namespace ottla

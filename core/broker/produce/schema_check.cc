@@ -36,7 +36,7 @@ std::array<std::string_view, 3> SchemaCheck::subject_pieces(const Part& part, st
 
 bool SchemaCheck::has_subject(const Part& part, const KnownSchema& schema, std::string_view record_name) const {
   const auto pieces = subject_pieces(part, record_name);
-  // Compares with the pieces as if they were joined, which would allocate.
+  // Compares a subject with the concatenation of the pieces, without allocating a string for it.
   const auto compare = [&](std::string_view subject) {
     for (const std::string_view piece : pieces) {
       if (const int order = subject.substr(0, piece.size()).compare(piece)) return order;
@@ -57,7 +57,7 @@ registry::ParsedPtr SchemaCheck::find_parsed(const KnownSchema& schema) {
   if (workspace_.has_value() && !budget_.exceeded()) {
     parsed = workspace_->get(*schema.source);
     if (budget_.exceeded() != Limit::job_memory) return parsed;
-    // It may fit without the schemas of earlier records.
+    // The schema may fit into the job's memory once the schemas of earlier records are released.
     for (Part* part : {&key_, &value_}) *part = {part->name, part->header, part->strategy};
     budget_.retry();
   }
@@ -120,7 +120,7 @@ std::optional<std::string> SchemaCheck::check(Part& part, const std::optional<Fr
 }
 
 void SchemaCheck::observe(const record_parser::RecordFields& record, const uint8_t* end) {
-  // Nearly every record has the id of the one before it.
+  // This fast path relies on nearly every record having the same schema id as the one before it.
   const auto repeats_id = [](const Part& part, const uint8_t* data, int32_t size) {
     if (part.strategy == SubjectStrategy::unchecked) return true;
     const int32_t* id =
@@ -146,7 +146,8 @@ void SchemaCheck::observe(const record_parser::RecordFields& record, const uint8
 
 Result<SchemaCheck::Findings, BatchError> SchemaCheck::inspect(const BatchView& batch, DecompressionScratch& scratch) {
   Findings found;
-  std::vector<SchemaKey> keys;  // sorted
+  // The keys are kept sorted.
+  std::vector<SchemaKey> keys;
   bool depends_on_registry = false;
   RecordIterator records(batch, scratch);
   RecordView record;

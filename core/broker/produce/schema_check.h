@@ -1,11 +1,12 @@
-// Checks that the records of a batch name schemas of their topic's subjects, and on request that they decode.
+// Checks that the records of a batch name schemas that are registered under their topic's subjects. If the topic
+// requires it, the check also decodes the records.
 //
-// The check needs no registry, only an immutable set of schemas, so a job can run it. That set is a cache: it can show
-// that a record is valid, but not that it is invalid. The check then asks for the batch's schemas (schema_lookup.h),
-// and runs again with a set that is current.
+// The check needs no registry, only an immutable set of schemas, so a job can run it. That set is a cache, which can
+// show that a record is valid, but not that it is invalid. If a record seems invalid, the check asks for the batch's
+// schemas (schema_lookup.h), and runs again with a current set.
 //
-// The set does not keep schemas parsed. If the node's cache has dropped one since the lookup, the job parses it again.
-// That and all payloads of a batch share one budget.
+// The set does not keep parsed schemas alive. If the node's cache has dropped one since the lookup, the job parses it
+// again. That parsing shares one budget with the decoding of all payloads in the batch.
 #pragma once
 
 #include <map>
@@ -24,11 +25,13 @@
 
 namespace ottla {
 
-using SchemaKey = std::variant<int32_t, Uuid>;  // an id of the default context, or a GUID
+// A schema is identified either by its id in the default context or by its GUID.
+using SchemaKey = std::variant<int32_t, Uuid>;
 
 struct KnownSchema {
-  std::vector<std::string> subjects;  // sorted
-  // Both are null if no rule has needed them.
+  // The subjects are sorted.
+  std::vector<std::string> subjects;
+  // `source` and `parsed` are null if no validation rule has needed the parsed schema.
   std::shared_ptr<const registry::Parse> source{};
   std::weak_ptr<const registry::Parsed> parsed{};
 };
@@ -47,8 +50,8 @@ struct SchemaViolation {
 
 class SchemaCheck final : public RecordObserver {
  public:
-  // The arguments outlive the check. `is_current`: the schemas that an earlier check of this batch needed have been
-  // looked up. `is_cancelled` is the flag of the job, and null on the event loop.
+  // The arguments must outlive the check. `is_current` says that the schemas which an earlier check of this batch
+  // needed have been looked up. `is_cancelled` is the job's cancellation flag, and is null on the event loop.
   SchemaCheck(const SchemaRules& rules, std::string_view topic, const KnownSchemas& known, bool is_current,
               const std::atomic<bool>* is_cancelled)
       : topic_(topic),
@@ -63,17 +66,21 @@ class SchemaCheck final : public RecordObserver {
   }
 
   void observe(const record_parser::RecordFields& record, const uint8_t* end) override;
-  // Whether observe() has found every record valid. Otherwise inspect() decides.
+  // Whether observe() has found every record valid. If it has not, the caller gets the verdict from inspect().
   [[nodiscard]] bool has_accepted_all() const { return has_accepted_all_; }
 
   [[nodiscard]] size_t step_count() const { return limits::kSchemaStepsMax - budget_.steps_left(); }
 
   struct Findings {
     std::vector<SchemaViolation> violations{};
-    std::vector<SchemaKey> needed{};  // not empty: the violations mean nothing until these are looked up
-    bool needs_job = false;           // the same, until a job has checked the batch
-    std::optional<Limit> limit{};     // the batch as a whole has exceeded it, and the only violation says so
-    bool has_costly_payload = false;  // one of the violations is for too many steps
+    // If any schemas are listed as needed, the violations mean nothing until those schemas have been looked up.
+    std::vector<SchemaKey> needed{};
+    // If `needs_job` is set, the violations mean nothing until a job has checked the batch.
+    bool needs_job = false;
+    // If the batch as a whole has exceeded a limit, this names the limit, and the only violation describes it.
+    std::optional<Limit> limit{};
+    // This flag is set if one of the violations is a payload that took too many steps to decode.
+    bool has_costly_payload = false;
   };
   Result<Findings, BatchError> inspect(const BatchView& batch, DecompressionScratch& scratch);
 
@@ -82,7 +89,8 @@ class SchemaCheck final : public RecordObserver {
     std::string_view name;
     std::string_view header;
     SubjectStrategy strategy;
-    // The schema of the last valid record, and the name of its record type. The next record usually has the same.
+    // The members below cache the schema and the record name of the last valid record, because the next record usually
+    // has the same ones.
     std::optional<SchemaKey> key{};
     const KnownSchema* schema = nullptr;
     registry::ParsedPtr parsed{};
@@ -92,9 +100,9 @@ class SchemaCheck final : public RecordObserver {
   [[nodiscard]] static std::optional<FramedPayload> read_frame(const Part& part, BytesView bytes,
                                                                const HeadersView& headers);
   bool accepts(const record_parser::RecordFields& record, const uint8_t* end);
-  // Null if it cannot be had here and now.
+  // Returns the parsed schema, or null if the schema first has to be looked up or has to be parsed in a job.
   registry::ParsedPtr find_parsed(const KnownSchema& schema);
-  // Why the key or value is invalid; nothing if it is valid.
+  // Returns why the key or value is invalid, or nothing if it is valid.
   std::optional<std::string> check(Part& part, const std::optional<FramedPayload>& framed);
   [[nodiscard]] bool has_subject(const Part& part, const KnownSchema& schema, std::string_view record_name) const;
   [[nodiscard]] std::array<std::string_view, 3> subject_pieces(const Part& part, std::string_view record_name) const;
@@ -110,7 +118,8 @@ class SchemaCheck final : public RecordObserver {
   Part key_;
   Part value_;
   bool has_accepted_all_ = true;
-  BytesBuffer joined_;  // message indexes from a header, and the payload
+  // A scratch buffer that joins the message indexes from a record header with the payload.
+  BytesBuffer joined_;
 };
 
 }  // namespace ottla

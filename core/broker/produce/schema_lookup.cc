@@ -31,13 +31,15 @@ void SchemaLookup::read_view(const Query& query, bool is_current, JobQueue::Hand
   registry::State& state = view.state();
   const int64_t visits_before = state.visit_count();
   const KnownSchemas& earlier = *cached();
-  std::multimap<std::string, std::string_view> aliases;  // by their target
+  // Maps the target of each alias back to the subject in the query.
+  std::multimap<std::string, std::string_view> aliases;
   for (const std::string& subject : query.subjects) aliases.emplace(state.follow_alias(subject), subject);
 
   const auto found = std::make_shared<KnownSchemas>();
   found->parser = &state.environment().parser;
   found->job_size_max = state.environment().job_size_max;
-  registry::Versions versions;  // that a rule needs parsed, for these schemas:
+  // `versions` lists the versions that have to be parsed, and `unparsed` has the matching schemas in the same order.
+  registry::Versions versions;
   std::vector<std::shared_ptr<KnownSchema>> unparsed;
   for (const SchemaKey& key : query.keys) {
     const Uuid* guid = std::get_if<Uuid>(&key);
@@ -80,7 +82,7 @@ void SchemaLookup::read_view(const Query& query, bool is_current, JobQueue::Hand
     done(answer);
   };
   if (unparsed.empty()) return finish();
-  // What exceeds the budget is left to the check of each batch, which has its own.
+  // Schemas that do not fit into this job's budget are parsed later by each batch's check, which has its own budget.
   auto parse = [found, unparsed = std::move(unparsed)](const std::atomic<bool>* is_cancelled) {
     SchemaBudget budget(found->job_size_max);
     budget.watch(is_cancelled);
@@ -112,7 +114,7 @@ size_t SchemaLookup::memory_size() const {
   return size;
 }
 
-// Jobs may hold the cache, so it is copied.
+// The cache is copied instead of changed in place, because running jobs may be reading it.
 void SchemaLookup::remember(const KnownSchemas& found, uint64_t generation) {
   const KnownSchemas& earlier = *cached();
   const size_t size_max = registry_->view().state().environment().lookups_size_max / 4;
