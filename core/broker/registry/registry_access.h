@@ -1,4 +1,5 @@
-// Authorizes the clients of the schema registry, with the ACLs of Kafka's clients. Refuses those that hold too much.
+// Authorizes the clients of the schema registry with the same ACLs as Kafka clients, and refuses those whose waiting
+// requests use too much memory.
 #pragma once
 
 #include <string>
@@ -21,7 +22,7 @@ struct AccessContext {
 
 class RegistryPermissions final : public registry::Permissions {
  public:
-  // The principal and the host must outlive this object. `is_quiet`: no denial is logged.
+  // The principal and the host must outlive this object. If `is_quiet` is set, denials are not logged.
   RegistryPermissions(const AccessContext& context, const Principal& principal, const std::string& host,
                       bool is_quiet = false)
       : context_(context), principal_(principal), host_(host), is_quiet_(is_quiet) {}
@@ -39,7 +40,7 @@ class RegistryPermissions final : public registry::Permissions {
   const bool is_quiet_;
 };
 
-// Reports that a request gets no place to wait (user_shares.h), and returns its response.
+// Reports that there is no room for a request to wait (user_shares.h), and returns the error response for it.
 HttpResponse refuse_registry_request(LogSink& sink, std::string_view user, bool is_too_large);
 
 }  // namespace ottla

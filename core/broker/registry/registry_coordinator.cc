@@ -20,7 +20,7 @@ class RegistryCoordinator::Shard final : public CoordinatorShard {
   }
 
   bool replay(const ReplayedRecord& record) override { return state.replay(record.key, record.value); }
-  // There is no soft state.
+  // The registry keeps no state outside its log, so these callbacks have nothing to do.
   void on_loaded(Instant, Timestamp) override {}
   void on_rolled_back(ErrorCode) override {}
   void on_unloaded(ErrorCode) override {}
@@ -38,7 +38,8 @@ struct RegistryCoordinator::Request {
   Requester sender;
   Instant deadline;
   RegistryRequest message;
-  std::string user{};  // of a write
+  // Only a write has a user.
+  std::string user{};
   UserShares::Place place{};
   JobQueue::Handle job{};
   Stage stage = Stage::waiting;
@@ -54,7 +55,7 @@ class RegistryCoordinator::WriteReply final : public Reply {
   void send() override {
     end({.what = RegistryWriteResult{response_.status, std::move(response_.content_type), std::move(response_.body)}});
   }
-  // The next leader may have the records.
+  // If the request has written records, its outcome is unknown, because the next leader may have them.
   void refuse(ErrorCode) override {
     end({.error = has_written_ ? ErrorCode::request_timed_out : ErrorCode::not_coordinator});
   }
@@ -104,7 +105,8 @@ void RegistryCoordinator::receive(const Requester& sender, RegistryRequest reque
   if (sender.timeout == Duration()) return abandon(sender);
   if (is_stopped_) return peers_.respond(sender, RegistryResponse{.error = ErrorCode::coordinator_not_available});
   const RequestPtr added(new Request{sender, broker_.now + sender.timeout, std::move(request)});
-  // A node has one fetch at a time, so fetches need no bound, and writes cannot crowd them out.
+  // Only writes are charged to a user. Each node has one fetch at a time, so fetches need no limit, and writes cannot
+  // crowd them out.
   if (const auto* write = std::get_if<RegistryWrite>(&added->message.what)) {
     added->user = write->principal.account_name(write->client_host);
     if (!hold(*added, sizeof(Request) + write->target.size() + write->body.size())) return;
@@ -145,7 +147,8 @@ void RegistryCoordinator::tick() {
   shards_.tick(broker_.now, broker_.wall);
 }
 
-// Whatever a request waits for happens in a turn of this broker, so nothing has to wake it.
+// Every waiting request is retried in each turn. Whatever it waits for happens in a turn of this broker, so it needs no
+// wake-up.
 bool RegistryCoordinator::turn() {
   bool moved = false;
   next_deadline_ = Instant::never();
@@ -166,8 +169,9 @@ bool RegistryCoordinator::turn() {
 bool RegistryCoordinator::advance(const RequestPtr& request) {
   const LeaderEpoch epoch = request->message.leader_epoch;
   const PartitionImage* partition = router_.partition();
-  if (partition == nullptr || partition->leader_epoch < epoch) return false;  // the sender has a newer image
-  // The sender has given up a request for an earlier epoch, and may have sent it again.
+  // The sender has a newer metadata image, so the request waits until this node has caught up.
+  if (partition == nullptr || partition->leader_epoch < epoch) return false;
+  // A request for an earlier epoch is refused, because its sender has given up on it and may have sent it again.
   const CoordinatorShards::Access access = partition->leader_epoch == epoch
                                                ? shards_.find(PartitionIndex(0))
                                                : CoordinatorShards::Access{ErrorCode::not_coordinator};
@@ -178,7 +182,8 @@ bool RegistryCoordinator::advance(const RequestPtr& request) {
   }
   Replica& replica = *replicas_.find(access.log);
   auto& shard = static_cast<Shard&>(*access.coordinator);
-  // The shard of the last leadership ends when its log's observer is notified.
+  // The shard may still belong to the previous leader epoch, because it is unloaded only when the log notifies its
+  // observer.
   if (!replica.is_leader() || replica.leader_epoch() != epoch || shard.writer.epoch() != epoch) return false;
   const bool is_new = !request->leadership_check.has_value();
   if (is_new) request->leadership_check = replica.request_leadership_check();
@@ -191,12 +196,14 @@ bool RegistryCoordinator::advance(const RequestPtr& request) {
 // --- Fetches
 
 bool RegistryCoordinator::fetch(Request& request, Replica& replica) {
-  constexpr size_t kCopiedPerUnit = 2048;  // bytes
+  // Copying this many bytes costs one unit of the turn budget.
+  constexpr size_t kCopiedPerUnit = 2048;
   if (!replica.ready()) return false;
   const RegistryFetch& wanted = std::get<RegistryFetch>(request.message.what);
   RegistryRecords records{.committed_end = replica.high_watermark(),
                           .removed_tombstones_end = replica.log().compaction.removed_tombstones_end()};
-  // The view may have a value whose tombstone was removed since its last fetch.
+  // The view has to reload, because it may hold a value whose tombstone compaction has removed since the view's last
+  // fetch.
   if (wanted.position > Offset(0) && wanted.position < records.removed_tombstones_end &&
       wanted.removed_tombstones_end != records.removed_tombstones_end) {
     respond(request, {.error = ErrorCode::offset_out_of_range});
@@ -209,7 +216,8 @@ bool RegistryCoordinator::fetch(Request& request, Replica& replica) {
       respond(request, {.error = ErrorCode::coordinator_not_available});
       return true;
     }
-    if (!read->has_value()) return false;  // a job reads the disk
+    // The fetch waits while a job reads the batches from disk.
+    if (!read->has_value()) return false;
     records.batches = std::move((*read)->batches);
   }
   budget_.spend(1 + static_cast<int64_t>(records.batches.size() / kCopiedPerUnit));
@@ -220,7 +228,8 @@ bool RegistryCoordinator::fetch(Request& request, Replica& replica) {
 // --- Writes
 
 void RegistryCoordinator::write(const RequestPtr& request, Shard& shard, const Replica& replica) {
-  constexpr size_t kReplayedPerUnit = 64;  // bytes
+  // Replaying this many bytes costs one unit of the turn budget.
+  constexpr size_t kReplayedPerUnit = 64;
   constexpr int32_t kTooLarge = 42209;
   RegistryWrite& wanted = std::get<RegistryWrite>(request->message.what);
   if (!request->call.has_value()) {
@@ -242,7 +251,8 @@ void RegistryCoordinator::write(const RequestPtr& request, Shard& shard, const R
     });
     return;
   }
-  // The log would refuse the batch later, when the sender cannot be told any more that nothing was written.
+  // min.insync.replicas is checked before the write. The log would refuse the batch only later, when the sender can no
+  // longer be told that nothing was written.
   const bool has_records = !step.records.empty();
   if (has_records && !replica.has_min_isr()) return respond(*request, {.error = ErrorCode::not_enough_replicas});
   const ErrorCode error = shard.writer.write(step.records);

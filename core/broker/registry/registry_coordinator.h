@@ -1,8 +1,10 @@
-// Serves the requests of all nodes while this one leads __schemas. Writes are decided on the state of a coordinator
-// shard (core/replication/state_machine). Views get the committed batches of the log.
+// Serves the schema registry requests of all nodes while this node leads __schemas. Writes are checked against the
+// state of a coordinator shard (core/replication/state_machine). The nodes' views fetch the committed batches of the
+// log.
 //
 // A leader behind a network partition may have been replaced without knowing it. So each request first waits until the
-// followers have confirmed the leadership. A write needs that too, because it may be answered without a record.
+// followers have confirmed the leadership. Even a write needs that confirmation, because it may be answered without
+// appending a record.
 #pragma once
 
 #include <memory>
@@ -30,14 +32,14 @@ class RegistryCoordinator final : private CoordinatorShardFactory {
   void apply(const MetadataDelta& delta) { shards_.apply(broker_.image, delta); }
   void tick();
   [[nodiscard]] Instant next_deadline() const { return std::min(next_deadline_, shards_.next_deadline()); }
-  // True if anything happened.
+  // Advances the waiting requests, and returns true if anything happened.
   bool turn();
   [[nodiscard]] int64_t turn_work() const { return budget_.spent() + shards_.turn_work(); }
   [[nodiscard]] std::string error() const { return shards_.error(); }
   [[nodiscard]] size_t memory_size() const { return state_ == nullptr ? 0 : state_->counts().memory_size; }
   [[nodiscard]] size_t requests_size() const { return shares_.memory_size(); }
 
-  // Refuses everything.
+  // Refuses all waiting and future requests.
   void stop();
 
  private:
@@ -48,13 +50,13 @@ class RegistryCoordinator final : private CoordinatorShardFactory {
 
   void receive(const Requester& sender, RegistryRequest request);
   std::unique_ptr<CoordinatorShard> make(Timeline& timeline, CoordinatorWriter& writer) override;
-  // These return false if the request has to wait.
+  // advance() and fetch() return false if the request has to keep waiting.
   bool advance(const RequestPtr& request);
   bool fetch(Request& request, Replica& replica);
   void write(const RequestPtr& request, Shard& shard, const Replica& replica);
-  // False: there is no room, and the write has got its response.
+  // Charges a write's memory to its user. If there is no room, it refuses the write and returns false.
   bool hold(Request& request, size_t size);
-  // Drops a request, and cancels its job. Records that it has written stay.
+  // Drops a request, and cancels its job. Records that the request has already written are kept.
   void abandon(const Requester& sender);
   void respond(Request& request, RegistryResponse response);
 
@@ -67,9 +69,11 @@ class RegistryCoordinator final : private CoordinatorShardFactory {
   SchemaJobs& jobs_;
   TurnBudget budget_;
   UserShares shares_;
-  const registry::State* state_ = nullptr;  // of the shard, while there is one
+  // Points to the shard's state, and is null while there is no shard.
+  const registry::State* state_ = nullptr;
   CoordinatorShards shards_;
-  std::vector<RequestPtr> requests_;  // in the order of arrival
+  // The requests are in arrival order.
+  std::vector<RequestPtr> requests_;
   Instant next_deadline_ = Instant::never();
   bool is_stopped_ = false;
 };

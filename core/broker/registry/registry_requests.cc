@@ -11,7 +11,7 @@
 namespace ottla {
 namespace {
 
-// Clients retry all three.
+// Schema registry clients retry after each of these three error codes.
 constexpr int32_t kRegistryUnavailable = 503;
 constexpr int32_t kRegistryOutcomeUnknown = 50002;
 constexpr int32_t kRegistryNoLeader = 50004;
@@ -31,15 +31,19 @@ struct RegistryRequests::Request {
   size_t size = 0;
   ListenerId listener{0};
   ClientAddress address;
-  HttpRequest http;                             // until the call has it
-  HttpAuthenticator::Pending authentication{};  // while its password is checked
+  // The HTTP request moves into `call` once the client is authenticated.
+  HttpRequest http;
+  // This handle is set while the client's credentials are being checked.
+  HttpAuthenticator::Pending authentication{};
   Principal principal{};
-  std::optional<registry::Call> call{};  // once the client is authenticated
+  std::optional<registry::Call> call{};
   View view = View::unconfirmed;
   bool is_working = false;
-  uint64_t forwarded_as = 0;  // while the leader has it
+  // The id of the forwarded request while the leader is handling it, and 0 otherwise.
+  uint64_t forwarded_as = 0;
   bool may_have_written = false;
-  size_t audit_size = 0;  // for which its user has paid; 0: it gets no entry in the audit log
+  // The size that the audit log has charged to the user. If it is 0, the request gets no audit entry.
+  size_t audit_size = 0;
   std::string user{};
   UserShares::Place place{};
   JobQueue::Handle job{};
@@ -65,7 +69,7 @@ void RegistryRequests::add(HttpCallId id, HttpRequest request, ListenerId listen
   const uint64_t number = ++last_number_;
   std::unique_ptr<Request> added(
       new Request{number, id, broker_.now + kRegistryRequestTimeout, size, listener, address, std::move(request)});
-  // Until its authentication begins, the credentials stand for it.
+  // Until authentication begins, the client's address and credentials stand in for the user whose share is charged.
   const std::string client = address.text + ' ' + std::string(added->http.header("authorization").value_or(""));
   const size_t held_size = registry::request_size(added->http) + client.size();
   if (!added->place.take(shares_, client, held_size))
@@ -139,7 +143,8 @@ void RegistryRequests::stop() {
 // --- Authentication
 
 void RegistryRequests::authenticate(Request& request) {
-  constexpr int64_t kTokenCost = 50;  // of its signature
+  // Verifying a token's signature costs this many units of the turn budget.
+  constexpr int64_t kTokenCost = 50;
   if (HttpAuthenticator::has_token(request.http)) budget_.spend(kTokenCost);
   const uint64_t number = request.number;
   auto pending = authenticator_.authenticate(request.http, request.listener, request.address,
@@ -149,7 +154,7 @@ void RegistryRequests::authenticate(Request& request) {
                                              });
   if (pending == nullptr) return;
   request.authentication = std::move(pending);
-  // Anybody can make up passwords, so all requests that wait for a check count as one user.
+  // Anyone can make up passwords, so all requests that wait for a password check are charged to a single user.
   if (!request.place.take(shares_, "", registry::request_size(request.http)))
     respond(request, refuse_registry_request(*broker_.sink, request.address.text, false));
 }
@@ -167,7 +172,8 @@ void RegistryRequests::end_authentication(Request& request, HttpAuthenticator::O
 }
 
 void RegistryRequests::accept(Request& request, Principal principal) {
-  constexpr size_t kParsedPerUnit = 128;  // bytes
+  // Parsing this many bytes costs one unit of the turn budget.
+  constexpr size_t kParsedPerUnit = 128;
   budget_.spend(static_cast<int64_t>(std::min(request.size, limits::kRegistryInlineBodySizeMax) / kParsedPerUnit));
   request.principal = std::move(principal);
   request.call.emplace(std::move(request.http), broker_.cluster_id);
@@ -190,7 +196,7 @@ void RegistryRequests::advance(Request& request) {
   if (needs == Needs::leader && router_.partition() != nullptr) return forward(request);
   const bool is_unconfirmed = needs != Needs::nothing && request.view == Request::View::unconfirmed;
   const bool is_stale = request.view == Request::View::stale;
-  // The schema of an id never changes, so an old state knows it as well as the newest.
+  // The schema of an id never changes, so a lookup by id can be answered from a view that is not current.
   const bool may_hit = needs == Needs::known_schema && !view_.is_outdated();
   if (is_unconfirmed && !may_hit) return wait_for_view(request);
   if (is_stale && needs == Needs::leader) return retry_later(request);
@@ -216,8 +222,8 @@ void RegistryRequests::advance(Request& request) {
     router_.create_topic();
     return retry_later(request);
   }
-  // Any refusal may rest on something that the view lacks: a schema, a reference, or a subject that the client may
-  // read.
+  // Only a success is trusted from a view that is not current. An error may be due to something that the view lacks,
+  // such as a schema, a reference, or a subject that the client may read.
   const bool is_hit = step.response.status == 200;
   if (is_unconfirmed && !is_hit) return wait_for_view(request);
   if (is_stale && !is_hit) return no_leader();
@@ -241,7 +247,8 @@ void RegistryRequests::wait_for_view(Request& request) {
 // --- Writes
 
 void RegistryRequests::forward(Request& request) {
-  constexpr size_t kCopiedPerUnit = 2048;  // bytes
+  // Copying this many bytes costs one unit of the turn budget.
+  constexpr size_t kCopiedPerUnit = 2048;
   if (router_.partition()->leader == kNoBroker) return retry_later(request);
   budget_.spend(static_cast<int64_t>(request.size / kCopiedPerUnit));
   const HttpRequest& http = request.call->request();
@@ -261,7 +268,8 @@ void RegistryRequests::on_forwarded(Request& request, RegistryResponse response)
         {.status = result->status, .content_type = std::move(result->content_type), .body = std::move(result->body)});
   }
   request.may_have_written |= response.error == ErrorCode::request_timed_out;
-  // A second deletion would say 404, or delete another version as the latest.
+  // A deletion that may have succeeded is not retried. The retry would return 404, or delete another version as the
+  // latest.
   if (request.may_have_written && !request.call->is_repeatable())
     return give_up(request, "The leader of the schema registry was lost during the request");
   retry_later(request);

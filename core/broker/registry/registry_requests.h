@@ -1,8 +1,8 @@
 // The HTTP requests that clients have sent to this node. Each is authenticated first. Then a read is answered from the
 // view, and a write is forwarded to the leader.
 //
-// A read never creates the topic. A write creates it only if it would write a record into an empty registry, so a
-// client without permissions cannot.
+// A read never creates the topic __schemas. A write creates it only if the write would add a record to an empty
+// registry, so a client without permissions cannot create it.
 #pragma once
 
 #include <array>
@@ -25,7 +25,8 @@ namespace ottla {
 class RegistryRequests {
  public:
   struct Counts {
-    std::array<uint64_t, 6> responses{};  // by the first digit of the status
+    // The responses are counted by the first digit of their HTTP status.
+    std::array<uint64_t, 6> responses{};
     uint64_t stale_responses = 0;
   };
 
@@ -35,16 +36,17 @@ class RegistryRequests {
   ~RegistryRequests();
 
   void add(HttpCallId id, HttpRequest request, ListenerId listener, const ClientAddress& address);
-  // Ends a request whose client has gone.
+  // Ends a request whose client has disconnected.
   void abandon(HttpCallId id);
   void on_leader_changed() { next_retry_ = broker_.now; }
   void tick() { budget_.renew(); }
   [[nodiscard]] Instant next_deadline() const;
-  // True if anything happened. While the broker is not ready it knows neither users nor ACLs, so requests wait.
+  // Advances the requests, and returns true if anything happened. Requests wait until the broker is ready, because
+  // before that it knows neither users nor ACLs.
   bool turn(bool is_ready);
   [[nodiscard]] int64_t turn_work() const { return budget_.spent(); }
   void collect(std::vector<std::pair<HttpCallId, HttpResponse>>& responses);
-  // Refuses everything.
+  // Refuses all waiting and future requests.
   void stop();
 
   [[nodiscard]] size_t waiting_count() const { return requests_.size(); }
@@ -58,7 +60,7 @@ class RegistryRequests {
   void authenticate(Request& request);
   void end_authentication(Request& request, HttpAuthenticator::Outcome outcome);
   void accept(Request& request, Principal principal);
-  // False: there is no room for what the call holds, and the request has ended.
+  // Charges the request's memory to its user. If there is no room, it refuses the request and returns false.
   bool hold(Request& request);
   void advance(Request& request);
   void wait_for_view(Request& request);
@@ -80,8 +82,10 @@ class RegistryRequests {
   TurnBudget budget_;
   UserShares shares_;
   uint64_t last_number_ = 0;
-  std::map<uint64_t, std::unique_ptr<Request>> requests_;  // by number, which is the order of arrival
-  std::list<uint64_t> runnable_;                           // these two lists may name requests that have ended
+  // The requests are keyed by their number, which gives the order of arrival.
+  std::map<uint64_t, std::unique_ptr<Request>> requests_;
+  // runnable_ and retrying_ may contain the numbers of requests that have already ended.
+  std::list<uint64_t> runnable_;
   std::list<uint64_t> retrying_;
   Instant next_retry_;
   std::vector<std::pair<HttpCallId, HttpResponse>> responses_;

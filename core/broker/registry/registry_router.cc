@@ -17,7 +17,8 @@ void RegistryRouter::create_topic() {
   ask_controller(false, kInternalTopicWait, [this](bool) { is_creating_ = false; });
 }
 
-// The request changes nothing. Its response waits until this node has the image that the controller decided on.
+// The validate-only request changes nothing. Its response is delayed until this node has the image on which the
+// controller based it.
 void RegistryRouter::confirm_topic(Duration timeout, std::function<void(bool)> callback) {
   ask_controller(true, timeout, std::move(callback));
 }
@@ -54,7 +55,7 @@ void RegistryRouter::withdraw(uint64_t id) {
   peers_.withdraw(id, RegistryRequest());
 }
 
-// The old leader may be paused, and would never respond.
+// The pending requests are aborted, because the old leader may be paused and would never respond.
 void RegistryRouter::on_leader_changed() {
   for (const uint64_t id : std::exchange(pending_, {})) peers_.abort(id);
 }

@@ -1,5 +1,6 @@
-// Routes this node's requests to the leader of __schemas, and the leader's responses back. Messages to this node itself
-// take the same way, but never leave it. The router also asks the controller about the topic.
+// Routes this node's requests to the leader of __schemas, and routes the responses back. If this node is the leader,
+// the messages take the same path but never leave the node. The router also asks the controller to create or confirm
+// the topic.
 #pragma once
 
 #include <functional>
@@ -19,18 +20,21 @@ class RegistryRouter {
   RegistryRouter(const BrokerState& broker, PeerRequests& peers, Purgatory& purgatory)
       : broker_(broker), peers_(peers), purgatory_(purgatory) {}
 
-  // Null if this node's image does not have the topic.
+  // Returns the partition of __schemas, or null if this node's image does not have the topic.
   [[nodiscard]] const PartitionImage* partition() const;
-  // Does nothing while an earlier attempt lasts, or while there are too few brokers.
+  // Asks the controller to create __schemas. Does nothing while an earlier attempt is in progress or there are too few
+  // brokers.
   void create_topic();
-  // The callback gets true when this node's image shows whether the topic existed at the time of this call.
+  // Calls back with true once this node's image is recent enough to show whether __schemas existed at the time of this
+  // call.
   void confirm_topic(Duration timeout, std::function<void(bool)> callback);
 
-  // Returns the request's id, or 0 if no leader is known. The router has no timers: the caller cancels the request
-  // after `timeout`. If the link or the leadership ends before that, the response is request_timed_out.
+  // Sends a request to the leader and returns its id, or 0 if no leader is known. The router has no timers, so the
+  // caller must cancel the request after `timeout`. If the link closes or the leader changes before then, the response
+  // is request_timed_out.
   uint64_t send(decltype(RegistryRequest::what) what, Duration timeout, Callback callback);
   void cancel(uint64_t id);
-  // The same, and the leader stops working on it.
+  // Like cancel(), but also tells the leader to stop working on the request.
   void withdraw(uint64_t id);
   void on_leader_changed();
 
@@ -40,7 +44,8 @@ class RegistryRouter {
   const BrokerState& broker_;
   PeerRequests& peers_;
   Purgatory& purgatory_;
-  std::set<uint64_t> pending_;  // their correlation ids
+  // The correlation ids of the requests that have no response yet.
+  std::set<uint64_t> pending_;
   bool is_creating_ = false;
 };
 

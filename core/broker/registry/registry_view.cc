@@ -12,10 +12,11 @@ namespace ottla {
 struct RegistryView::Contents {
   Contents(registry::Environment& environment, LeaderEpoch leader_epoch)
       : state(timeline, environment), epoch(leader_epoch) {
-    timeline.commit(Offset(INT64_MAX));  // a view gets only committed records
+    // A view gets only committed records, so its timeline never has to roll back.
+    timeline.commit(Offset(INT64_MAX));
   }
 
-  // False: the batch is damaged.
+  // Replays the batch, and returns false if it is damaged.
   bool replay(const BatchView& batch) {
     RecordIterator records(batch, scratch);
     RecordView record;
@@ -23,7 +24,7 @@ struct RegistryView::Contents {
       const auto more = records.next(record);
       if (!more.ok()) return false;
       if (!*more) break;
-      // The leader's coordinator warns of records of an unknown kind.
+      // Records of an unknown kind are ignored here, because the leader's coordinator already warns about them.
       if (record.offset() >= position && record.has_key()) (void)state.replay(*record.key(), record.value());
     }
     position = batch.next_offset();
@@ -32,7 +33,8 @@ struct RegistryView::Contents {
 
   Timeline timeline;
   registry::State state;
-  const LeaderEpoch epoch;  // kNoLeaderEpoch: nothing was fetched
+  // The epoch is kNoLeaderEpoch if nothing has been fetched.
+  const LeaderEpoch epoch;
   Offset position{0};
   Offset removed_tombstones_end{0};
   DecompressionScratch scratch;
@@ -60,7 +62,7 @@ size_t RegistryView::memory_size() const {
 
 Offset RegistryView::position() const { return contents_ == nullptr ? Offset(0) : contents_->position; }
 
-// A fetch that is under way does not count. The leader may have answered it before the caller's write.
+// A waiter needs a new fetch, because the leader may have answered the one in flight before the caller's write.
 void RegistryView::catch_up(std::function<void(bool)> callback) {
   waiters_.push_back({attempt_count_ + 1, broker_.now, std::move(callback)});
 }
@@ -105,7 +107,8 @@ bool RegistryView::turn(bool is_ready) {
   }
   if (attempt_.has_value()) return moved;
   if (!is_wanted()) {
-    // A load must not go on much later, when the tombstones of what it has read may be gone. And a leader may be back.
+    // A partial load is discarded, because tombstones for the records it has read may be gone by the time it resumes.
+    // The failure is forgotten too, because a leader may be back by then.
     loading_.reset();
     failing_since_.reset();
     return moved;
@@ -124,7 +127,8 @@ void RegistryView::begin_attempt() {
   continues_ = false;
   const PartitionImage* partition = router_.partition();
   if (partition == nullptr) {
-    // This node's image may lag, and another node may have acknowledged a write already.
+    // The controller has to confirm that the topic does not exist, because this node's image may lag while another node
+    // has already acknowledged a write.
     return router_.confirm_topic(kRegistryFetchTimeout, [this, number](bool is_confirmed) {
       // If the topic has appeared meanwhile, on_leader_changed() has ended the attempt.
       if (attempt_.has_value() && number == attempt_count_) is_confirmed ? complete_attempt() : fail_attempt();
@@ -149,13 +153,15 @@ void RegistryView::on_response(RegistryResponse response) {
   if (response.error != ErrorCode::none || records == nullptr) return fail_attempt();
   failing_since_.reset();
   fetching().removed_tombstones_end = records->removed_tombstones_end;
-  if (records->batches.empty()) fetching().position = records->committed_end;  // compaction has removed the rest
+  // An empty response means that compaction has removed any remaining records below the high watermark.
+  if (records->batches.empty()) fetching().position = records->committed_end;
   attempt_->records = std::move(*records);
 }
 
-// A batch is one or more whole operations, so the state is consistent between two batches.
+// A batch holds one or more whole operations, so the state is consistent between any two batches.
 void RegistryView::replay_records() {
-  constexpr size_t kReplayedPerUnit = 64;  // bytes
+  // Replaying this many bytes costs one unit of the turn budget.
+  constexpr size_t kReplayedPerUnit = 64;
   Contents& contents = fetching();
   Bytes& batches = attempt_->records->batches;
   while (!batches.empty()) {
@@ -181,7 +187,7 @@ void RegistryView::replay_records() {
   complete_attempt();
 }
 
-// The next attempt follows at once.
+// Ends the current attempt so that the next one starts immediately.
 void RegistryView::end_attempt() {
   router_.cancel(attempt_->request_id);
   attempt_.reset();

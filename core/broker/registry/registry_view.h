@@ -1,8 +1,8 @@
 // This node's view of the schema registry: a state that replays the committed records of __schemas, which it fetches
 // from the leader. It fetches only on demand, so a node whose registry is unused has no state.
 //
-// A state belongs to one leadership, because an unclean election may have lost some of its records. Under a new leader
-// the view loads another state, and serves the old one until the new one is complete.
+// A state belongs to one leader epoch, because an unclean election may have lost some of its records. Under a new
+// leader the view loads a new state, and serves the old one until the new one is complete.
 #pragma once
 
 #include <functional>
@@ -23,30 +23,32 @@ class RegistryView {
                int64_t turn_work_max);
   ~RegistryView();
 
-  // The state may lack recent changes, and is empty until the view has caught up once. Valid until the next turn().
-  // The caller must not change it.
+  // Returns the state, which may lack recent changes and is empty until the view has caught up once. The reference is
+  // valid until the next turn(). The caller must not change the state.
   registry::State& state();
-  // Null until the view has had all records once.
+  // Returns null until the view has completed its first load.
   [[nodiscard]] const registry::State* loaded_state() const;
   // The generation rises whenever the state changes or is replaced.
   [[nodiscard]] uint64_t generation() const { return generation_; }
 
-  // Calls back once, in turn(). True: the state has everything that was acknowledged before this call. False: there was
-  // no leader for a second, or the wait took too long, or the broker stops. The caller bounds the number of its calls.
+  // Catches up with the leader, and calls back once from turn(). The callback gets true if the state has every write
+  // that was acknowledged before this call. It gets false if there was no leader for a second, the wait timed out, or
+  // the broker is stopping. The caller must limit how many of its calls are waiting.
   void catch_up(std::function<void(bool)> callback);
-  // For the work of a callback. When the budget of the turn is used up, further callbacks wait for the next one.
+  // Charges a callback's work to the turn budget. Once the budget is used up, further callbacks wait for the next turn.
   void spend(int64_t cost) { budget_.spend(cost); }
-  // Catches up in the background if the view has not tried for a second. It is for users that do not wait, and would
-  // otherwise never learn of a deletion.
+  // Catches up in the background if the view has not tried to for a second. Callers that never wait for catch_up() need
+  // this, or they would never learn of a deletion.
   void refresh_if_old();
-  // A client of this node has deleted something. is_outdated() is true until the view has caught up.
+  // Records that a client of this node has deleted something. is_outdated() is then true until the view has caught up.
   void mark_outdated() { outdated_until_ = attempt_count_ + 1; }
   [[nodiscard]] bool is_outdated() const { return completed_attempt_ < outdated_until_; }
 
   void on_leader_changed();
   void tick() { budget_.renew(); }
   [[nodiscard]] Instant next_deadline() const;
-  // True if anything happened. While the broker is not ready, it only ends waits that take too long.
+  // Advances the view, and returns true if anything happened. While the broker is not ready, this only ends waits that
+  // have timed out.
   bool turn(bool is_ready);
   [[nodiscard]] int64_t turn_work() const { return budget_.spent(); }
   void stop() { is_stopped_ = true; }
@@ -58,15 +60,17 @@ class RegistryView {
  private:
   struct Contents;
   struct Waiter {
-    uint64_t attempt = 0;  // the first attempt that begins after this wait
+    // The number of the first attempt that begins after the waiter was added.
+    uint64_t attempt = 0;
     Instant since;
     std::function<void(bool)> callback;
   };
-  // A request to the leader, or to the controller while there is no topic.
+  // An attempt to catch up is one request to the leader, or to the controller while the topic does not exist.
   struct Attempt {
     Instant deadline;
     uint64_t request_id = 0;
-    std::optional<RegistryRecords> records{};  // the rest of the response, which has yet to be replayed
+    // The part of the response that has not been replayed yet.
+    std::optional<RegistryRecords> records{};
   };
 
   [[nodiscard]] bool is_wanted() const;
@@ -85,16 +89,20 @@ class RegistryView {
   RegistryRouter& router_;
   TurnBudget budget_;
   std::unique_ptr<Contents> contents_;
-  std::unique_ptr<Contents> loading_;  // replaces contents_ when it is complete
+  // The state that is being loaded replaces contents_ when it is complete.
+  std::unique_ptr<Contents> loading_;
   uint64_t generation_ = 0;
   uint64_t load_count_ = 0;
 
-  std::list<Waiter> waiters_;  // in the order of arrival
+  // The waiters are in arrival order.
+  std::list<Waiter> waiters_;
   std::optional<Attempt> attempt_;
   uint64_t attempt_count_ = 0;
-  uint64_t completed_attempt_ = 0;  // the last one that reached the leader's committed end
+  // The number of the last attempt that reached the leader's high watermark.
+  uint64_t completed_attempt_ = 0;
   uint64_t outdated_until_ = 0;
-  bool continues_ = false;  // another attempt follows even if nobody waits
+  // If this flag is set, another attempt follows even if there are no waiters.
+  bool continues_ = false;
   Instant next_attempt_;
   Instant next_refresh_;
   std::optional<Instant> failing_since_;

@@ -32,7 +32,8 @@ bool SchemaJobs::completed(Job& job) {
   std::vector<registry::ParsedPtr> dropped = cache_.add(std::exchange(ended.parsed, {}));
   size_t dropped_size = 0;
   for (const registry::ParsedPtr& parsed : dropped) dropped_size += parsed->size;
-  if (dropped_size > limits::kMiB) {  // freeing it would hold up the loop
+  // Large evicted schemas are freed in a job, because freeing them would hold up the event loop.
+  if (dropped_size > limits::kMiB) {
     jobs_.start(std::make_unique<SchemaWork>(
         [freed = std::move(dropped)](const std::atomic<bool>*) { return registry::ParsedList(); }, [] {}));
   }

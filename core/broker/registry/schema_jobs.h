@@ -1,4 +1,4 @@
-// Parses and compares schemas off the event loop, and gives what was parsed to the cache.
+// Parses and compares schemas off the event loop, and adds the parsed schemas to the cache.
 #pragma once
 
 #include <functional>
@@ -13,9 +13,10 @@ class SchemaJobs {
  public:
   SchemaJobs(JobQueue& jobs, registry::ParsedSchemas& cache) : jobs_(jobs), cache_(cache) {}
 
-  // Runs `work` in the user's turn, and then `done` on the loop, unless the handle is gone.
+  // Runs `work` in a job when it is the user's turn, and then `done` on the event loop. Dropping the handle cancels
+  // both.
   [[nodiscard]] JobQueue::Handle start(std::string user, registry::Work work, std::function<void()> done);
-  // False: the job is somebody else's.
+  // Returns false if the job belongs to another owner.
   bool completed(Job& job);
 
  private:

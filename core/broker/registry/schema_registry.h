@@ -1,11 +1,11 @@
-// The schema registry of a broker: core/coordinators/registry on the replicated topic __schemas. docs/internals/schema-registry.md
-// explains the protocol.
+// A broker's schema registry, which runs core/coordinators/registry on the replicated topic __schemas.
+// docs/internals/schema-registry.md explains the protocol.
 //
 //   a client's request -> RegistryRequests -> read:  RegistryView   -> RegistryRouter -> RegistryCoordinator
 //                                          -> write: ----------------> RegistryRouter -> RegistryCoordinator
 //
-// Turn: apply() with each image, after ReplicaManager::apply(); tick(); inputs; turn() until it returns false;
-// collect().
+// In each turn, the broker calls apply() for each image after ReplicaManager::apply(), then tick(), then passes in the
+// inputs, calls turn() until it returns false, and finally calls collect().
 #pragma once
 
 #include <string>
@@ -18,7 +18,7 @@ namespace ottla {
 
 class SchemaRegistry {
  public:
-  // All arguments must outlive the registry. Its destructor calls no callback.
+  // All arguments must outlive the registry. The registry's destructor calls no callback.
   SchemaRegistry(const AccessContext& access, HttpAuthenticator& authenticator, PeerRequests& peers,
                  ReplicaManager& replicas, Purgatory& purgatory, JobQueue& jobs, const SchemaParser& parser,
                  int64_t turn_work_max);
@@ -28,11 +28,12 @@ class SchemaRegistry {
   RegistryView& view() { return view_; }
   [[nodiscard]] const RegistryView& view() const { return view_; }
   SchemaJobs& jobs() { return jobs_; }
-  // Of MemoryShare::schemas: the states and the parsed schemas. SchemaLookup has the rest.
+  // Returns the memory of the registry's states and parsed schemas. It counts against MemoryShare::schemas, together
+  // with SchemaLookup's memory.
   [[nodiscard]] size_t memory_size() const {
     return coordinator_.memory_size() + view_.memory_size() + environment_.cache.size();
   }
-  // Of MemoryShare::http.
+  // Returns the memory of the waiting requests, which counts against MemoryShare::http.
   [[nodiscard]] size_t requests_size() const { return requests_.memory_size() + coordinator_.requests_size(); }
   [[nodiscard]] bool leads() const { return leadership_.has_value() && leadership_->first == self_; }
 
@@ -40,18 +41,19 @@ class SchemaRegistry {
 
   void tick();
   [[nodiscard]] Instant next_deadline() const;
-  // `is_ready`: the broker has begun to serve clients. True if anything happened.
+  // Returns true if anything happened. `is_ready` says that the broker has begun to serve clients.
   bool turn(bool is_ready);
   void collect(Effects& effects);
   [[nodiscard]] int64_t turn_work() const;
-  // Why the coordinator cannot follow its log any more; empty if it can.
+  // Returns why the coordinator can no longer replay its log, or an empty string if it can.
   [[nodiscard]] std::string error() const { return coordinator_.error(); }
-  // Refuses everything.
+  // Refuses all waiting and future requests.
   void stop();
 
  private:
   const BrokerId self_;
-  std::optional<std::pair<BrokerId, LeaderEpoch>> leadership_;  // nothing: there is no topic
+  // The leader and the leader epoch of __schemas, or nothing if the topic does not exist.
+  std::optional<std::pair<BrokerId, LeaderEpoch>> leadership_;
   registry::Environment environment_;
   RegistryRouter router_;
   SchemaJobs jobs_;

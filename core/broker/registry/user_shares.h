@@ -1,5 +1,6 @@
-// Divides the places and the memory for waiting requests among users. A user gets more only while it has less than is
-// free, so one cannot take all. A large request counts as half of the memory, so a user can have one of them.
+// Divides the slots and the memory for waiting requests among users. A user gets more only while it holds less than
+// what is still free, so no user can take everything. A large request counts as at most half of the memory, so a user
+// can still have one such request.
 #pragma once
 
 #include <map>
@@ -15,7 +16,7 @@ class UserShares {
   using Users = std::map<std::string, Use>;
 
  public:
-  // The shares outlive their places.
+  // A Place is one request's reservation. It must not outlive its UserShares.
   class Place {
    public:
     Place() = default;
@@ -23,7 +24,8 @@ class UserShares {
     Place& operator=(const Place&) = delete;
     ~Place() { leave(); }
 
-    // Takes a place, or changes its user or its size. False: there is no room, and it has no place now.
+    // Makes the reservation, or changes its user or its size. If there is no room, it releases any earlier reservation
+    // and returns false.
     [[nodiscard]] bool take(UserShares& shares, const std::string& user, size_t size);
 
    private:
@@ -35,7 +37,7 @@ class UserShares {
   };
 
   explicit UserShares(size_t size_max) : size_max_(size_max) {}
-  // Whether a request of this size never gets a place.
+  // Whether a request of this size is too large to ever be admitted.
   [[nodiscard]] bool is_too_large(size_t size) const { return size > 2 * size_max_; }
   [[nodiscard]] size_t memory_size() const { return memory_size_; }
 
