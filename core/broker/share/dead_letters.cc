@@ -13,7 +13,8 @@
 namespace ottla {
 namespace {
 
-constexpr size_t kDeadLettersSize = 256 * limits::kKiB;  // about what one job reads and writes
+// One dead-letter job reads and writes about this many bytes.
+constexpr size_t kDeadLettersSize = 256 * limits::kKiB;
 constexpr std::string_view kDeadLetterHeaderPrefix = "__dlq.errors.";
 
 Result<const TopicImage*, std::string> find_dead_letter_topic(const ShareContext& context,
@@ -36,7 +37,8 @@ Result<const TopicImage*, std::string> find_dead_letter_topic(const ShareContext
   return topic;
 }
 
-// Dead letters that were turned on while no ACLs were enforced have no owner.
+// Checks the ACLs of the client that enabled dead letters. There is no such owner if they were enabled while no ACLs
+// were enforced.
 Result<void, std::string> authorize_dead_letter_owner(const ShareContext& context, const DeadLetterSource& source) {
   const ConfigMap* configs = context.broker.image->configs(ConfigResource::Type::group, source.group);
   if (context.broker.authorizer == nullptr || configs == nullptr) return {};
@@ -62,7 +64,7 @@ std::string source_too_large(const DeadLetterJob::Input& input) {
   return "a batch of " + input.source.text() + " needs a larger ottla.memory.budget.bytes";
 }
 
-// False: the first batch is too large.
+// Reads the batches of the due records into `input`. Returns false if the first batch is too large.
 Result<bool, ReadStop> read_dead_records(const DeadLetterSource& source, DeadLetterJob::Input& input) {
   input.bare_end = source.log.log_start();
   if (input.due.front().first < input.bare_end) return true;
@@ -95,7 +97,8 @@ Result<std::unique_ptr<DeadLetterJob>, std::string> DeadLetterJob::prepare(const
               .now = context.broker.wall,
               .due = std::move(due),
               .bare_end = source.log.log_end()};
-  // A write would wait for the election, and take one of the node's few places from other groups meanwhile.
+  // Without a leader, the write would wait for the election, and meanwhile keep other groups from one of the node's few
+  // slots for dead-letter writes.
   if (topic->find(input.partition)->leader == kNoBroker) {
     return Failure("the topic " + source.settings.dead_letter_topic + " has a partition without a leader");
   }
@@ -142,7 +145,7 @@ void DeadLetterJob::add_bare(Offset end) {
   while (wants_below(end)) add({.timestamp = input_.now});
 }
 
-// A record that compaction has removed gets a bare letter.
+// A record that compaction has removed gets a dead letter without a key or value.
 bool DeadLetterJob::add_copies(const BatchView& source) {
   RecordIterator records(source, scratch_, input_.source_size_max);
   for (RecordView record; wants_below(source.next_offset());) {
@@ -181,7 +184,7 @@ void DeadLetterJob::add(RecordToAppend letter, HeadersView of_record) {
   std::vector<HeaderView> headers;
   headers.reserve(header_count);
   for (const HeaderView& own : of_record) {
-    // The record may be a dead letter itself.
+    // The source record may itself be a dead letter, so its old dead-letter headers are dropped.
     if (!own.key.text().starts_with(kDeadLetterHeaderPrefix)) headers.push_back(own);
   }
   headers.insert(headers.end(),

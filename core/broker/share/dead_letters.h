@@ -1,5 +1,5 @@
-// Builds the dead letters of a share-partition (KIP-1191): a record for each one that was rejected or has run out of
-// attempts. Their topic must have opted in, and the client that has named it needs permissions
+// Builds the dead letters of a share-partition (KIP-1191), one for each record that was rejected or has run out of
+// delivery attempts. The dead-letter topic must have opted in, and the client that configured it needs permissions
 // (core/access/dead_letter_owner.h).
 #pragma once
 
@@ -25,7 +25,8 @@ struct DeadLetterSource {
   const DeadReasons& reasons;
 };
 
-// Makes one batch of letters for the first of the due records. It is a job because it may have much to decompress.
+// Builds one batch of dead letters for as many of the due records as fit. It runs as a job because it may have a lot to
+// decompress.
 class DeadLetterJob final : public Job {
  public:
   static constexpr std::string_view kName = "dead letters";
@@ -33,19 +34,24 @@ class DeadLetterJob final : public Job {
   struct Input {
     std::string group;
     TopicPartition source;
-    std::string source_id;  // of its topic
+    // The id of the source topic.
+    std::string source_id;
     TopicId topic;
     PartitionIndex partition;
     size_t batch_size_max;
-    size_t source_size_max;  // of a batch that is copied from, stored and uncompressed
+    // The largest source batch, stored or decompressed, from which records are copied.
+    size_t source_size_max;
     Timestamp now;
     std::vector<UnfinishedRange> due;
-    Offset bare_end;  // the records below it get no key and no value
-    Bytes stored{};   // the log's batches from there on
+    // The dead letters for records below this offset get no key and no value.
+    Offset bare_end;
+    // The source log's batches from bare_end on.
+    Bytes stored{};
     FailureReasons reasons{};
   };
   explicit DeadLetterJob(Input input);
-  // Checks the topic and reads the log. Null: a cold read runs. The error tells operators what is wrong.
+  // Checks the dead-letter topic, reads the source log, and returns the job. Returns null while a cold read is running.
+  // An error tells operators what is wrong.
   static Result<std::unique_ptr<DeadLetterJob>, std::string> prepare(const ShareContext& context,
                                                                      const DeadLetterSource& source,
                                                                      std::vector<UnfinishedRange> due);
@@ -55,10 +61,10 @@ class DeadLetterJob final : public Job {
 
   [[nodiscard]] const Input& input() const { return input_; }
   [[nodiscard]] const Bytes& batch() const { return batch_; }
-  // The records that have a letter in the batch.
+  // Returns the offsets of the records that have a dead letter in the batch.
   [[nodiscard]] const std::vector<UnfinishedRange>& offsets() const { return offsets_; }
   [[nodiscard]] bool is_source_too_large() const { return is_source_too_large_; }
-  // Explains why the batch has no letters.
+  // Explains why the job produced no dead letters.
   [[nodiscard]] std::string problem(const std::string& topic) const;
 
  private:
@@ -70,8 +76,10 @@ class DeadLetterJob final : public Job {
   void advance();
 
   const Input input_;
-  std::span<const UnfinishedRange> due_;  // empty when the batch is full
-  Offset next_;                           // in the first of them
+  // The ranges that still need dead letters. The span is emptied when the batch is full.
+  std::span<const UnfinishedRange> due_;
+  // The next offset that needs a dead letter, which lies in the first range of due_.
+  Offset next_;
   BytesView unread_;
   bool is_source_too_large_ = false;
   DecompressionScratch scratch_;

@@ -8,7 +8,7 @@
 namespace ottla {
 namespace {
 
-// Calls visit(FailureReason) for each part of the reason's offsets that is dead.
+// Calls visit(FailureReason) for each range of dead records within the reason's offsets.
 template <class Visit>
 void for_each_dead_part(const SharePartition& state, const FailureReason& reason, Visit visit) {
   const auto ranges = state.ranges();

@@ -1,5 +1,5 @@
-// What consumers have said about the dead records of one share-partition, until their letters are written. It is only
-// in memory, so a leader that drops its state loses it.
+// Keeps the reasons that consumers gave for the dead records of one share-partition, until their dead letters are
+// written. The reasons are only in memory, so they are lost when the leader drops its state.
 #pragma once
 
 #include <map>
@@ -15,22 +15,26 @@ struct FailureReason {
   Offset end;
   std::string text;
 };
-using FailureReasons = std::map<Offset, FailureReason>;  // by their `end`
+// The reasons are keyed by their end offset.
+using FailureReasons = std::map<Offset, FailureReason>;
 
 class DeadReasons {
  public:
-  // `node_size` adds up the texts of all objects on the node, and must outlive them.
+  // `node_size` is the total size of the reason texts on this node. All DeadReasons objects share it, and it must
+  // outlive them.
   explicit DeadReasons(size_t& node_size) : node_size_(node_size) {}
   ~DeadReasons() { clear(); }
   DeadReasons(const DeadReasons&) = delete;
   DeadReasons& operator=(const DeadReasons&) = delete;
 
-  // Keeps the reason for those of its records that are dead. Beyond the limits, it keeps only that there was one.
+  // Keeps the reason for those of its records that are dead. If a memory limit is reached, the text is dropped, and
+  // only the fact that there was a reason is kept.
   void keep(const SharePartition& state, const FailureReason& reason);
   // Forgets the reasons of records that are no longer dead.
   void prune(const SharePartition& state);
   void clear();
-  // Adds the leader's own reasons, for records whose consumer has not ended their last attempt.
+  // Returns the consumers' reasons, plus the leader's own for records whose lock expired or whose session ended in the
+  // last attempt.
   [[nodiscard]] FailureReasons for_letters(const SharePartition& state) const;
 
  private:
@@ -38,7 +42,8 @@ class DeadReasons {
 
   size_t& node_size_;
   size_t size_ = 0;
-  FailureReasons reasons_;  // an empty text was not kept
+  // An empty text means that there was no memory to keep the reason.
+  FailureReasons reasons_;
 };
 
 }  // namespace ottla

@@ -26,10 +26,11 @@ Result<Acquisition, ReadStop> RecordAcquirer::acquire(Log& log, Offset end, Shar
   return found;
 }
 
-// A consumer that takes a few records at a time needs no system call until the batch is used up.
+// Serves a fetch from the unpacked batch, so a consumer that takes a few records at a time causes no system call until
+// that batch is used up.
 bool RecordAcquirer::acquire_unpacked(Offset first, ShareFetchLimits& limits, Acquisition& found) {
   if (!unpacked_.has_value() || first < unpacked_header_.base || !limits.demand.is_exact) return false;
-  // Redeliveries may be scattered over many batches.
+  // Records for redelivery may be scattered over many batches, so a fetch for several of them has to walk the log.
   if (limits.demand.count > 1 && first != state_.next()) return false;
   const std::optional<Offset> record = unpacked_->first_record(first);
   if (!record.has_value() || *record + limits.demand.count > unpacked_header_.last + 1) return false;
@@ -48,7 +49,8 @@ bool RecordAcquirer::acquire_unpacked(Offset first, ShareFetchLimits& limits, Ac
 
 Result<void, ReadStop> RecordAcquirer::walk(Log& log, SharePartition::Offsets offsets, ShareFetchLimits& limits,
                                             Acquisition& found) {
-  // The log checks that the whole slice is in memory, so the slice should not be much longer than what is acquired.
+  // The log checks that the whole slice is in memory, so the read should not be much larger than the records to
+  // acquire.
   constexpr int64_t kReadSizeMin = 64 * limits::kKiB;
   constexpr int64_t kReadSizeMax = 16 * limits::kMiB;
   const int64_t expected = record_size_ == 0 ? int64_t{limits::kMiB} : 2 * limits.demand.count * record_size_;
@@ -75,13 +77,14 @@ Result<void, ReadStop> RecordAcquirer::walk(Log& log, SharePartition::Offsets of
     if (!deliverable) state_.skip({batch.base, batch.last + 1});
     if (deliverable && !take(batch, limits, found)) break;
     from = state_.first_available(from).value_or(offsets.end);
-    // A full response still looks for the marker behind a transaction, which would count as lag until the next fetch.
+    // The walk continues after a transactional batch even if the response is full, because the marker that follows
+    // would count as lag until the next fetch.
     if (from <= batch.last || (limits.demand.count <= 0 && !batch.attributes.transactional())) break;
   }
   return {};
 }
 
-// False: the batch does not fit into the response.
+// Acquires the batch's available records. Returns false if the batch does not fit into the response.
 bool RecordAcquirer::take(const Header& batch, ShareFetchLimits& limits, Acquisition& found) {
   const int64_t start = batches_.empty() ? batch.position : batches_.front().position;
   if (limits.demand.has_records && batch.position + batch.size - start > limits.size_left) return false;
@@ -101,7 +104,7 @@ bool RecordAcquirer::take(const Header& batch, ShareFetchLimits& limits, Acquisi
   return true;
 }
 
-// Transactions below `end` are decided, so the list of aborted ones stays true.
+// All transactions below `end` are decided, so the cached list of aborted transactions stays correct.
 Result<bool, ReadStop> RecordAcquirer::is_deliverable(Log& log, const Header& batch, Offset end) {
   constexpr int64_t kOffsetsPerList = 4096;
   if (batch.attributes.control() || batch.record_count <= 0) return false;
@@ -125,7 +128,7 @@ Result<bool, ReadStop> RecordAcquirer::is_deliverable(Log& log, const Header& ba
 
 // --- The bytes
 
-// A small slice is copied, since a system call to send it costs more.
+// A small slice is copied into the response, because a separate system call to send it would cost more.
 void RecordAcquirer::choose_bytes(Acquisition& found) {
   found.slice.position = batches_.front().position;
   found.slice.size = batches_.back().position + batches_.back().size - found.slice.position;
@@ -137,7 +140,7 @@ void RecordAcquirer::choose_bytes(Acquisition& found) {
   }
 }
 
-// False: the slice is the better choice after all.
+// Builds new batches from only the acquired records. Returns false if that fails or is no smaller than the slice.
 bool RecordAcquirer::rebuild(const Acquisition& found) {
   context_.rebuilt.clear();
   size_t total_size = 0;
@@ -176,7 +179,8 @@ void RecordAcquirer::append_unpacked(std::span<const UnfinishedRange> ranges) {
   unpacked_->append_batch(runs_, context_.rebuilt);
 }
 
-// Half of the node's memory is for whole batches. The other half serves many more partitions, with a window each.
+// Whole unpacked batches may use half of the node's memory for unpacking. Beyond that, each partition keeps only a
+// small window, so that many more partitions fit.
 void RecordAcquirer::trim_unpacked() {
   constexpr size_t kWindowSize = 32 * limits::kKiB;
   if (!unpacked_.has_value()) return;

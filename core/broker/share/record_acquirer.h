@@ -1,9 +1,9 @@
 // Acquires the records of one share-partition from its log, and finds the bytes that carry them.
 //
-// It walks over batch headers from the lowest available offset on. Markers, aborted batches and offsets that compaction
-// has removed are finished without delivery. The bytes are one slice of the log. If less than a quarter of that slice
-// is acquired, new batches are built of only the acquired records. The last source batch then stays unpacked for the
-// next fetch.
+// The acquirer walks over batch headers, starting at the lowest available offset. It finishes transaction markers,
+// aborted batches and compacted offsets without delivering them. The response normally carries one slice of the log. If
+// less than a quarter of that slice is acquired, new batches are built from only the acquired records. The last source
+// batch then stays unpacked for the next fetch.
 #pragma once
 
 #include <optional>
@@ -16,18 +16,21 @@
 
 namespace ottla {
 
-// What a response can still take.
+// The limits on what can still be added to a ShareFetch response.
 struct ShareFetchLimits {
   ShareSessionId session{0};
   SharePartition::Demand demand;
-  int64_t size_left = 0;  // the first batch of a response may be larger
+  // The first batch of a response may exceed the size that is left.
+  int64_t size_left = 0;
 };
 
 struct Acquisition {
-  std::vector<UnfinishedRange> ranges;  // none: there is nothing now, or only offsets were skipped
+  // The ranges are empty if no records are available, or if offsets were only skipped.
+  std::vector<UnfinishedRange> ranges;
   SaveSequence save = 0;
   FileSlice slice;
-  BytesView bytes;  // if there is no slice; valid until the broker's next acquisition
+  // If there is no slice, these bytes hold the records. They are valid until the broker's next acquisition.
+  BytesView bytes;
 };
 
 class RecordAcquirer {
@@ -39,7 +42,8 @@ class RecordAcquirer {
   RecordAcquirer(const RecordAcquirer&) = delete;
   RecordAcquirer& operator=(const RecordAcquirer&) = delete;
 
-  // Reads below `end`. No offset below the log's start may be available. The work of one call is bounded.
+  // Acquires records below `end`, with a bounded amount of work per call. The caller must already have skipped all
+  // offsets below the log start.
   Result<Acquisition, ReadStop> acquire(Log& log, Offset end, ShareFetchLimits& limits, TurnBudget& budget);
 
  private:
@@ -60,18 +64,23 @@ class RecordAcquirer {
   SharePartition& state_;
   const bool skips_aborted_;
   SliceReader reader_;
-  int64_t record_size_ = 0;  // in the latest batch, if there was one; it says how much to read
+  // The average record size in the latest batch, or 0 before the first batch. It is used to estimate how much to read.
+  int64_t record_size_ = 0;
 
   std::optional<UnpackedBatch> unpacked_;
-  Header unpacked_header_;  // with the offsets that are kept
-  Offset too_large_{-1};    // the base of the latest batch that could not be unpacked
+  // The header's offsets cover only the part of the batch that is still unpacked.
+  Header unpacked_header_;
+  // The base offset of the latest batch that could not be unpacked.
+  Offset too_large_{-1};
 
   SharePartition::Offsets aborted_known_;
-  std::vector<AbortedTransaction> aborted_;  // those that touch these offsets
+  // The aborted transactions that overlap the offsets in aborted_known_.
+  std::vector<AbortedTransaction> aborted_;
 
-  // Of the current call
-  std::vector<Header> batches_;  // with acquired records
-  int64_t acquired_size_ = 0;    // an estimate
+  // The members below are valid only during one acquire() call. batches_ lists the batches with acquired records, and
+  // acquired_size_ estimates the size of those records.
+  std::vector<Header> batches_;
+  int64_t acquired_size_ = 0;
   int64_t work_ = 0;
   std::vector<UnpackedBatch::Run> runs_;
 };

@@ -1,4 +1,4 @@
-// What the share sessions and the share-partitions of one broker have in common.
+// The state that all share sessions and share-partitions of one broker have in common.
 #pragma once
 
 #include <deque>
@@ -38,24 +38,28 @@ struct ShareContext : ShareDependencies {
   ShareContext(const ShareDependencies& dependencies, int64_t turn_work_max)
       : ShareDependencies(dependencies), budget(turn_work_max) {}
 
-  TurnBudget budget;              // for polling share-partitions, and for the reads of the fetches that they wake
-  uint64_t settings_version = 1;  // rises when a group's settings may have changed
-  uint64_t wait_count = 0;        // numbers the fetches that wait
+  // This budget covers the polls of share-partitions, and the reads of the fetches that those polls wake.
+  TurnBudget budget;
+  // The version is incremented whenever a group's settings may have changed.
+  uint64_t settings_version = 1;
+  // This counter numbers the fetches in the order in which they begin to wait.
+  uint64_t wait_count = 0;
   bool has_stopped = false;
 
-  // The share-partitions that have to be polled: now, when a log changes, or at a time. They list themselves.
+  // Share-partitions add themselves to these containers to be polled now, when a log changes, or at a given time.
   std::deque<SharePartitionLeader*> due;
   std::multimap<LogNumber, SharePartitionLeader*> by_log;
   std::multimap<Instant, SharePartitionLeader*> timers;
 
   size_t unpacked_size = 0;
   size_t dead_reasons_size = 0;
-  size_t dead_letter_write_count = 0;  // in flight
+  // The number of dead-letter writes in flight.
+  size_t dead_letter_write_count = 0;
   ShareOutcomeCounts outcomes{};
   uint64_t failed_save_count = 0;
   LogRateLimiter warnings;
 
-  // Used during one call, and kept for their memory.
+  // These scratch buffers are used within one call, and are members only to reuse their memory.
   DecompressionScratch decompression;
   BytesBuffer rebuilt;
 };
@@ -63,13 +67,14 @@ struct ShareContext : ShareDependencies {
 // The settings of a share group that a leader needs, parsed once.
 class ShareSettings {
  public:
-  // Reads them if they may have changed since the last call, and returns whether it did.
+  // Reads the group's settings again if they may have changed since the last call, and returns whether it did.
   bool refresh(const ShareContext& context, std::string_view group);
 
   DeliveryRules rules;
   bool reads_committed = false;
   bool starts_at_earliest = false;
-  std::optional<Duration> start_age;  // by_duration
+  // The start age is set if share.auto.offset.reset is by_duration.
+  std::optional<Duration> start_age;
   std::string dead_letter_topic;
   bool copies_dead_records = false;
 

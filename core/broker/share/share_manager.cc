@@ -11,7 +11,7 @@ SharePartitionLeader& ShareManager::partition(const std::string& group, const Sh
   return partitions_.try_emplace(key, context_, key).first->second;
 }
 
-// A change of a replica comes as a notice of its log.
+// Only changes of group settings matter here, because a change of a replica arrives as a notification from its log.
 void ShareManager::apply(const MetadataDelta& delta) {
   for (const ConfigResource& resource : delta.configs()) {
     if (resource.type != ConfigResource::Type::group) continue;

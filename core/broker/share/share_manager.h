@@ -1,5 +1,5 @@
-// The side of share groups that belongs to the leaders of partitions. It owns a broker's share sessions and
-// share-partitions, and polls those partitions that have something to do. docs/internals/share-groups.md explains it.
+// The partition leader's side of share groups. The manager owns a broker's share sessions and share-partitions, and
+// polls the share-partitions that have work to do. docs/internals/share-groups.md explains the design.
 #pragma once
 
 #include <map>
@@ -18,16 +18,16 @@ class ShareManager {
 
   [[nodiscard]] ShareContext& context() { return context_; }
   [[nodiscard]] ShareSessions& sessions() { return sessions_; }
-  // Creates the share-partition if there is none. The caller pins it.
+  // Returns the share-partition, and creates it if necessary. The caller must pin it.
   SharePartitionLeader& partition(const std::string& group, const ShareTopicPartition& id);
 
   void apply(const MetadataDelta& delta);
   void on_log_advanced(LogNumber log);
   void tick();
-  // Returns whether it did anything.
+  // Polls the share-partitions that are due, and returns whether there were any.
   bool turn();
   [[nodiscard]] Instant next_deadline() const;
-  // No log is used from here on, because they are about to close.
+  // Stops all use of the logs, because they are about to close.
   void stop() { context_.has_stopped = true; }
 
   [[nodiscard]] int64_t turn_work() const { return context_.budget.spent(); }

@@ -1,5 +1,6 @@
-// A ShareFetch or a ShareAcknowledge in progress. It acknowledges, then acquires or waits for records, and responds when
-// the saves that cover both are committed. The operation is owned by whatever it waits for.
+// A ShareFetch or a ShareAcknowledge in progress. It applies the acknowledgements, then acquires or waits for records,
+// and responds when the coordinator has committed the state changes of both. The operation is owned by whatever it
+// waits for.
 #pragma once
 
 #include <map>
@@ -21,26 +22,31 @@ class ShareOperation : public ShareWaiter, public std::enable_shared_from_this<S
   static constexpr int32_t kFirstEpoch = 0;
   static constexpr int32_t kFinalEpoch = -1;
 
-  // A partition of the response.
+  // The state of one partition in the response.
   struct Part {
-    SharePartitionLeader* leader = nullptr;  // pinned
+    // The leader stays pinned until the operation has responded.
+    SharePartitionLeader* leader = nullptr;
     bool has_acknowledgements = false;
     std::vector<SharePartition::Acknowledgement> acknowledgements;
     std::vector<FailureReason> reasons;
-    bool awaits_confirmation = false;  // of the acknowledgements
-    SharePartition::Dropped dropped;   // by the acknowledgements
+    // This flag is set until the save that covers the acknowledgements has ended.
+    bool awaits_confirmation = false;
+    // The records that the acknowledgements caused the group to give up on.
+    SharePartition::Dropped dropped;
     Refusal acknowledge_error;
     ErrorCode fetch_error = ErrorCode::none;
     Acquisition acquisition;
-    uint64_t generation = 0;  // of the leader, at the acquisition
+    // The leader's generation at the time when the records were acquired.
+    uint64_t generation = 0;
   };
 
-  // --- The steps of a request. One that returns false has set refusal_.
+  // --- The steps of a request
+  // A step that returns false has set refusal_.
   template <class Request>
   bool read_request(const Request& request);
   bool continue_session(int32_t epoch);
   void acknowledge();
-  // Responds now, or when the last save has ended.
+  // Sends the response, either now or when the last outstanding save has ended.
   void finish();
 
   bool refuse(ErrorCode error, std::string_view message);
@@ -49,7 +55,8 @@ class ShareOperation : public ShareWaiter, public std::enable_shared_from_this<S
   void await_save(Part& part, SharePartitionLeader& leader, SaveSequence save);
   virtual void on_save_failed() {}
   virtual void respond() = 0;
-  // Fills what both responses have, and calls `fill` for each part and its place in the response.
+  // Fills the fields that ShareFetch and ShareAcknowledge responses have in common, and calls `fill` with each part and
+  // its partition in the response.
   template <class Response, class Fill>
   Response make_response(Fill fill);
 
@@ -58,7 +65,8 @@ class ShareOperation : public ShareWaiter, public std::enable_shared_from_this<S
   std::string_view group_;
   std::string_view member_;
   ShareSessionPtr session_;
-  Refusal refusal_;  // of the whole request
+  // An error here refuses the whole request.
+  Refusal refusal_;
   std::map<ShareTopicPartition, Part> parts_;
 
  private:
@@ -77,7 +85,8 @@ class ShareOperation : public ShareWaiter, public std::enable_shared_from_this<S
   [[nodiscard]] int32_t lock_duration_ms() const;
   [[nodiscard]] CurrentLeader current_leader(const ShareTopicPartition& id) const;
 
-  size_t wait_count_ = 1;  // for saves, and for finish()
+  // Counts the saves that are outstanding, plus one until the operation itself calls finish().
+  size_t wait_count_ = 1;
 };
 
 template <class Request>

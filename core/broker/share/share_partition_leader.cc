@@ -13,17 +13,20 @@
 namespace ottla {
 namespace {
 
-constexpr Duration kShareLoadPause = Duration::from_ms(100);  // after a load that has failed
+// A failed load is retried after this pause.
+constexpr Duration kShareLoadPause = Duration::from_ms(100);
 constexpr Duration kShareStateWaitMax = Duration::from_s(3);
 constexpr Duration kDeadLetterPause = Duration::from_s(1);
-// Only a refused save tells a leader that the group was reset or deleted. So an idle one saves now and then.
+// A leader learns that the group was reset or deleted only when a save is refused. So even an idle leader saves at this
+// interval.
 constexpr Duration kTokenCheckInterval = Duration::from_s(60);
 
 template <class AwaitedJob>
 class ShareJobWait final : public DelayedOperation {
  public:
   explicit ShareJobWait(std::function<void(const AwaitedJob&)> ended) : ended_(std::move(ended)) {}
-  bool wake(Wake, LogNumber) override { return true; }  // the broker stops
+  // The wait has no deadline, so it is woken only when the broker stops.
+  bool wake(Wake, LogNumber) override { return true; }
   bool job_ended(const Job& job) override {
     ended_(finished<AwaitedJob>(job));
     return true;
@@ -74,7 +77,7 @@ void SharePartitionLeader::unpin() {
   if (--pin_count_ == 0) request_poll();
 }
 
-// The group may have been reset while it was empty, and the save finds that out.
+// A new subscriber triggers a save, which detects whether the group was reset while it had no members.
 void SharePartitionLeader::subscribe(const ShareWaitSlot& slot) {
   slots_.push_back(&slot);
   if (SharePartition* loaded = change()) loaded->request_save();
@@ -202,7 +205,8 @@ void SharePartitionLeader::load() {
   context_.router.load(key_, leader_epoch_, guarded(on_loaded));
 }
 
-// Clients do not expect a coordinator's errors here. After one of those the fetch waits, and the load is repeated.
+// Clients do not expect coordinator errors in a ShareFetch response. After such an error the fetch keeps waiting, and
+// the load is retried.
 void SharePartitionLeader::on_load_failed(ErrorCode error) {
   constexpr Duration kPauseAfterDamage = Duration::from_s(10);
   next_load_ = now() + (error == ErrorCode::corrupt_message ? kPauseAfterDamage : kShareLoadPause);
@@ -242,7 +246,8 @@ void SharePartitionLeader::install(Replica& replica) {
   request_poll();
 }
 
-// Applies share.auto.offset.reset, or begins to.
+// Chooses the start offset according to share.auto.offset.reset. For by_duration, it starts a job that searches the
+// log.
 void SharePartitionLeader::settle_start(Replica& replica) {
   if (!replica.is_high_watermark_current()) return;
   const Offset end = replica.high_watermark();
@@ -274,7 +279,7 @@ void SharePartitionLeader::request_poll() {
   if (!std::exchange(is_due_, true)) context_.due.push_back(this);
 }
 
-// A timer is never moved back: a poll that comes too early costs less.
+// A timer is never postponed, because a poll that comes too early is cheaper than moving the timer.
 void SharePartitionLeader::poll_at(Instant at) {
   if (timer_ != context_.timers.end()) {
     if (timer_->first <= at) return;
@@ -288,7 +293,7 @@ void SharePartitionLeader::on_timer() {
   request_poll();
 }
 
-// Fetches are woken before the save begins, so that it covers what they acquire.
+// Fetches are woken before the save begins, so that the save covers the records that they acquire.
 void SharePartitionLeader::poll() {
   is_due_ = false;
   if (state_.has_value()) state_->expire(now());
@@ -312,7 +317,8 @@ void SharePartitionLeader::poll() {
   context_.budget.spend(static_cast<int64_t>(state_->ranges().size() / 64));
 }
 
-// Returns whether a fetch has stopped waiting, so that the next one may get something, too.
+// Wakes the fetch that has waited longest. Returns true if that fetch has stopped waiting, in which case the next one
+// may get records too.
 bool SharePartitionLeader::wake_oldest_fetch() {
   const ShareWaitSlot* oldest = nullptr;
   for (const ShareWaitSlot* slot : slots_) {
@@ -341,8 +347,8 @@ void SharePartitionLeader::end_save_waits() {
   save_waits_.erase(save_waits_.begin(), save_waits_.begin() + static_cast<ptrdiff_t>(count));
 }
 
-// Each byte of a snapshot delays the next by a microsecond, which bounds the growth of the coordinator's log. A burst
-// is free, because a host's timer cannot wait for a few microseconds.
+// Each byte of a snapshot delays the next save by a microsecond, which limits how fast the coordinator's log grows. A
+// short burst is not delayed, because a host's timer cannot wait for just a few microseconds.
 void SharePartitionLeader::save(const Log& log) {
   constexpr Duration kBurst = Duration::from_ms(10);
   if (now() >= next_token_check_) {
@@ -380,13 +386,13 @@ void SharePartitionLeader::prepare_dead_letters(Log& log) {
   if (*job == nullptr) return;
   const DeadLetterJob::Input& input = job.value()->input();
   context_.budget.spend(8 + static_cast<int64_t>(input.stored.size() / 4096));
-  // The larger the batches, the fewer wait in memory.
+  // The larger the source batches are, the fewer dead-letter writes may be in flight, which limits their memory.
   if (input.stored.size() * context_.dead_letter_write_count > input.source_size_max)
     return poll_at(now() + kWaitForOthers);
   next_dead_letters_ = Instant::never();
   auto wait = std::make_unique<ShareJobWait<DeadLetterJob>>(
       counted([this](const DeadLetterJob& letters) { send_dead_letters(letters); }));
-  // The letters of all groups take their turns as one user.
+  // The dead-letter jobs of all groups are scheduled as if they belonged to one user.
   wait->handle = context_.jobs.start_for("dead letters", std::move(*job));
   const JobId id = wait->handle.id();
   context_.purgatory.await_job(id, std::move(wait), Instant::never());

@@ -1,8 +1,8 @@
-// Runs one share-partition at the leader of its partition. It loads and saves the state, ends locks, sends dead
-// letters, and tells the requests that wait for records or for a save.
+// Runs one share-partition on the leader of its partition. It loads and saves the state, expires locks, sends dead
+// letters, and notifies the requests that wait for records or for a save.
 //
 // If a save fails or the leader epoch changes, the state is dropped with all its locks, and the next fetch loads it
-// again. Requests are called only from poll(), so they may use every other function without being reentered.
+// again. Waiting requests are notified only from poll(), so they may call every other function without being reentered.
 #pragma once
 
 #include <memory>
@@ -17,19 +17,21 @@ namespace ottla {
 
 class Replica;
 
-// A request that waits.
+// A request that waits for a share-partition's records, its state or a save.
 class ShareWaiter {
  public:
   virtual ~ShareWaiter() = default;
-  // The partition may have records or an error. The fetch asks for them, and stops waiting if it gets either.
+  // Signals that the partition may have records or an error. The fetch tries to acquire records, and stops waiting if
+  // it gets either.
   virtual void on_available(SharePartitionLeader& partition) = 0;
   virtual void on_save_ended(SharePartitionLeader& partition, bool is_committed) = 0;
 };
 
-// Where a session keeps its fetch while that waits for records.
+// The slot in which a session keeps its fetch while the fetch waits for records.
 struct ShareWaitSlot {
   ShareWaiter* fetch = nullptr;
-  uint64_t number = 0;  // the lowest has waited longest
+  // The fetch with the lowest number has waited longest.
+  uint64_t number = 0;
 };
 
 class SharePartitionLeader {
@@ -41,12 +43,14 @@ class SharePartitionLeader {
 
   [[nodiscard]] const SharePartitionKey& key() const { return key_; }
 
-  // --- For sessions and requests. They pin the object while they point to it.
+  // --- For sessions and requests
+  // A session or a request pins this object for as long as it points to it.
   void pin() { ++pin_count_; }
   void unpin();
   void subscribe(const ShareWaitSlot& slot);
   void unsubscribe(const ShareWaitSlot& slot) { std::erase(slots_, &slot); }
-  // Acquires nothing while the state loads. The errors are those that a ShareFetch may have for a partition.
+  // Acquires records, or nothing while the state is loading. An error is one that a ShareFetch response allows for a
+  // partition.
   Result<Acquisition, ErrorCode> acquire(ShareFetchLimits& limits, TurnBudget& budget);
   // Whether the latest acquire() found nothing only because work is under way: loading the state, reading from the
   // disk, or skipping a long run of offsets.
@@ -54,21 +58,22 @@ class SharePartitionLeader {
   // Returns the state so that the caller can change it, and requests a poll. Returns null if the state is not loaded.
   SharePartition* change();
   [[nodiscard]] const SharePartition* state() const { return state_.has_value() ? &*state_ : nullptr; }
-  // Rises when the state is dropped.
+  // The generation is incremented whenever the state is dropped.
   [[nodiscard]] uint64_t generation() const { return *generation_; }
   void await_save(SaveSequence save, std::shared_ptr<ShareWaiter> waiter);
-  // Keeps a reason until the dead letters of its records are written. It is not saved. The state must be loaded.
+  // Keeps a failure reason in memory until the dead letters of its records are written. The state must be loaded.
   void keep(const FailureReason& reason) { reasons_.keep(*state_, reason); }
-  // Loads the state, and calls on_available() once: when it is there, when it cannot be loaded, or after some seconds.
+  // Loads the state, and calls on_available() once when the load succeeds, fails or has taken several seconds.
   void await_state(std::shared_ptr<ShareWaiter> waiter);
-  // Refuses all offsets unless the log has them. Call it from on_available(), and await the save.
+  // Makes finished and dead records available again. If the log lacks any of the offsets, all are refused. Call this
+  // from on_available(), and then await the save.
   Result<SharePartition::Revival, SharePartition::Refusal> revive(std::span<const Offset> offsets);
 
   // --- For the owner
   void request_poll();
   void on_timer();
   void poll();
-  // Whether the object may be destroyed.
+  // Whether the share-partition is unpinned and has no work left, so that it may be destroyed.
   [[nodiscard]] bool is_unused() const;
 
  private:
@@ -83,10 +88,11 @@ class SharePartitionLeader {
     std::shared_ptr<ShareWaiter> waiter;
   };
 
-  // Wraps a callback, which then runs only if the state has not been dropped meanwhile. A poll follows.
+  // Wraps a callback so that it runs only if the state has not been dropped in the meantime. The wrapper also requests
+  // a poll.
   template <class Callback>
   auto guarded(Callback callback);
-  // As guarded(). The callback also counts as one of the node's dead-letter writes in flight until it is called.
+  // Like guarded(), but also counts as one of the node's dead-letter writes in flight until the callback is called.
   template <class Callback>
   auto counted(Callback callback);
   Result<Replica*, ErrorCode> refresh();
@@ -113,15 +119,20 @@ class SharePartitionLeader {
   ShareContext& context_;
   const SharePartitionKey key_;
   ShareSettings settings_;
-  std::shared_ptr<uint64_t> generation_ = std::make_shared<uint64_t>(0);  // callbacks watch its lifetime
+  // Callbacks hold a weak pointer to the generation, which expires when the state is dropped.
+  std::shared_ptr<uint64_t> generation_ = std::make_shared<uint64_t>(0);
   LeaderEpoch leader_epoch_ = kNoLeaderEpoch;
 
-  bool is_loading_ = false;   // the coordinator or a search of the log has yet to respond
-  bool must_reload_ = false;  // even without a fetch, because the dropped state had work left
+  // The state is loading until the coordinator has responded, and while the log is searched for the start offset.
+  bool is_loading_ = false;
+  // If the dropped state had work left, it must be reloaded even without a fetch.
+  bool must_reload_ = false;
   Instant next_load_;
-  ErrorCode load_error_ = ErrorCode::none;  // for the next fetch
+  // The error of a failed load is kept for the next fetch.
+  ErrorCode load_error_ = ErrorCode::none;
   ShareToken token_ = kNoShareToken;
-  std::optional<ShareSnapshot> loaded_;  // until it becomes the state
+  // The loaded snapshot is kept here until it is installed as the state.
+  std::optional<ShareSnapshot> loaded_;
 
   std::optional<SharePartition> state_;
   std::optional<RecordAcquirer> acquirer_;
@@ -130,12 +141,15 @@ class SharePartitionLeader {
   Instant next_token_check_;
   DeadReasons reasons_;
   SliceReader dead_letter_reader_;
-  Instant next_dead_letters_;  // never() while some are in flight
+  // The time for the next dead letters is Instant::never() while some are in flight.
+  Instant next_dead_letters_;
 
   size_t pin_count_ = 0;
   std::vector<const ShareWaitSlot*> slots_;
-  std::vector<StateWait> state_waits_;  // the oldest first
-  std::vector<SaveWait> save_waits_;    // in the order of their saves
+  // The waits for the state are ordered from oldest to newest.
+  std::vector<StateWait> state_waits_;
+  // The waits for saves are in the order of their saves.
+  std::vector<SaveWait> save_waits_;
   bool is_due_ = false;
   decltype(ShareContext::by_log)::iterator log_entry_;
   decltype(ShareContext::timers)::iterator timer_;

@@ -43,12 +43,14 @@ Result<AppendedBatch, ErrorCode> ShareRequests::append_dead_letters(Replica& rep
                                                                     const DeadLettersRequest& request) {
   const TopicImage* topic = broker_.image->find_topic(request.topic);
   if (topic == nullptr) return Failure(ErrorCode::unknown_topic_or_partition);
-  // No group can name the audit log, because the name of a dead-letter topic never begins with two underscores.
+  // The audit log writes its batches through this path. No share group can write to the audit topic, because the name
+  // of a dead-letter topic never begins with two underscores.
   if (is_internal_topic(topic->name) && topic->name != kAuditTopic) return Failure(ErrorCode::invalid_topic_exception);
   if (!replicas_.full_disk_of(replica).empty()) return Failure(ErrorCode::kafka_storage_error);
   const BatchToValidate input{
       .batch = request.batch, .rules = topics_.rules(*broker_.image, *topic), .now = broker_.wall};
-  // Readers rely on the schemas of such a topic, and a dead letter may hold anything.
+  // A topic that validates schemas is refused, because its readers rely on them, and a dead letter may contain
+  // anything.
   if (input.rules.schemas.is_on()) return Failure(ErrorCode::invalid_record);
   // The batch is not compressed, so max.message.bytes bounds the work, and the event loop's limit is not needed.
   const auto validated = validator_.validate(input, BatchValidator::Where::background_job);
@@ -75,7 +77,7 @@ void ShareRequests::serve(const ShareStateRequest& request, ShareResponder respo
 void ShareRequests::serve(const DeadLettersRequest& request, ShareResponder respond) {
   auto done = [respond = std::move(respond)](ErrorCode error) { respond({{ShareResponse::Outcome{error}}}); };
   const TopicImage* topic = broker_.image->find_topic(request.topic);
-  // This node's image may be older than the sender's.
+  // The error is retriable, because this node's image may be older than the sender's.
   if (topic == nullptr || topic->find(request.partition) == nullptr) return done(ErrorCode::not_leader_or_follower);
   appends_.append_and_commit(
       {.partition = {topic->name, request.partition},

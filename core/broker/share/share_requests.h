@@ -13,8 +13,8 @@ class BatchValidator;
 class GroupCoordinators;
 class Metrics;
 
-// The responder is called once, perhaps before serve() returns. The request is not used after that call, or after the
-// return.
+// The responder is called once, possibly before serve() returns. The request is not accessed after the responder is
+// called or after serve() returns.
 using ShareResponder = std::function<void(ShareResponse)>;
 
 class ShareRequests {
@@ -32,7 +32,8 @@ class ShareRequests {
 
   // Responds when the loads and saves are committed.
   void serve(const ShareStateRequest& request, ShareResponder respond);
-  // Responds when the batch is committed. The topic's rules apply as they do to a producer, but ACLs do not.
+  // Appends the dead letters, and responds when they are committed. The topic's rules apply as they do to a producer,
+  // but ACLs do not.
   void serve(const DeadLettersRequest& request, ShareResponder respond);
 
  private:

@@ -54,7 +54,7 @@ void ShareRouter::write_dead_letters(TopicId topic, PartitionIndex partition, By
   unsent_.back().callbacks.emplace_back(std::move(written));
 }
 
-// A request is for one partition of __consumer_offsets, so a coordinator that cannot commit delays no other.
+// Each request goes to a single partition of __consumer_offsets, so a coordinator that cannot commit delays no other.
 void ShareRouter::add_operation(ShareStateRequest::Operation operation, Callback callback) {
   Request wanted;
   if (const TopicImage* topic = broker_.image->find_topic(kOffsetsTopic)) {
@@ -93,7 +93,8 @@ const PartitionImage* ShareRouter::destination_of(const Request& request) const 
   return broker_.image->find_partition(request.topic, request.partition);
 }
 
-// Each attempt has a new number. The response to an earlier one may have a token that this one voids.
+// Each attempt gets a new number, so that responses to earlier attempts are ignored. They may carry a token that the
+// new attempt invalidates.
 void ShareRouter::send(Request attempt) {
   const PartitionImage* destination = destination_of(attempt);
   if (destination == nullptr) return fail(attempt, ErrorCode::unknown_topic_or_partition);
@@ -110,7 +111,7 @@ void ShareRouter::send(Request attempt) {
     if (to == broker_.self) {
       return local_->serve(what, [this, id](ShareResponse response) { on_response(id, std::move(response)); });
     }
-    // A request that has failed has no outcomes, and is repeated.
+    // A failed request is treated as a response without outcomes, which causes a retry.
     request.correlation_id =
         peers_.send<ShareResponse>(to, {.timeout = request.deadline - broker_.now, .what = what},
                                    [this, id](PeerRequests::Outcome<ShareResponse> outcome) {
@@ -136,7 +137,7 @@ void ShareRouter::check_pending() {
   for (Request& request : due) send(std::move(request));
 }
 
-// The wait grows with the request's age, so it adds at most an eighth to the pause of a failover.
+// The backoff is an eighth of the request's age, so it lengthens the pause of a failover by at most an eighth.
 void ShareRouter::retry_later(Request& request) {
   const Duration age = timeout_ - (request.deadline - broker_.now);
   request.retry_at = std::min(request.deadline, broker_.now + Duration::from_ms(std::max<int64_t>(5, age.ms() / 8)));

@@ -1,8 +1,8 @@
-// Carries the requests of share-partitions' leaders: loads and saves to the group's coordinator, and dead letters to
-// the leader of their partition. What concerns only this node is a direct call. The loads and saves of one turn share
-// messages.
+// Routes the requests of share-partition leaders. Loads and saves go to the group's coordinator, and dead letters go to
+// the leader of the dead-letter partition. A request for this node itself is a direct call. The loads and saves of one
+// turn are batched into common messages.
 //
-// A request is repeated, also at a new coordinator or leader, until it succeeds, is refused, or has taken
+// A request is retried, at a new coordinator or leader if necessary, until it succeeds, is refused, or has taken
 // offsets.commit.timeout.ms. After REQUEST_TIMED_OUT it may or may not have taken effect.
 //
 // Each callback is called once, from turn(), and may call the router. None is called when the broker is destroyed.
@@ -22,7 +22,8 @@ namespace ottla {
 class ShareRequests;
 
 struct LoadedShareState {
-  // UNKNOWN_TOPIC_OR_PARTITION: the group has no such state. FENCED_LEADER_EPOCH: a newer leader has loaded it.
+  // UNKNOWN_TOPIC_OR_PARTITION means that the group has no state for the partition. FENCED_LEADER_EPOCH means that a
+  // newer leader has loaded the state.
   ErrorCode error = ErrorCode::none;
   ShareToken token = kNoShareToken;
   ShareSnapshot snapshot{};
@@ -36,20 +37,24 @@ class ShareRouter {
   // All arguments must outlive this object. `local` serves the requests for this node.
   ShareRouter(const BrokerState& broker, PeerRequests& peers, ShareRequests* local);
 
-  // Fences every earlier load, and returns the state when that is committed.
+  // Loads a share-partition's state, and fences every earlier load. The callback gets the state once the fencing is
+  // committed.
   void load(const SharePartitionKey& key, LeaderEpoch leader_epoch, LoadCallback loaded);
-  // Succeeds when the snapshot is committed. The sequence starts at 1 after a load and rises with each save.
-  // FENCED_STATE_EPOCH: the token is void. Returns the size of the encoded snapshot.
+  // Saves a snapshot, and returns its encoded size. The callback reports success once the snapshot is committed, or
+  // FENCED_STATE_EPOCH if the token is no longer valid. The sequence starts at 1 after a load, and increases with each
+  // save.
   size_t save(const SharePartitionKey& key, ShareToken token, int64_t sequence, const ShareSnapshot& snapshot,
               WriteCallback saved);
-  // Succeeds when the batch is committed, as with acks=all. It may be written more than once. The caller has checked
-  // that the topic takes dead letters. The errors are those of Produce. The audit log sends its batches this way, too.
+  // Writes a batch of dead letters, and reports success once it is committed, as with acks=all. The batch may be
+  // written more than once. The caller must have checked that the topic accepts dead letters. The errors are those of
+  // Produce. The audit log also sends its batches this way.
   void write_dead_letters(TopicId topic, PartitionIndex partition, Bytes batch, WriteCallback written);
 
-  // Sends what is due, and calls the callbacks of what has ended. True if anything happened.
+  // Sends the requests that are due, and calls the callbacks of those that have ended. Returns true if anything
+  // happened.
   bool turn();
   [[nodiscard]] Instant next_deadline() const;
-  // Coordinators and leaders may have changed.
+  // Rechecks the destinations of pending requests, because coordinators and leaders may have changed.
   void on_new_image() { check_at_ = broker_.now; }
   // Requests of other nodes are ignored from now on.
   void stop() { is_stopped_ = true; }
@@ -57,13 +62,16 @@ class ShareRouter {
  private:
   using Callback = std::variant<LoadCallback, WriteCallback>;
   struct Request {
-    TopicId topic{};  // the leader of this partition serves the request
+    // The request goes to the leader of this topic and partition.
+    TopicId topic{};
     PartitionIndex partition{0};
     std::variant<ShareStateRequest, DeadLettersRequest> what{};
-    std::vector<Callback> callbacks{};  // one for each outcome
+    // There is one callback for each outcome in the response.
+    std::vector<Callback> callbacks{};
     Instant deadline{};
     // --- The last attempt
-    uint64_t correlation_id = 0;  // if it went to another node
+    // The correlation id is set only if the attempt went to another node.
+    uint64_t correlation_id = 0;
     LeaderEpoch leader_epoch = kNoLeaderEpoch;
     Instant retry_at{};
   };
@@ -82,9 +90,11 @@ class ShareRouter {
   ShareRequests* const local_;
   const Duration timeout_;
   std::vector<Request> unsent_;
-  std::map<uint64_t, Request> pending_;  // by the number of the last attempt
+  // The pending requests are keyed by the number of their last attempt.
+  std::map<uint64_t, Request> pending_;
   std::vector<std::pair<Callback, ShareResponse::Outcome>> finished_;
-  Instant check_at_ = Instant::never();  // no later than the first retry
+  // The next check is no later than the earliest retry.
+  Instant check_at_ = Instant::never();
   uint64_t last_attempt_ = 0;
   bool is_stopped_ = false;
 };

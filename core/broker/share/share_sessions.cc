@@ -59,14 +59,16 @@ bool ShareSessions::add(ShareSession& session, const ShareTopicPartition& partit
   // The node's limit exempts small sessions, so that a few large ones cannot lock the others out.
   const size_t memory_max = context_.broker.memory.of(MemoryPart::share_sessions);
   const bool is_node_full = ++partition_count_ > limits::kShareSessionsPartitionsMax || memory_size() > memory_max / 2;
-  constexpr size_t kAlwaysAllowed = 8;  // partitions; the number of sessions bounds them
+  // A session may always have this many partitions. The limit on the number of sessions bounds their total.
+  constexpr size_t kAlwaysAllowed = 8;
   if (memory_size() > memory_max) return session.fetched.size() + session.forgotten.size() <= kAlwaysAllowed;
   return session.fetched.size() + session.forgotten.size() <=
          (is_node_full ? limits::kSmallShareSessionPartitionsMax : limits::kShareSessionPartitionsMax);
 }
 
 size_t ShareSessions::memory_size() const {
-  constexpr size_t kEntrySize = 128;  // in a session's map and in a partition's list of waiters
+  // The memory that one partition takes in a session's map and in the share-partition's list of waiters.
+  constexpr size_t kEntrySize = 128;
   return count() * 2 * sizeof(ShareSession) + partition_count_ * kEntrySize +
          context_.by_log.size() * 2 * sizeof(SharePartitionLeader);
 }

@@ -8,7 +8,8 @@
 namespace ottla {
 namespace {
 
-// Compaction can leave a segment without batches.
+// Returns the base offset of the first non-empty segment that ends after `offset`. Compaction can leave a segment
+// without batches.
 Offset base_of_next_batches(const Log& log, Offset offset) {
   for (size_t at = 0; at < log.segments.count(); ++at) {
     const Segment& segment = log.segments[at];

@@ -1,5 +1,5 @@
-// Finds the batches at an offset of a log, and starts a cold read where they are not in memory. The log's notice
-// reports the end of that read, and the caller then asks again.
+// Finds the batches at an offset of a log, and starts a cold read if they are not in memory. The log sends a
+// notification when that read ends, and the caller then tries again.
 #pragma once
 
 #include <optional>
@@ -22,7 +22,7 @@ class SliceReader {
   // --- For the slice of the latest read()
   [[nodiscard]] bool may_block() const { return request_.may_block; }
   [[nodiscard]] IoResult<> copy(const FileSlice& slice, BytesBuffer& out) const;
-  // Its bytes could not be read.
+  // Handles an error in reading the slice's bytes, and starts a cold read if they were just not in memory.
   ReadStop on_error(Log& log, IoError error);
 
  private:
