@@ -1,13 +1,16 @@
-// A broker without sockets, threads or clocks. A host feeds it bytes, time and finished jobs, and does what it asks
-// for. The simulator and the node are such hosts, and the broker cannot tell one from the other.
+// A broker without sockets, threads or clocks. A host, which is either the node or the simulator, feeds the broker
+// bytes, time and finished jobs, and carries out the effects that it returns. The broker cannot tell the two hosts
+// apart.
 //
-//   turn:  tick(now, wall)   everything that is ready   one take_effects()
+// A turn consists of tick(now, wall), then all input that is ready, and then one call of take_effects().
 //
-// It is single-threaded, and the time is always that of the last tick. Only start() blocks. Other calls may use the
-// page cache and make directory operations, but wait for no disk.
+// The broker is single-threaded, and its current time is always that of the last tick. Only start() and the other
+// static functions block. Other calls may use the page cache and make directory operations, but they never wait for the
+// disk.
 //
-// Lifecycle: start() -> starting (jobs run: the metadata log is recovered and replayed) -> ready() -> stop() ->
-// stopped(). Connections are accepted from the beginning, and their requests wait until the broker is ready.
+// After start(), jobs recover and replay the metadata log until the broker is ready(). It then serves clients until
+// stop(), and may be destroyed once it has stopped(). Connections are accepted from the beginning, and their requests
+// wait until the broker is ready.
 #pragma once
 
 #include <functional>
@@ -50,59 +53,80 @@ struct Services;
 struct DirectoryOwner {
   std::string cluster_id;
   BrokerId node = kNoBroker;
-  bool joined = false;  // it joined a running cluster, so it never bootstraps one
-  Offset recovery{0};   // as Broker::recovery()
-  Uuid founding{};      // as Broker::founding()
+  // `joined` is true if the node joined a running cluster. Such a node never bootstraps one.
+  bool joined = false;
+  // Broker::recovery() and Broker::founding() explain these two ids.
+  Offset recovery{0};
+  Uuid founding{};
 };
 
 struct BrokerOptions {
-  SettingValues* settings = nullptr;  // the node's, checked; outlives the broker, which writes dynamic changes there
-  std::vector<Disk*> disks;           // one for each data directory, in the order of log.dirs; they outlive the broker
-  std::vector<BrokerListener> listeners;  // by ListenerId
+  // The node's settings must be validated already, and must outlive the broker, which writes dynamic changes into them.
+  SettingValues* settings = nullptr;
+  // There is one disk per data directory, in the order of log.dirs. The disks must outlive the broker.
+  std::vector<Disk*> disks;
+  // The listeners are indexed by ListenerId.
+  std::vector<BrokerListener> listeners;
   LogSink* sink = nullptr;
   Entropy* entropy = nullptr;
-  bool ephemeral = false;  // the directories are deleted with the process, so the metadata wait for no sync
-  // The initial voters of the metadata quorum. Not given: a single-node cluster.
+  // An ephemeral broker's directories are deleted when the process ends, so its metadata log does not wait for syncs.
+  bool ephemeral = false;
+  // The initial voters of the metadata quorum. Without this list, the broker forms a single-node cluster.
   std::optional<std::vector<BrokerId>> voters;
-  std::vector<BrokerId> awaited_voters;    // as in QuorumOptions
-  std::optional<std::string> cluster_id;   // of new directories, if the nodes have agreed on one
-  bool joined = false;                     // for new directories
-  std::vector<BrokerId> known_nodes;       // others whose addresses the host has, even if `voters` has only this one
-  Offset recovery{0};                      // for new directories: the recovery id of the cluster that is joined
-  Uuid founding{};                         // the same for its founding id
-  std::optional<Incarnation> incarnation;  // set if other nodes know this process already
-  // Identifies the machine's current boot. The page cache keeps what a killed process wrote until the next one. Empty:
-  // not known, and a process that was killed counts as a power loss.
+  // If this node bootstraps a cluster alone, the awaited voters become its other voters once they have joined.
+  std::vector<BrokerId> awaited_voters;
+  // New data directories get this cluster id, which is set if the nodes have agreed on one.
+  std::optional<std::string> cluster_id;
+  // New data directories record whether the node joined a running cluster.
+  bool joined = false;
+  // The host knows the addresses of these other nodes, even if `voters` lists only this node.
+  std::vector<BrokerId> known_nodes;
+  // New data directories get the recovery id and the founding id of the cluster that the node joins.
+  Offset recovery{0};
+  Uuid founding{};
+  // The incarnation is set if other nodes already know this process by it.
+  std::optional<Incarnation> incarnation;
+  // Identifies the machine's current boot. The page cache keeps what a killed process wrote until the machine reboots.
+  // If the id is empty, a killed process counts as a power loss.
   std::string boot_id;
-  std::optional<AdminCredentials> admin;  // makes the cluster secure
-  // Seeds the fake salts for unknown users. If nodes had different ones, an attacker who tries two could
-  // tell that a user is unknown. Empty: a random one.
+  // The cluster becomes secure if an administrator's credentials are given.
+  std::optional<AdminCredentials> admin;
+  // Seeds the fake SCRAM salts for unknown users. If nodes had different secrets, an attacker could tell that a user is
+  // unknown by trying two nodes. If the secret is empty, the broker draws a random one.
   std::string sasl_secret;
-  bool has_secure_links = false;  // the host authenticates peers as nodes of this cluster
-  // Bytes of metadata that one message carries to another node. Tests make it small, so that a node may have received
-  // only a part of the new records.
+  // Links are secure if the host authenticates its peers as nodes of this cluster.
+  bool has_secure_links = false;
+  // The most bytes of metadata that one message carries to another node. Tests make this small, so that a node may have
+  // received only some of the new records.
   size_t metadata_append_size_max = 256 * limits::kKiB;
-  // ottla.replication.window.bytes. Tests make it smaller than that allows, so that partitions wait for their turns.
+  // The value of ottla.replication.window.bytes. Tests go below the setting's minimum, so that partitions have to take
+  // turns.
   size_t replication_window_size = 4 * limits::kMiB;
-  // Work that each module does in one turn (turn_budget.h). Tests make it small, so that work continues in later turns.
+  // The most work that each module does per turn (turn_budget.h). Tests make this small, so that work continues in
+  // later turns.
   int64_t turn_work_max = kTurnWorkDefault;
-  // Files that the broker keeps open at one time, in all data directories and jobs together. At least kFilesOpenMin.
+  // The most files that the broker keeps open at once, across all data directories and jobs. A value below
+  // kFilesOpenMin is raised to that minimum.
   size_t files_open_max = 768;
   MemoryBudget memory;
-  const TimeAdvances* time_advances = nullptr;  // only in a test cluster; outlives the broker
-  const SchemaParser* schema_parser = nullptr;  // outlives the broker; null: registry_request() must not be called
-  // Where a client of a listener finds the registry; empty if it is off, or out of that client's reach. The call may
-  // open the registry's port.
+  // Only a test cluster can advance time. The object must outlive the broker.
+  const TimeAdvances* time_advances = nullptr;
+  // The schema parser must outlive the broker. If it is null, registry_request() must not be called.
+  const SchemaParser* schema_parser = nullptr;
+  // Returns the URL at which a client of this listener finds the schema registry. The URL is empty if the registry is
+  // off or the client cannot reach it. The call may open the registry's port.
   std::function<std::string(ListenerId, const std::string& client_address)> registry_url = nullptr;
-  // See connection/request_interceptor.h. Both arguments outlive the interceptor.
+  // Creates the request interceptor (connection/request_interceptor.h). Both arguments outlive the interceptor.
   std::function<std::shared_ptr<RequestInterceptor>(Services&, RequestPool&)> make_interceptor = nullptr;
 };
 
 // What a node knows of the metadata quorum.
 struct QuorumView {
   LeaderEpoch epoch = kNoLeaderEpoch;
-  BrokerId leader = kNoBroker;  // kNoBroker if it knows none
-  bool is_voter = false;        // with its present data directory
+  // The leader is kNoBroker if the node knows of none.
+  BrokerId leader = kNoBroker;
+  // A node counts as a voter only if the quorum lists it with its current data directory.
+  bool is_voter = false;
 };
 
 class Metrics;
@@ -112,133 +136,157 @@ struct UnsyncedTails;
 
 class Broker {
  public:
-  // Locks and reads the data directories, formats empty ones. Blocks for that long. A host on whose directories another
-  // program may have run calls check_finalized_features() first (feature_check.h).
+  // Locks and reads the data directories, formats the empty ones, and blocks until that is done. If another program may
+  // have run on the directories, the host must call check_finalized_features() first (feature_check.h).
   static Result<std::unique_ptr<Broker>, StartError> start(const BrokerOptions& options, Instant now, Timestamp wall);
-  // Nothing if all data directories are new. Blocks.
+  // Reads which cluster and node the data directories belong to, or returns nothing if all are new. The call blocks.
   static Result<std::optional<DirectoryOwner>, StartError> find_meta_properties(const std::vector<Disk*>& disks);
-  // Fails if one of these data directories is in use, although the first one is empty. Blocks.
+  // Fails if any of these data directories has been used before. The host calls it when the first directory is empty.
+  // The call blocks.
   static Result<void, StartError> check_directories_are_new(const std::vector<Disk*>& disks);
   ~Broker();
   Broker(const Broker&) = delete;
   Broker& operator=(const Broker&) = delete;
 
   void tick(Instant now, Timestamp wall);
-  // When tick() is due at the latest if nothing else happens.
+  // Returns the latest time at which the host must call tick() if nothing else happens.
   [[nodiscard]] Instant next_deadline() const;
 
-  // Whether the metadata say that the cluster is secure (core/metadata/features.h). False until ready().
+  // Whether the metadata says that the cluster is secure (core/metadata/features.h). The result is false until ready().
   [[nodiscard]] bool is_secure() const;
 
-  // --- Clients. The host chooses the ids and uses none twice.
-  // A client has begun a TLS handshake. It counts as a pending authentication (pending_authentications.h), so the
-  // broker may close it. Otherwise client_opened() or client_closed() follows.
+  // --- Clients
+  // The host chooses the connection ids, and never reuses one.
+  //
+  // Reports that a client has begun a TLS handshake. The connection counts as a pending authentication
+  // (pending_authentications.h), so the broker may close it. Otherwise client_opened() or client_closed() follows.
   void client_accepted(ConnectionId connection, const ClientAddress& address);
-  // The client can send requests from now on. It is `principal` unless it has a certificate or authenticates by SASL.
+  // Reports that a client can send requests from now on. The client acts as `principal` unless it has a certificate or
+  // authenticates with SASL.
   void client_opened(ConnectionId connection, ListenerId listener, const ClientAddress& address,
                      const Principal& principal = Principal::anonymous());
-  // The buffer for the next bytes of the connection, valid until the next call for it. Empty while the connection
-  // should not be read. It grows with the bytes that have come, never with the size that a frame claims.
+  // Returns the buffer for the connection's next bytes, which is valid until the next call for that connection. The
+  // buffer is empty while the connection should not be read. It grows with the bytes that have arrived, never with the
+  // size that a frame claims.
   std::span<uint8_t> receive_buffer(ConnectionId connection);
-  void client_received(ConnectionId connection, size_t size);  // bytes in that buffer, at least one
-  void client_sent(ConnectionId connection, size_t size);      // bytes of its outputs, in their order
-  void client_closed(ConnectionId connection);                 // the client closed it, or it broke
-  // The client sends nothing more, but may still read. Returns true if it has responses to get. Then the broker closes
-  // the connection after the last one, or after a bounded time. Otherwise the host calls client_closed().
+  // Reports that the host has put `size` bytes, at least one, into the receive buffer.
+  void client_received(ConnectionId connection, size_t size);
+  // Reports that the host has sent the next `size` bytes of the connection's outputs.
+  void client_sent(ConnectionId connection, size_t size);
+  // Reports that the client has closed the connection, or that the connection has broken.
+  void client_closed(ConnectionId connection);
+  // Reports that the client will send nothing more, but may still read. Returns true if responses are outstanding, in
+  // which case the broker closes the connection after the last one or after a timeout. Otherwise the host calls
+  // client_closed().
   bool client_half_closed(ConnectionId connection);
 
-  // --- The schema registry. The host serves HTTP, and chooses the ids. The client must authenticate as those of the
-  // listener do. Each request gets one response in the effects within a bounded time, unless the broker is destroyed.
+  // --- The schema registry
+  // The host serves HTTP and chooses the request ids. An HTTP client must authenticate like a Kafka client of
+  // `listener`. Each request gets one response in the effects within a bounded time, unless the broker is destroyed.
   void registry_request(HttpCallId id, HttpRequest request, ListenerId listener, const ClientAddress& address);
-  // The client has gone. The work for the request ends, and there need be no response. A write may still happen.
+  // Reports that the HTTP client has disconnected. The broker stops working on the request and may not respond, but a
+  // write may still take effect.
   void registry_request_abandoned(HttpCallId id);
 
   // --- Monitoring
-  // Checks that an HTTP client authenticates as those of the listener do, and may describe the cluster. `done` gets the
-  // HTTP response that refuses the client, or nothing if the client is allowed. It is called at once or from
-  // completed(). Dropping the returned handle cancels the call. A turn must follow.
+  // Checks that an HTTP client authenticates like a Kafka client of `listener`, and may describe the cluster. `done`
+  // gets the HTTP response that refuses the client, or nothing if the client is allowed. It is called either at once or
+  // from completed(). Dropping the returned handle cancels the check. The host must run a turn afterwards.
   [[nodiscard]] std::shared_ptr<void> authorize_scrape(const HttpRequest& request, ListenerId listener,
                                                        const ClientAddress& address,
                                                        std::function<void(std::optional<HttpResponse>)> done);
   [[nodiscard]] Readiness readiness() const;
-  // Adds an event that only the host sees to the audit log, if that is on. A turn must follow.
+  // Adds an event that only the host sees to the audit log, if auditing is enabled. The host must run a turn
+  // afterwards.
   void audit(const AuditEntry& entry);
 
   // --- Other nodes (core/broker/peers/peer_message.h)
-  // A link to this process of the node is open, whichever side has opened it. The host accepts no link from a second
-  // process of that node while it still reaches the first.
+  // Reports that a link to this incarnation of the peer is open, whichever side opened it. The host accepts no link
+  // from a second process of that node while it can still reach the first.
   void peer_opened(BrokerId peer, const Incarnation& incarnation);
-  // The link has ended, or none could be opened. Messages in flight are lost.
+  // Reports that the link to a peer has closed or could not be opened. Messages in flight are lost.
   void peer_closed(BrokerId peer, PeerCloseReason loss);
   void peer_message(BrokerId from, PeerMessage message);
-  // A random id from the node that has founded the cluster. It tells two clusters with one cluster id apart, and the host
-  // opens a link only to a node with the same one. It is zero if an earlier release founded it within one process.
+  // Returns the founding id, a random id drawn by the node that founded the cluster. It distinguishes two clusters that
+  // have the same cluster id, and the host opens a link only if both nodes have the same founding id. The id is zero if
+  // an earlier release founded the cluster within one process.
   [[nodiscard]] Uuid founding() const;
   // Reports that the host has refused a link with a node of another cluster (health/foreign_nodes.h).
   void on_foreign_node(BrokerId node, std::string_view address, bool is_caller);
-  // The id of the forced recovery (quorum_recovery.h) that this node belongs to; 0 if there was none. The host opens a
-  // link only to a node with the same one.
+  // Returns the id of the forced recovery (quorum_recovery.h) that this node belongs to, or 0 if there was none. The
+  // host opens a link only if both nodes have the same recovery id.
   [[nodiscard]] Offset recovery() const;
-  // Reports that a peer has refused a link because it belongs to a later forced recovery, whose quorum has a leader.
-  // The broker fails.
+  // Reports that a peer has refused a link because the peer belongs to a later forced recovery, whose quorum has a
+  // leader. This makes the broker fail.
   void superseded_by(BrokerId peer, Offset later_recovery);
 
-  // --- Faults that a test asks for. No request leads to these calls.
-  void force_leader(const ForcedElection& election);  // as in ControllerRuntime
-  // As in GroupCoordinator. It also fails if this broker cannot serve as the group's coordinator now.
+  // --- Faults that only tests inject, and that no request can cause
+  // Makes a replica the leader of its partition. Does nothing if this node cannot elect that replica now.
+  void force_leader(const ForcedElection& election);
+  // Starts a rebalance of the group. Fails if the group has no members, or if this broker cannot serve as its
+  // coordinator now.
   ErrorCode force_rebalance(std::string_view group);
 
   void completed(JobId id, JobResult result);
 
   // --- For a host that injects faults into the disks
-  // All data directories count as full, as if another program had taken their free space. A turn must follow.
+  // Treats all data directories as full, as if another program had taken their free space, or stops doing so. The host
+  // must run a turn afterwards.
   void set_disks_full(bool are_full);
-  // What a power cut would lose now, by data directory (power_cut.h).
+  // Returns what a power cut would lose now in each data directory (power_cut.h).
   [[nodiscard]] std::vector<UnsyncedTails> unsynced_tails() const;
 
   // --- For a host that looks for missed wake-ups
-  // Computes the state of each replica anew, and wakes each parked request as if all that it watches had changed. On a
-  // broker that had nothing left to do, this returns null, and a turn at the same time has no effects. Otherwise it may
-  // return a replica whose state was outdated.
+  // Recomputes the state of every replica, and wakes every parked request as if everything it watches had changed. If
+  // the broker had nothing left to do, the result is null, and another turn at the same time has no effects. Otherwise
+  // the result may be a replica whose state was outdated.
   const Replica* wake_everything();
 
-  // Ends the turn. `effects` is cleared first.
+  // Ends the turn, and replaces the contents of `effects` with what the host has to do.
   void take_effects(Effects& effects);
-  // The host has begun to do what the effects ask for. Only the metrics of times need this call.
+  // Reports that the host has begun to carry out the effects. Only the timing metrics need this call.
   void turn_ended(Instant now);
 
   [[nodiscard]] bool ready() const;
-  // Set when the broker cannot start or go on, for example because its metadata log is damaged. The host has to stop it
-  // and report the error.
+  // Returns an error if the broker cannot start or continue, for example because its metadata log is damaged. The host
+  // must then stop the broker and report the error.
   [[nodiscard]] const std::optional<StartError>& failed() const;
-  // Why a coordinator of groups, transactions or schemas is out of service until the broker starts again; empty if none
-  // is.
+  // Returns why a group, transaction or schema coordinator is out of service until the broker restarts, or an empty
+  // string if none is.
   [[nodiscard]] std::string coordinator_error() const;
-  // For the simulator, between two turns. Returns the first rule that the controller or a coordinator of groups or
-  // transactions violates; empty if all hold.
+  // Returns the first invariant that the controller or a group or transaction coordinator violates, or an empty string
+  // if all hold. The simulator calls this between turns.
   [[nodiscard]] std::string check_invariants() const;
   [[nodiscard]] const ImagePtr& image() const;
   [[nodiscard]] const std::string& cluster_id() const;
-  [[nodiscard]] const Incarnation& incarnation() const;  // names this process to other nodes
+  // The incarnation identifies this process to other nodes.
+  [[nodiscard]] const Incarnation& incarnation() const;
   [[nodiscard]] QuorumView quorum() const;
-  // Null unless the replica is on this broker and in use. Valid until the next turn.
+  // Returns null unless the replica is on this broker and in use. The pointer is valid until the next turn.
   [[nodiscard]] const Replica* replica(const TopicImage& topic, PartitionIndex partition) const;
-  [[nodiscard]] std::vector<BrokerId> voters() const;  // of the metadata quorum, as far as this node knows
+  // Returns the voters of the metadata quorum, as far as this node knows them.
+  [[nodiscard]] std::vector<BrokerId> voters() const;
   [[nodiscard]] std::vector<DirectoryPosition> journal_positions() const;
   [[nodiscard]] std::vector<ConditionReport> conditions() const;
   [[nodiscard]] ReplicaComparisons& comparisons();
-  [[nodiscard]] size_t dirty_log_count() const;            // that need compaction
-  [[nodiscard]] const TimeCatchUp* time_catch_up() const;  // null without BrokerOptions::time_advances
+  // Returns the number of logs that need compaction.
+  [[nodiscard]] size_t dirty_log_count() const;
+  // Returns null unless BrokerOptions::time_advances is set.
+  [[nodiscard]] const TimeCatchUp* time_catch_up() const;
   [[nodiscard]] const Metrics& metrics() const;
-  [[nodiscard]] int64_t turn_work() const;      // units that all modules have spent since the last tick
-  void write_metrics(std::string& page) const;  // appends Prometheus' text
-  void reset_longest_turn();                    // the metric begins again at 0
-  [[nodiscard]] LogSink& sink() const;          // it counts the reports of limits (limit_report.h)
+  // Returns the units of work that all modules have spent since the last tick.
+  [[nodiscard]] int64_t turn_work() const;
+  // Appends the metrics to `page` in Prometheus' text format.
+  void write_metrics(std::string& page) const;
+  // Resets the metric ottla_turn_longest_seconds to 0.
+  void reset_longest_turn();
+  // Returns the broker's log sink, which also counts how often each limit is reported (limit_report.h).
+  [[nodiscard]] LogSink& sink() const;
 
-  // Serves clients until others lead its partitions. Then it begins no new requests, completes those that were begun,
-  // and syncs and checkpoints everything. Each step takes `drain` at most. The host goes on with its turns until
-  // stopped(). With Stop::whole_cluster no node can take over its partitions, so the broker skips the controlled
-  // shutdown.
+  // A stopping broker serves clients until other brokers lead its partitions. Then it accepts no new requests,
+  // completes those in progress, and syncs and checkpoints everything. Each step takes at most `drain`. The host keeps
+  // running turns until stopped(). With Stop::whole_cluster no node can take over the partitions, so the broker skips
+  // the controlled shutdown.
   enum class Stop : uint8_t { one_node, whole_cluster };
   void stop(Duration drain, Stop what = Stop::one_node);
   [[nodiscard]] bool stopped() const;

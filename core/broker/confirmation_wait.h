@@ -15,15 +15,20 @@
 
 namespace ottla {
 
-// How long a request waits for the confirmation. After that the client retries, perhaps at another broker.
+// How long a request waits for the followers to confirm the leadership. After that the client retries, perhaps at
+// another broker.
 inline constexpr Duration kConfirmationWait = Duration::from_s(5);
 
 struct LeadershipProbe {
   LogNumber log;
-  LeaderEpoch epoch;       // in which this broker leads
-  uint64_t number = 0;     // as Replica::request_leadership_check() returned it
-  Offset log_start{};      // that has to be durable here, too
-  Offset committed_end{};  // that the high watermark has to reach
+  // The epoch in which this broker led the partition when it sent the probe.
+  LeaderEpoch epoch;
+  // The number that Replica::request_leadership_check() returned.
+  uint64_t number = 0;
+  // The probe is not confirmed until this log start offset is durable on this broker.
+  Offset log_start{};
+  // The probe is not confirmed until the high watermark reaches this offset.
+  Offset committed_end{};
 
   [[nodiscard]] bool is_confirmed(const Replica& replica) const {
     return replica.has_confirmed(number) && replica.log().durability.durable_log_start() >= log_start &&
@@ -35,7 +40,7 @@ inline bool all_confirmed(std::span<const LeadershipStatus> outcomes) {
   return std::ranges::count(outcomes, LeadershipStatus::confirmed) == std::ssize(outcomes);
 }
 
-// `Respond` is called once, with the outcome of each probe, in order: respond(std::span<const LeadershipStatus>).
+// Waits for leadership probes, and calls respond(std::span<const LeadershipStatus>) once with their outcomes in order.
 template <class Respond>
 class DelayedLeadershipCheck final : public DelayedOperation {
  public:
@@ -43,7 +48,7 @@ class DelayedLeadershipCheck final : public DelayedOperation {
                          Respond respond)
       : replicas_(replicas), probes_(std::move(probes)), is_read_only_(is_read_only), respond_(std::move(respond)) {}
 
-  // Each of thousands of logs may wake the request. So it continues at the first probe without an outcome.
+  // Thousands of logs may each wake the request, so the check resumes at the first probe that has no outcome yet.
   bool wake(Wake why, LogNumber) override {
     while (outcomes_.size() < probes_.size()) {
       const LeadershipStatus status = outcome_of(probes_[outcomes_.size()]);
@@ -65,7 +70,7 @@ class DelayedLeadershipCheck final : public DelayedOperation {
 
   ReplicaManager& replicas_;
   const std::vector<LeadershipProbe> probes_;
-  std::vector<LeadershipStatus> outcomes_;  // of the first probes
+  std::vector<LeadershipStatus> outcomes_;
   const bool is_read_only_;
   Respond respond_;
 };
@@ -78,7 +83,8 @@ class LeadershipConfirmations {
   LeadershipConfirmations(const BrokerState& broker, ReplicaManager* replicas, Purgatory& purgatory)
       : broker_(broker), replicas_(replicas), purgatory_(purgatory) {}
 
-  // Responds at once if there are no probes. `is_read_only`: as DelayedOperation::is_read_only().
+  // Calls `respond` when all probes have an outcome or `at_most` has passed, and at once if there are no probes. A
+  // read-only request gets its response as soon as the broker begins to stop.
   template <class Respond>
   void respond_when_confirmed(std::vector<LeadershipProbe> probes, Duration at_most, bool is_read_only,
                               Respond respond) {
@@ -87,7 +93,8 @@ class LeadershipConfirmations {
     for (const LeadershipProbe& probe : probes) logs.push_back(probe.log);
     std::sort(logs.begin(), logs.end());
     logs.erase(std::unique(logs.begin(), logs.end()), logs.end());
-    // A request that took several turns has missed the confirmations of those turns.
+    // If the request took several turns, the followers may have confirmed its probes already, and nothing would wake
+    // it.
     const Replica* last = replicas_->find(probes.back().log);
     const bool may_be_known =
         last == nullptr || last->leader_epoch() != probes.back().epoch || probes.back().is_confirmed(*last);
@@ -100,8 +107,8 @@ class LeadershipConfirmations {
   // A coordinator that has been replaced without knowing it may refuse what its successor has allowed, and a producer
   // treats such an error as fatal. So a non-retriable error is reported only once the leadership is confirmed.
   //
-  // Calls report(error) once, and without delay if the error is retriable or none. If the followers do not confirm in time,
-  // the error is coordinator_not_available. `log` belongs to the coordinator's partition.
+  // Calls report(error) once, without delay if the error is retriable or none. If the followers do not confirm in time,
+  // the reported error is coordinator_not_available. `log` is the log of the coordinator's partition.
   template <class Report>
   void report_when_confirmed(LogNumber log, ErrorCode error, Report report) {
     std::vector<LeadershipProbe> probes;

@@ -8,11 +8,11 @@
 
 namespace ottla {
 
-// Makes the values in `node` with the sources dynamic_default_broker and dynamic_broker equal to the image's. A setting
-// that this release does not know is logged and left out. Returns whether anything changed.
+// Copies the image's dynamic broker settings into `node`, under the sources dynamic_default_broker and dynamic_broker.
+// A setting that this release does not know is logged and skipped. Returns whether anything changed.
 //
-// A cluster-wide setting (core/replication/replica/durability_policy.h) has no effect in the file of one node, and causes a
-// warning.
+// A cluster-wide setting (core/replication/replica/durability_policy.h) has no effect in a single node's configuration
+// file, and causes a warning there.
 bool apply_broker_settings(SettingValues& node, const MetadataImage& image, BrokerId self, LogSink& sink);
 
 }  // namespace ottla

@@ -19,11 +19,12 @@ namespace ottla {
 using HttpCallId = StrongId<struct HttpCallIdTag, uint64_t>;
 
 struct Effects : ConnectionEffects {
-  // For other nodes. The host opens a link to a node when it has something for it, and drops what it cannot send.
+  // Messages for other nodes. The host opens a link to a node when it has a message for it, and drops what it cannot
+  // send.
   std::vector<PeerEnvelope> messages;
-  // The host runs these, at the same time if it can, and passes the results to completed().
+  // The host runs these jobs, concurrently if it can, and passes their results to Broker::completed().
   std::vector<std::pair<JobId, std::unique_ptr<Job>>> jobs;
-  // One for each call of Broker::registry_request().
+  // Each call of Broker::registry_request() gets one HTTP response here.
   std::vector<std::pair<HttpCallId, HttpResponse>> http_responses;
 
   void clear() {

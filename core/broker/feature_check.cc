@@ -16,7 +16,7 @@
 namespace ottla {
 namespace {
 
-// Takes the levels from the batches that end after `from`. Like recovery, it stops at a torn batch.
+// Reads the feature levels from the batches that end after `from`. Like log recovery, it stops at a torn batch.
 void read_feature_levels(BytesView batches, Offset from, FeatureMap& levels) {
   DecompressionScratch scratch;
   wire::Arena arena;
@@ -37,7 +37,7 @@ void read_feature_levels(BytesView batches, Offset from, FeatureMap& levels) {
   }
 }
 
-// By the newest snapshot and the log after it.
+// Reads the finalized features from the newest snapshot and the metadata log after it.
 IoResult<FeatureMap> read_finalized_features(Disk& disk) {
   const std::string directory = TopicPartition{std::string(kMetadataTopic), PartitionIndex(0)}.text();
   QuorumFilesRead files(disk, directory);

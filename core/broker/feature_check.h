@@ -1,5 +1,5 @@
-// Finds the features that a newer Ottla or Apache Kafka has finalized in a data directory, and that this program does
-// not support. A start refuses such a directory before it writes anything, so that the other program can go on with it.
+// Finds the features that a newer Ottla or Apache Kafka has finalized in a data directory, and that this release does
+// not support. The node refuses such a directory before it writes anything, so that the other program can still use it.
 #pragma once
 
 #include "core/broker/start_error.h"
@@ -8,8 +8,8 @@
 
 namespace ottla {
 
-// `disk` is the first data directory. A metadata log that cannot be read passes, because the start reports that.
-// Blocks, and writes nothing.
+// Fails if the first data directory, `disk`, has an unsupported feature. An unreadable metadata log passes the check,
+// because Broker::start() reports that error. The call blocks, and writes nothing.
 Result<void, StartError> check_finalized_features(Disk& disk);
 
 }  // namespace ottla

@@ -1,9 +1,9 @@
-// Caches the encoded bytes of the large topics in Metadata responses. A response refers to these bytes, so the clients
-// of a large cluster cost the loop little, and share the memory.
+// Caches the encoded bytes of large topics for Metadata responses. Responses refer to the cached bytes, so the clients
+// of a large cluster share the memory and cost the event loop little time.
 //
-// The bytes of a topic depend on its image, on the version of the API, on the client's listener, and on the brokers'
-// registrations and liveness. An entry is found only while all of these are the same. Whether a client may see the
-// topic is not decided here.
+// A topic's bytes depend on its image, the API version, the client's listener, and the brokers' registrations and
+// liveness. An entry is found only while all of these are unchanged. The cache does not check whether a client may see
+// the topic.
 #pragma once
 
 #include <map>
@@ -22,10 +22,10 @@ namespace ottla {
 
 class MetadataCache {
  public:
-  // The topics as the clients of one listener get them in one version.
+  // The encoded topics for one listener and one API version.
   class View {
    public:
-    // Null if the topic has changed since it was put.
+    // Returns null if the topic is not cached, or has changed since it was cached.
     [[nodiscard]] const Bytes* find(const TopicImage& topic) const;
 
    private:
@@ -37,24 +37,29 @@ class MetadataCache {
     void erase(const TopicId& topic);
     void clear();
 
-    std::vector<std::pair<std::shared_ptr<const BrokerImage>, bool>> brokers_;  // and whether each was up
+    // The brokers for which the entries were encoded, and whether each broker was up.
+    std::vector<std::pair<std::shared_ptr<const BrokerImage>, bool>> brokers_;
     HashMap<TopicId, Entry> entries_;
     size_t size_ = 0;
   };
 
   explicit MetadataCache(size_t size_max = limits::kMetadataCacheSizeMax) : size_max_(size_max) {}
 
-  // Returns a view that is correct for this image at this time. The object lives as long as the cache.
+  // Returns the view for this version and listener, emptied if the brokers have changed. The view lives as long as the
+  // cache.
   View& view(int16_t version, ListenerId listener, const MetadataImage& image, const NodeLiveness& liveness,
              Instant now);
-  // If the cache is full, the other views are emptied. If that is not enough, the topic is not kept.
+  // Caches a topic's bytes. If the cache is full, the other views are emptied. If that is not enough, the topic is not
+  // cached.
   void put(View& view, const TopicImage& topic, const Bytes& bytes);
-  // Frees the topics that have changed.
+  // Removes the topics that have changed from the cache.
   void apply(const MetadataDelta& delta);
 
-  [[nodiscard]] size_t size() const;  // of all bytes
+  // Returns the total size of the cached bytes.
+  [[nodiscard]] size_t size() const;
 
-  TurnBudget budget;  // of all Metadata responses together
+  // All Metadata responses of a turn share this work budget.
+  TurnBudget budget;
 
  private:
   size_t size_max_;

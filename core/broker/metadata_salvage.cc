@@ -38,7 +38,7 @@ SalvageResult extend_image(ImagePtr& image, const RecordList& records) {
   return {};
 }
 
-// A topic's deletion may be lost, although a later topic has its name.
+// Removes an older topic of this name, because the record that deleted it may have been lost.
 void remove_namesake(const MetadataImage& image, std::string_view name, RecordList& records) {
   const TopicImage* old = image.find_topic(name);
   if (old == nullptr) return;
@@ -72,7 +72,8 @@ class MetadataLogReplay {
       // A segment ends where the next one begins. Its file may still have batches that were truncated.
       OTTLA_TRY_DONE(replay_segment(base, next == segments.end() ? Offset(INT64_MAX) : next->first, *bytes));
     }
-    // A damaged log does not start, so what only its journal has is not written back.
+    // A damaged log is never started, so the batches that exist only in the journal are not written back and count as
+    // lost.
     if (content_.damage.is_found) lose_up_to(manifest_.end());
     MetadataDelta delta(content_.image);
     delta.advance_to(end_, content_.damage.lost.empty() ? kNoLeaderEpoch : manifest_.epochs.latest());
@@ -100,7 +101,7 @@ class MetadataLogReplay {
   SalvageResult replay_segment(Offset base, Offset segment_end, BytesView bytes) {
     const auto found = std::ranges::find(manifest_.segments, base, &SegmentEntry::base);
     SegmentEntry listed = found == manifest_.segments.end() ? SegmentEntry::empty(base) : *found;
-    // After a power cut, bytes may be only in the journal. A start writes them back.
+    // After a power cut, some of a segment's bytes may exist only in the journal. The next start writes them back.
     const auto copy = std::ranges::find(manifest_.copies, base, &JournalCopy::base);
     const bool is_whole = copy == manifest_.copies.end();
     const size_t synced_size = is_whole ? static_cast<size_t>(listed.size) : copy->position;
@@ -140,7 +141,8 @@ class MetadataLogReplay {
     return batch.ok() && batch->crc_matches() ? Bytes::copy_of(batch->bytes()) : Bytes();
   }
 
-  // The log has no gaps, so the batch's place is known.
+  // Returns the batch with a flipped bit corrected, or no bytes if it is beyond repair. The log has no gaps, so the
+  // batch's base offset is known and is restored too.
   Bytes restore_batch(BytesView bytes, Offset offset) {
     Bytes batch = intact_batch(bytes);
     if (batch.empty()) {
@@ -155,7 +157,8 @@ class MetadataLogReplay {
     return Bytes::copy_of(BytesView(placed));
   }
 
-  // The position and the offset of the first intact batch behind a damaged one, or the ends of the bytes and the segment.
+  // Returns the position and the offset of the first intact batch after a damaged one. If there is none, it returns the
+  // size of `bytes` and the segment's end offset.
   static std::pair<size_t, Offset> find_next_batch(BytesView bytes, size_t damaged, Offset offset, Offset end) {
     for (size_t at = damaged + 1; at < bytes.size(); ++at) {
       const auto batch = BatchView::first_of(bytes.from(at));
@@ -167,7 +170,8 @@ class MetadataLogReplay {
 
   void lose_up_to(Offset end) {
     content_.damage.is_found = true;
-    if (end <= end_) return;  // the snapshot has it
+    // Nothing is lost if the snapshot covers these offsets.
+    if (end <= end_) return;
     content_.damage.lost.emplace_back(end_, end - 1);
     end_ = end;
   }
@@ -179,7 +183,7 @@ class MetadataLogReplay {
       if (!members.ok()) return Failure(std::string("the voters in the metadata log cannot be read"));
       if (members->has_value()) content_.voters = (*members)->voters;
     }
-    // After a loss the image's end is not the log's any more, because records are dropped and added.
+    // After a loss, the image's end offset no longer matches the log's, because records are dropped and added.
     const bool has_lost = !content_.damage.lost.empty();
     MetadataDelta delta(content_.image);
     const auto applied =
@@ -218,14 +222,17 @@ class MetadataLogReplay {
   Disk& disk_;
   MetadataLogContent& content_;
   const TopicPartition partition_{std::string(kMetadataTopic), PartitionIndex(0)};
-  LogManifest manifest_;  // empty if the journal does not know the log's files
-  Offset end_;            // of what was applied or lost
+  // The manifest is empty if the journal does not know the log's files.
+  LogManifest manifest_;
+  // All records below this offset have been applied or are lost.
+  Offset end_;
   DecompressionScratch scratch_;
 };
 
 struct TopicFolders {
   std::string name;
-  std::map<int32_t, Uuid> directories{};  // by partition
+  // Maps each partition index to the id of the data directory that has its folder.
+  std::map<int32_t, Uuid> directories{};
 };
 
 Result<std::map<TopicId, TopicFolders>, std::string> find_topic_folders(const std::map<Uuid, Disk*>& disks) {
@@ -238,7 +245,8 @@ Result<std::map<TopicId, TopicFolders>, std::string> find_topic_folders(const st
       if (!partition.has_value() || partition->text() != entry.name || partition->topic == kMetadataTopic) continue;
       const auto bytes = read_whole_file(*disk, entry.name + "/" + std::string(kPartitionMetadataFile),
                                          limits::kPartitionMetadataSizeMax);
-      if (!bytes.ok()) continue;  // it has no records
+      // A folder without a partition.metadata file has no records.
+      if (!bytes.ok()) continue;
       const auto id = decode_partition_metadata(*bytes);
       if (id.ok())
         topics.try_emplace(*id, TopicFolders{partition->topic})
@@ -323,7 +331,8 @@ Result<void, std::string> make_up_for_loss(const std::map<Uuid, Disk*>& disks, B
   if (content.damage.denies_access) add_denials(*image, records);
   OTTLA_TRY_DONE(extend_image(content.image, records));
 
-  // Other nodes may have partitions that are not here. The folders are set aside then, and nothing is deleted.
+  // With other nodes in the cluster, a topic may have partitions that are not on this node, so no topic is rebuilt. Its
+  // folders are then set aside, and nothing is deleted.
   if (std::ranges::any_of(image->brokers(), [&](const auto& each) { return each.first != node; })) return {};
   OTTLA_TRY(const auto topics, find_topic_folders(disks));
   for (const auto& [id, folders] : topics) {

@@ -11,7 +11,7 @@
 namespace ottla {
 namespace {
 
-// The first version that knows THROTTLING_QUOTA_EXCEEDED; nothing for an API that this quota does not count.
+// Returns the API's first version that knows THROTTLING_QUOTA_EXCEEDED, or nothing if the quota does not cover the API.
 std::optional<int> first_strict_version(int16_t api_key) {
   switch (api_key) {
     case wire::CreateTopicsRequest::kApi.key: return 6;
@@ -26,7 +26,7 @@ bool knows_throttling_error(const RequestContext& context) {
   return first && context.version() >= *first;
 }
 
-// An empty message if the body is of another API.
+// Decodes the body, or returns an empty message if the body belongs to another API.
 template <class Message>
 Message decode_if(int16_t api_key, wire::Version version, BytesView body, wire::Arena& arena) {
   Message message;

@@ -1,11 +1,11 @@
-// Charges one request for the controller to controller_mutation_rate (KIP-599), at the node that has taken it.
+// Charges one controller request to the controller_mutation_rate quota (KIP-599), on the node that received it.
 //
-// The partitions that it would create or delete are charged in advance, so that concurrent requests see the debt. Those
-// of a topic that the controller refuses are refunded. Without a response the charge stays, since the request may have
-// been carried out.
+// The partitions that the request would create or delete are charged in advance, so that concurrent requests see the
+// debt. If the controller refuses a topic, its partitions are refunded. If there is no response, the charge stays,
+// since the request may have been carried out.
 //
-// A client in debt gets THROTTLING_QUOTA_EXCEEDED if its version knows that error. Other requests are carried out up to
-// ClientThrottle::kDebtMax, and their connection waits afterwards.
+// A client in debt gets THROTTLING_QUOTA_EXCEEDED if its API version knows that error. Requests of older versions are
+// carried out until the debt reaches ClientThrottle::kDebtMax, and their connection is throttled afterwards.
 #pragma once
 
 #include <cstdint>
@@ -22,12 +22,13 @@ struct QuotaBucket;
 class MutationCharge {
  public:
   MutationCharge() = default;
-  // `request` is what the broker sends on behalf of the client of `context`. It may be of any API.
+  // `request` is what the broker forwards to the controller for the client of `context`. It may belong to any API.
   MutationCharge(const BrokerState& broker, const RequestContext& context, const ForwardedRequest& request);
 
-  // The request must not be sent, and nothing was charged. The client's connection is throttled.
+  // If the quota refuses the request, the caller must not send it. Nothing was charged, and the client's connection is
+  // throttled.
   [[nodiscard]] bool is_refused() const { return is_refused_; }
-  // `context` is null if no client waits for the response.
+  // Refunds the topics that the controller has refused. `context` is null if no client waits for the response.
   void settle(const ControllerResponse& reply, const RequestContext* context);
 
  private:
@@ -38,7 +39,8 @@ class MutationCharge {
   std::shared_ptr<QuotaBucket> bucket_;
   int16_t api_key_ = 0;
   wire::Version version_ = 0;
-  std::map<std::string, int64_t> partition_counts_;  // by topic; empty if no quota applies
+  // Maps each topic to the number of partitions that were charged. The map is empty if no quota applies.
+  std::map<std::string, int64_t> partition_counts_;
   bool is_refused_ = false;
 };
 

@@ -6,12 +6,12 @@ PartitionAccess PartitionLookup::access_leader(const TopicImage* topic, Partitio
                                                LeaderEpoch client_epoch) {
   const PartitionImage* partition = topic != nullptr ? topic->find(index) : nullptr;
   if (partition == nullptr) return {.error = ErrorCode::unknown_topic_or_partition};
-  // The lookup may have to create the log, and the request pays for that.
+  // The lookup may have to create the log, and that work is charged to the request's budget.
   const int64_t file_work = replicas_.logs().budget().spent();
   Replica* replica = replicas_.find(*topic, index);
   broker_.budget.spend(replicas_.logs().budget().spent() - file_work);
-  // The partition is on other brokers, or its log could not be made just now. The client looks for the leader and
-  // retries.
+  // Either the partition is on other brokers, or its log could not be created just now. The client looks up the leader
+  // and retries.
   if (replica == nullptr) return {.error = ErrorCode::not_leader_or_follower};
   const ErrorCode error = replica->check_leader(client_epoch);
   return {.error = error, .replica = error == ErrorCode::none ? replica : nullptr, .number = replica->number()};
@@ -23,7 +23,7 @@ PartitionAccess PartitionLookup::access_replica(const TopicImage* topic, Partiti
   if (access.error != ErrorCode::not_leader_or_follower) return access;
   Replica* replica = replicas_.find(access.number);
   if (replica == nullptr || replica->leader() == kNoBroker || replica->is_leader_uncertain()) return access;
-  // A leader has refused for a reason, and so has a follower that the client knows to be stale.
+  // The error stands if this replica is the leader, or if it is a follower with an older epoch than the client's.
   if (replica->is_leader() || client_epoch > replica->leader_epoch()) return access;
   return {.error = ErrorCode::none, .replica = replica, .number = access.number};
 }

@@ -1,4 +1,4 @@
-// Finds the replica that serves a partition for a client, or the error for the client.
+// Finds the replica that serves a partition to a client, or the error to return to that client.
 #pragma once
 
 #include <algorithm>
@@ -13,11 +13,13 @@ namespace ottla {
 
 struct PartitionAccess {
   ErrorCode error = ErrorCode::none;
-  Replica* replica = nullptr;  // set if there is no error; it may not be ready yet
-  LogNumber number{0};         // the replica's, set even with an error if there is a replica; 0: none
+  // The replica is set only if there is no error, and may not be ready yet.
+  Replica* replica = nullptr;
+  // The replica's log number is set even if there is an error. It is 0 if this broker has no replica.
+  LogNumber number{0};
 };
 
-// The leader of a partition, for responses that send clients there.
+// The leader of a partition, for responses that redirect clients to it.
 struct CurrentLeader {
   int32_t leader_id = -1;
   int32_t leader_epoch = -1;
@@ -27,13 +29,14 @@ struct CurrentLeader {
 
 class PartitionLookup {
  public:
-  // Both arguments must outlive this object. Lookups spend the broker's budget for requests.
+  // Both arguments must outlive this object. Lookups are charged to the broker's work budget for requests.
   PartitionLookup(BrokerState& broker, ReplicaManager& replicas) : broker_(broker), replicas_(replicas) {}
 
-  // A null `topic` means that it is unknown. `client_epoch` is the leader epoch in the request, or kNoLeaderEpoch.
+  // Returns the partition's replica if this broker leads it. `topic` is null if the topic is unknown. `client_epoch` is
+  // the leader epoch in the request, or kNoLeaderEpoch.
   PartitionAccess access_leader(const TopicImage* topic, PartitionIndex index,
                                 LeaderEpoch client_epoch = kNoLeaderEpoch);
-  // The same, but a follower is accepted too.
+  // Like access_leader(), but also accepts a replica that is a follower.
   PartitionAccess access_replica(const TopicImage* topic, PartitionIndex index, LeaderEpoch client_epoch);
   [[nodiscard]] CurrentLeader current_leader(const TopicImage& topic, PartitionIndex index, ListenerId listener) const;
 
@@ -42,7 +45,8 @@ class PartitionLookup {
   ReplicaManager& replicas_;
 };
 
-// Collects the addresses of the leaders that a response names, each once. They lie in the request's arena.
+// Collects the addresses of the leaders that a response names, without duplicates. They are allocated in the request's
+// arena.
 template <class NodeEndpoint>
 class LeaderEndpoints {
  public:

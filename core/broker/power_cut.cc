@@ -24,7 +24,8 @@ IoResult<int64_t> size_of_batches_below(const File& segment, Offset end) {
   }
 }
 
-// A truncation would change pages that sendfile has given to a socket, and a client would read damaged batches.
+// The segment is replaced by a copy, because truncating it would change pages that sendfile has passed to a socket, and
+// a client would read damaged batches.
 IoResult<> replace_by_synced_part(Disk& disk, const std::string& path, Offset synced_end) {
   OTTLA_TRY(const FilePtr segment, disk.open(path, Access::read));
   OTTLA_TRY(const int64_t size, size_of_batches_below(*segment, synced_end));
@@ -40,7 +41,7 @@ IoResult<> replace_by_synced_part(Disk& disk, const std::string& path, Offset sy
   return commit_replacement(disk, path);
 }
 
-// Recovery would write the frame's copies into the segments again.
+// The journal frame must be erased, or recovery would write its copies of the lost batches back into the segments.
 IoResult<> erase_frame(Disk& disk, const JournalFile& name, FrameNumber number) {
   const IoResult<FilePtr> file = disk.open(name.name(), Access::read_write);
   if (!file.ok()) return file.error() == IoError::not_found ? IoResult<>() : Failure(file.error());
@@ -59,7 +60,8 @@ IoResult<> erase_frame(Disk& disk, const JournalFile& name, FrameNumber number) 
 
 UnsyncedTails find_unsynced_tails(LogDirectory& logs) {
   UnsyncedTails found{std::string(logs.disk.name())};
-  // A frame that ends a checkpoint may have freed the older file already. So during a checkpoint the frame survives.
+  // A frame that ends a checkpoint may already have freed the older journal file. So during a checkpoint, the frame
+  // survives the power cut.
   const std::vector<JournalFile>& journal = logs.journal.files();
   const bool keeps_frame = journal.size() > 1;
   TopicPartition position{};
@@ -80,7 +82,8 @@ UnsyncedTails find_unsynced_tails(LogDirectory& logs) {
 
 IoResult<> cut_power(Disk& disk, const UnsyncedTails& unsynced) {
   OTTLA_TRY(const auto lock, disk.lock());
-  // The machine's boot id stays the same. Without this file it does not count, also for a later process.
+  // The machine's boot id does not change in an injected power cut. Removing the boot file keeps the next broker, even
+  // one in a later process, from concluding that the page cache has survived.
   OTTLA_TRY_DONE(unlink_if_exists(disk, std::string(kBootFile)));
   if (unsynced.frame.has_value()) OTTLA_TRY_DONE(erase_frame(disk, unsynced.frame->first, unsynced.frame->second));
   for (const UnsyncedTail& tail : unsynced.tails) {

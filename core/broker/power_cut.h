@@ -1,8 +1,8 @@
 // Leaves real data directories as a power cut would, for a host that injects one. The host takes
 // Broker::unsynced_tails(), destroys the broker without another turn, and then calls these functions. They block.
 //
-// Of the states that disk.h allows after a crash, this is the one that loses the most records and nothing else. Every
-// partition ends at its synced end. All names, all other files and the metadata log have reached the disk.
+// Of all the states that disk.h allows after a crash, these functions produce the one that loses the most records and
+// nothing else. Every partition ends at its synced end. All file names, all other files and the metadata log survive.
 #pragma once
 
 #include <optional>
@@ -24,22 +24,25 @@ struct UnsyncedTail {
   TopicPartition partition;
   Offset start;
   Offset end;
-  std::vector<Offset> segments{};  // the bases of those that hold them
+  // The base offsets of the segments that hold the unsynced batches.
+  std::vector<Offset> segments{};
 };
 
 // The unsynced tails of one data directory.
 struct UnsyncedTails {
   std::string directory;
   std::vector<UnsyncedTail> tails{};
-  // The journal's frame with this number is being written, and has copies of some tails.
+  // If this is set, the journal frame with this number is still being written, and holds copies of some unsynced tails.
   std::optional<std::pair<JournalFile, FrameNumber>> frame{};
 };
 
-// Visits every log. A log that is not ready has no unsynced tail, because a load syncs what it finds.
+// Finds the unsynced tails of all logs in the directory. A log that is not ready has none, because loading a log syncs
+// it.
 [[nodiscard]] UnsyncedTails find_unsynced_tails(LogDirectory& logs);
 
-// Removes the tails, and the next broker on this disk knows that records may be lost. Call it for a node's first
-// directory first. Fails with `locked` if a broker has the disk. A broker can start after any failure.
+// Removes the unsynced tails, and makes the next broker on this disk assume that records may be lost. Call it for the
+// node's first data directory before the others. It fails with `locked` if a broker is using the disk. A broker can
+// start on the disk even after a failed call.
 IoResult<> cut_power(Disk& disk, const UnsyncedTails& unsynced);
 
 }  // namespace ottla

@@ -19,20 +19,23 @@
 namespace ottla {
 namespace {
 
-// The lost voters may have given out numbers that this node has never seen. A recovery skips far more than that.
-constexpr int32_t kRecoveryEpochSkip = 100'000;  // of the quorum, and of each partition's leaders
+// The lost voters may have handed out epochs, producer ids and offsets that this node has never seen, so a recovery
+// skips far ahead. The epoch skip applies to the quorum's epoch and to each partition's leader epoch. Offsets matter
+// because those of the metadata log also serve as broker epochs.
+constexpr int32_t kRecoveryEpochSkip = 100'000;
 constexpr int64_t kRecoveryProducerIdSkip = 1'000'000'000;
-constexpr int64_t kRecoveryOffsetSkip = 1'000'000'000;  // offsets of the metadata log are also the brokers' epochs
+constexpr int64_t kRecoveryOffsetSkip = 1'000'000'000;
 
 // A locked data directory, and what it knows of the cluster.
 struct StoredMetadata : MetadataLogContent {
   std::unique_ptr<DirectoryLock> lock;
   MetaProperties properties;
   Voter self;
-  LeaderEpoch vote_epoch = kNoLeaderEpoch;  // of quorum-state
+  // The epoch that the file quorum-state records.
+  LeaderEpoch vote_epoch = kNoLeaderEpoch;
 };
 
-// The folder that takes the place of a damaged log, until it is complete.
+// The replacement for a damaged metadata log is built in this folder, which is renamed when it is complete.
 constexpr std::string_view kSalvagedFolder = "ottla.salvaged";
 
 Failure<std::string> recovery_error(const Disk& disk, const std::string& what) {
@@ -76,7 +79,7 @@ Result<StoredMetadata, std::string> read_stored_metadata(Disk& disk) {
   if (files.error().has_value()) return recovery_error(disk, describe(*files.error(), metadata_log_folder()));
   if (const auto& state = files.state(); state.has_value()) {
     stored.vote_epoch = state->epoch;
-    // A start takes the directory id from here, too (core/replication/raft/startup.cc).
+    // Broker::start() also takes the directory id from the node's own vote (core/replication/raft/startup.cc).
     const bool is_own_vote = state->voted == stored.self.id && !state->voted_directory.is_zero();
     if (is_own_vote) stored.self.directory = state->voted_directory;
   }
@@ -96,7 +99,7 @@ Result<StoredMetadata, std::string> read_stored_metadata(Disk& disk) {
   return Result<StoredMetadata, std::string>(std::move(stored));
 }
 
-// As read_stored_metadata(), and makes up for what is lost.
+// Like read_stored_metadata(), but also calls make_up_for_loss() if records are lost.
 Result<StoredMetadata, std::string> salvage_stored_metadata(Disk& disk, std::span<Disk* const> others) {
   OTTLA_TRY(StoredMetadata stored, read_stored_metadata(disk));
   if (stored.damage.lost.empty()) return Result<StoredMetadata, std::string>(std::move(stored));
@@ -131,7 +134,8 @@ Result<RecoveryPlan, std::string> make_recovery_plan(const Disk& disk, const Sto
   plan.node = stored.self.id;
   const bool is_only_voter = stored.voters.empty() || stored.voters == VoterSet{stored.self};
   plan.is_needed = !is_only_voter || stored.damage.is_found || image.end() < stored.properties.recovery;
-  // The last digits are the node's id. So two nodes that are recovered by mistake get no link to each other.
+  // The last digits of the recovery id are the node's id. So if two nodes are both recovered by mistake, they cannot
+  // open a link to each other.
   const int64_t round_offset = (image.end().value() / kRecoveryOffsetSkip + 2) * kRecoveryOffsetSkip;
   plan.id = Offset(round_offset + plan.node.value() % kRecoveryOffsetSkip);
   plan.log_end = image.end();
@@ -164,8 +168,9 @@ Result<RecoveryPlan, std::string> make_recovery_plan(const Disk& disk, const Sto
   return plan;
 }
 
-// No partition has a leader, so a broker that the controller fences next stays in the ELR. Where this node has all
-// committed records, no other replica is waited for, even if a power loss takes this one out of the ELR.
+// No partition has a leader after the recovery, so a broker that the controller fences next stays in the ELR. If this
+// node has all committed records, it becomes the only ISR member. The partition then waits for no other replica, even
+// if a power loss takes this one out of the ELR.
 PartitionImage recovered_partition(PartitionImage partition, BrokerId node) {
   if (has_committed_records(partition, node)) {
     ReplicaSets sets;
@@ -183,7 +188,8 @@ PartitionImage recovered_partition(PartitionImage partition, BrokerId node) {
   }
   partition.leader = kNoBroker;
   partition.leader_epoch += kRecoveryEpochSkip;
-  partition.last_unclean_epoch = partition.leader_epoch;  // this node's ISR may be an old one
+  // The new epoch counts as unclean, because the ISR that this node knows may be outdated.
+  partition.last_unclean_epoch = partition.leader_epoch;
   return partition;
 }
 
@@ -221,7 +227,7 @@ Result<void, std::string> write_recovery_id(Disk& disk, MetaProperties propertie
   return write_recovery_file(disk, kMetaPropertiesFile, bytes);
 }
 
-// A log directory that is opened only to change its journal runs no jobs, and has nothing to say.
+// A stub host for a log directory that is opened only to change its journal. It runs no jobs and logs nothing.
 struct OfflineHost final : Jobs, LogSink, Entropy {
   JobId start(std::unique_ptr<Job>) override { return JobId(1); }
   void write(LogLevel, std::string_view, std::span<const LogField>) override {}
@@ -229,8 +235,8 @@ struct OfflineHost final : Jobs, LogSink, Entropy {
   void fill(std::span<uint8_t> bytes) override { std::ranges::fill(bytes, uint8_t{0}); }
 };
 
-// The damaged log keeps its name until its successor is durable. The journal has to forget it, or the next start would
-// miss its files.
+// The damaged log keeps its name until its replacement is durable. The journal has to forget the damaged log, or the
+// next start would report its files as missing.
 IoResult<> replace_metadata_log(Disk& disk, const SnapshotId& id, BytesView snapshot) {
   OfflineHost host;
   Marks marks;
@@ -261,13 +267,14 @@ Result<void, std::string> recover_quorum(Disk& disk, const RecoveryPlan& plan, T
   if (!plan.is_needed) return {};
   const auto image = recovered_image(stored.image, plan);
   if (!image.ok()) return recovery_error(disk, image.error().text);
-  // The next start takes the quorum's epoch from the snapshot, and restarts the log at its end.
+  // The next start takes the quorum's epoch from the snapshot, and restarts the log at the snapshot's end.
   const SnapshotId id{.end = plan.id, .epoch = std::max(stored.vote_epoch, plan.log_epoch) + kRecoveryEpochSkip};
   const ReplicatedLog::Snapshot recovered{
       .end = id.end, .epoch = id.epoch, .last_timestamp = now, .batches = snapshot_batches(**image, now)};
   BytesBuffer bytes;
   encode_snapshot(recovered, {.voters = VoterSet{stored.self}}, now, bytes);
-  // The id comes first. With the snapshot alone, this node would lead the old voters and replace their metadata.
+  // The recovery id is written before the snapshot. With the snapshot alone, this node would lead the old voters and
+  // replace their metadata.
   OTTLA_TRY_DONE(write_recovery_id(disk, stored.properties, plan.id));
   if (!plan.damage.is_found)
     return write_recovery_file(disk, metadata_log_folder() + "/" + snapshot_file_name(id), bytes);
@@ -284,7 +291,8 @@ Result<void, std::string> follow_quorum_recovery(Disk& disk, Offset id, bool is_
         " is not the id of a recovery; use the id that `ottla quorum recover` printed on the recovered node");
   }
   OTTLA_TRY(const StoredMetadata stored, read_stored_metadata(disk));
-  // The node would count as one that has the recovery's snapshot, and start elections with other voters.
+  // A node whose log reaches the recovery id would appear to have the recovery's snapshot, and would start elections
+  // with the wrong voters.
   if (stored.properties.recovery != id && stored.image->end() >= id) {
     return recovery_error(disk, "its metadata log is newer than recovery " + std::to_string(id.value()) +
                                     "; this node can join that cluster only with an empty directory");

@@ -1,4 +1,4 @@
-// Why a broker cannot start, or cannot go on.
+// The error that says why a broker cannot start or cannot continue.
 #pragma once
 
 #include <string>
@@ -9,8 +9,10 @@
 namespace ottla {
 
 struct StartError {
-  std::string text;                         // for people: what is wrong, where, and what would be right
-  ErrorCode code = ErrorCode::disk_failed;  // for the program that embeds it
+  // The text tells a person what is wrong, where, and how to fix it.
+  std::string text;
+  // The code is for the program that embeds the node.
+  ErrorCode code = ErrorCode::disk_failed;
 };
 
 // Maps a disk's error to the error code for a program that embeds the node.

@@ -14,7 +14,8 @@ void TimeCatchUp::apply(const MetadataDelta& delta) {
     for (const PartitionIndex index : change.partitions) {
       if (advances_.find({change.after->id, index}) != nullptr) enqueue({change.after->id, index});
     }
-    next_step_ = progress_at_ = broker_.now;  // also for a coordinator that has moved here
+    // Any change of a topic causes a step, because a coordinator may have moved to this broker.
+    next_step_ = progress_at_ = broker_.now;
   }
 }
 
@@ -33,14 +34,15 @@ void TimeCatchUp::tick() {
   visit_partitions();
   pending_coordinator_ = transactions_.shards().catch_up(round_);
   if (pending_coordinator_.empty()) pending_coordinator_ = groups_.shards().catch_up(round_);
-  // A round that is stuck takes fewer and fewer steps.
+  // The pause between steps grows while the round makes no progress.
   const Duration pause = std::clamp((broker_.now - progress_at_) / 8, Duration::from_ms(1), Duration::from_s(1));
   next_step_ = pending_.empty() && pending_coordinator_.empty() ? Instant::never() : broker_.now + pause;
 }
 
 Instant TimeCatchUp::next_deadline() const { return round_ == advances_.round() ? next_step_ : broker_.now; }
 
-// A step ends early among partitions that only wait, since thousands may be queued for one compactor.
+// A step ends early after several partitions in a row have made no progress, since thousands may be queued for one
+// compactor.
 void TimeCatchUp::visit_partitions() {
   constexpr size_t kVisitsPerStepMax = 256;
   constexpr size_t kUnchangedMax = 8;

@@ -1,8 +1,10 @@
-// Runs retention, compaction and expiration at once when a test has advanced time (core/foundation/model/time_advances.h), instead
-// of at their intervals. Only the brokers of a test cluster have one.
+// Runs retention, compaction and expiration immediately when a test has advanced time
+// (core/foundation/model/time_advances.h), instead of at their usual intervals. Only the brokers of a test cluster do
+// this.
 //
-// A round visits each coordinator and each aged partition of this broker until it has nothing left to do. A broker that
-// starts or resumes runs the round that it has missed. A partition is visited again when its leader or its ISR changes.
+// A round visits each coordinator on this broker, and each partition whose time was advanced, until they have nothing
+// left to do. A broker that starts or resumes runs the round that it has missed. A partition is visited again when its
+// leader or its ISR changes.
 #pragma once
 
 #include <cstdint>
@@ -41,13 +43,14 @@ class TimeCatchUp {
         advances_(advances) {}
 
   void apply(const MetadataDelta& delta);
-  // Call it only while the broker is ready.
+  // Call tick() only while the broker is ready.
   void tick();
   [[nodiscard]] Instant next_deadline() const;
 
-  // Something that the latest round waits for: "the compaction of orders-0". Empty when the round has ended.
+  // Names something that the latest round is waiting for, such as "the compaction of orders-0". Returns an empty string
+  // when the round has ended.
   [[nodiscard]] std::string waits_for() const;
-  // Nothing if this broker has no such log, or has yet to recover it.
+  // Returns nothing if this broker has no log for the partition, or has not recovered it yet.
   [[nodiscard]] std::optional<LogRange> log_range(const TopicImage& topic, PartitionIndex index) const;
 
  private:
@@ -62,9 +65,11 @@ class TimeCatchUp {
   RejectedBatches& rejected_batches_;
   const TimeAdvances& advances_;
   uint64_t round_ = 0;
-  std::map<TimeAdvances::Partition, std::string_view> pending_;  // each with what it waits for
+  // Maps each partition that has not caught up to the work that it is waiting for.
+  std::map<TimeAdvances::Partition, std::string_view> pending_;
   TimeAdvances::Partition last_visited_{};
-  std::string pending_coordinator_;  // the name of its partition
+  // The partition name of a coordinator that has not caught up, or empty if all have.
+  std::string pending_coordinator_;
   Instant progress_at_;
   Instant next_step_ = Instant::never();
 };
