@@ -9,8 +9,8 @@
 //   streams/streams_groups.h      groups of Kafka Streams (KIP-1071)
 //   share/share_groups.h          share groups (KIP-932)
 //
-// A group is of one kind at a time (group_kind.h). The coordinator itself does the work that concerns several parts: a group is
-// upgraded or downgraded (migration.cc), is deleted, or expires. All parts read the same hard state
+// A group is of one kind at a time (group_kind.h). The coordinator itself does the work that concerns several parts: a
+// group is upgraded or downgraded (migration.cc), is deleted, or expires. All parts read the same hard state
 // (state/group_state.h).
 //
 // Requests come decoded, each with a reply that is sent once, when everything written so far is committed. Read-only
@@ -53,7 +53,6 @@ class GroupCoordinator final : public CoordinatorShard {
   void commit_offsets(const wire::OffsetCommitRequest& request, GroupReplyPtr reply);
   void commit_offsets(const wire::TxnOffsetCommitRequest& request, GroupReplyPtr reply);
   void delete_offsets(const wire::OffsetDeleteRequest& request, GroupReplyPtr reply);
-  // Deletes the offsets of deleted topics.
   void on_topics_deleted(const std::set<std::string, std::less<>>& topics);
 
   // --- Members of groups
@@ -63,7 +62,8 @@ class GroupCoordinator final : public CoordinatorShard {
   void leave(const wire::LeaveGroupRequest& request, GroupReplyPtr reply);
   void consumer_heartbeat(const wire::ConsumerGroupHeartbeatRequest& request, const GroupClient& client,
                           GroupReplyPtr reply);
-  // For tests of applications. Fails with group_id_not_found if the group has no members.
+  // Forces a rebalance, so that tests can see how an application reacts. Fails with group_id_not_found if the group has
+  // no members.
   ErrorCode force_rebalance(std::string_view group);
   [[nodiscard]] StreamsGroups& streams() { return streams_; }
 
@@ -80,8 +80,8 @@ class GroupCoordinator final : public CoordinatorShard {
   }
   [[nodiscard]] ShareOffsets& share_offsets() { return shares_.offsets(); }
 
-  // --- Reads. They change nothing and return at once, with views that are valid until the next turn. A caller that
-  // needs to know that this node still leads the partition confirms that first, and calls them then.
+  // --- Reads. They change nothing and return at once, with views that are valid until the next turn of the event loop.
+  // To rule out stale results, the caller must first confirm that this node still leads the partition.
   void fetch_offsets(const wire::OffsetFetchRequest::Group& request, bool require_stable, wire::Arena& arena,
                      wire::OffsetFetchResponse::Group& out) const;
   void describe(std::string_view group, wire::Version version, wire::Arena& arena,
@@ -95,7 +95,7 @@ class GroupCoordinator final : public CoordinatorShard {
   void describe(std::string_view group, wire::Arena& arena, wire::StreamsGroupDescribeResponse::Group& out) const {
     describe_as(streams_, group, arena, out);
   }
-  // In the order of their ids.
+  // Returns all groups in the order of their ids.
   [[nodiscard]] std::vector<ListedGroup> list() const;
 
   // The reply is sent when the deletion is committed. After an error the caller still owns the reply. The group then
@@ -118,14 +118,14 @@ class GroupCoordinator final : public CoordinatorShard {
   [[nodiscard]] Instant next_deadline() const override;
   void expire_now() override;
   [[nodiscard]] bool is_expiring() const override;
-  void check_invariants(const InvariantCheck& check) const override;  // group_invariants.cc
+  void check_invariants(const InvariantCheck& check) const override;
 
  private:
-  // Null: there is no such group, or it has only offsets.
+  // Returns null if the group does not exist, or has only committed offsets.
   [[nodiscard]] GroupKind* kind_of(std::string_view group) const;
-  // group_id_not_found if the group is of another kind.
+  // Fails with group_id_not_found if the group is not of the expected kind. A group that does not exist passes.
   [[nodiscard]] GroupError check_kind(std::string_view group, const GroupKind& expected) const;
-  // Why a description of the kind `expected` has no such group.
+  // Returns the error message for a request that describes a group that is missing or not of the expected kind.
   [[nodiscard]] std::string why_not_found(std::string_view group, const GroupKind& expected) const;
   void describe_as(const auto& kind, std::string_view group, wire::Arena& arena, auto& out) const {
     kind.describe(group, arena, out);
@@ -139,7 +139,7 @@ class GroupCoordinator final : public CoordinatorShard {
   [[nodiscard]] OffsetUsage offset_usage(std::string_view group) const;
   bool expire_some();
 
-  // migration.cc
+  // --- Defined in migration.cc
   GroupError convert_to_consumer_group(const std::string& group);
   GroupError claim_for_streams(std::string_view group, bool joins);
   GroupError upgrade(const ClassicGroup& group);
@@ -154,9 +154,10 @@ class GroupCoordinator final : public CoordinatorShard {
   ConsumerGroups consumers_;
   StreamsGroups streams_;
   std::vector<GroupKind*> kinds_{&classic_, &consumers_, &streams_, &shares_};
-  Instant expire_at_;                         // the next check for expired offsets and groups
-  OffsetKey expire_from_ = first_key_of({});  // where that check continues
-  wire::Arena arena_;                         // for replay
+  // The next check for expired offsets and groups is due at `expire_at_`, and continues at `expire_from_`.
+  Instant expire_at_;
+  OffsetKey expire_from_ = first_key_of({});
+  wire::Arena arena_;
   Instant now_;
   Timestamp wall_;
 };

@@ -16,7 +16,7 @@ namespace ottla {
 class GroupReply : public Reply {
  public:
   [[nodiscard]] virtual wire::Version version() const = 0;
-  // Memory for the parts of a response. It lives as long as the reply.
+  // Returns memory for the parts of a response. The memory lives as long as the reply.
   virtual wire::Arena& arena() = 0;
   // What a client wants to do with a topic: change its offsets, subscribe to it by name, or find it by a pattern.
   enum class TopicUse : uint8_t { offsets, subscription, pattern };
@@ -37,10 +37,11 @@ void respond_with(const M& response, CoordinatorWriter& writer, GroupReplyPtr re
   writer.respond(std::move(reply));
 }
 
-// The client that sends a request, as DescribeGroups shows it.
+// Identifies the client that sends a request, as DescribeGroups shows it.
 struct GroupClient {
   std::string_view id;
-  std::string_view host;  // "/127.0.0.1"
+  // The host has Kafka's format, such as "/127.0.0.1".
+  std::string_view host;
 };
 
 // The client that commits offsets: the common fields of OffsetCommit and TxnOffsetCommit.
@@ -48,17 +49,19 @@ struct Committer {
   std::string_view group;
   std::string_view member;
   wire::Nullable<wire::String> instance;
-  int32_t generation = -1;  // of the consumer protocol: the member's epoch
+  // In the consumer protocol, the generation is the member epoch.
+  int32_t generation = -1;
   bool in_transaction = false;
   wire::Version version = 0;
-  // Whether a condition holds for all partitions of the request that exist.
+  // `all_partitions` returns whether a condition holds for every partition in the request. It skips partitions that do
+  // not exist.
   using PartitionCondition = std::function<bool(const TopicImage& topic, PartitionIndex partition)>;
   std::function<bool(const PartitionCondition&)> all_partitions;
 
-  // Whether the client is not a member of the group. Such a client assigns its partitions manually, or is a producer
-  // that does not know the member.
+  // Returns true if the client is not a member of the group. Such a client assigns its partitions manually, or is a
+  // transactional producer that does not know the consumer's member id.
   [[nodiscard]] bool is_standalone() const { return generation < 0 && member.empty() && !instance; }
-  // Older versions get illegal_generation where newer ones get group_id_not_found or stale_member_epoch.
+  // Older request versions get illegal_generation where newer ones get group_id_not_found or stale_member_epoch.
   [[nodiscard]] bool supports_newer_errors() const { return version >= (in_transaction ? 6 : 9); }
 };
 

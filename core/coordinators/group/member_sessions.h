@@ -13,29 +13,30 @@ namespace ottla {
 
 class MemberSessions {
  public:
-  // Starts the session, or extends it.
+  // Starts the member's session, or extends it.
   void renew(const MemberKeyView& member, Instant expires);
-  // A rebalance timeout ends a session in spite of heartbeats. A timeout that is running already keeps its deadline.
+  // Starts a rebalance timeout, which ends the session even if heartbeats arrive. A timeout that is already running
+  // keeps its deadline.
   void start_rebalance_timeout(const MemberKeyView& member, Instant deadline);
   void cancel_rebalance_timeout(const MemberKeyView& member);
-  // Returns true once for each session. A load starts all sessions anew.
+  // Returns true on the first call for each session. All sessions start anew when the coordinator is loaded.
   bool take_first_heartbeat(const MemberKeyView& member) {
     return !std::exchange(find_or_add(member).has_heartbeat, true);
   }
   void erase(const MemberKeyView& member);
   void erase_group(std::string_view group);
 
-  // Calls `remove` for each member whose time is up, and erases its session. If `remove` returns false, it is called
-  // again a second later. It may erase any session.
+  // Calls `remove` for each member that has timed out, and erases the member's session. If `remove` returns false, it
+  // is called again a second later. `remove` may itself erase any session.
   void expire(Instant now, const std::function<bool(const MemberKey&)>& remove);
-  // May be too early, but never too late.
+  // Returns when expire() must be called next. The result may be too early, but is never too late.
   [[nodiscard]] Instant next_deadline() const { return next_deadline_; }
 
   [[nodiscard]] bool has_rebalance_timeout(const MemberKeyView& member) const {
     const auto found = sessions_.find(member);
     return found != sessions_.end() && found->second.rebalance_deadline != Instant::never();
   }
-  // `members` is a TimelineMap by MemberKey.
+  // `members` is a TimelineMap whose keys are of the type MemberKey.
   void check_invariants(const InvariantCheck& check, const auto& members) const {
     for (const auto& [key, session] : sessions_) {
       const InvariantCheck of_group = check.about({"group", key.group});

@@ -9,8 +9,8 @@
 // A member gets a unit only when no other member owns it any more. A member is fenced if it does not revoke within its
 // rebalance timeout, or when its session times out.
 //
-// A derived class takes a heartbeat through the protected steps in their order. It decides when the epoch is bumped,
-// runs its assignor, and builds the response.
+// A derived class handles a heartbeat by calling the protected steps in order. The derived class decides when the epoch
+// is bumped, runs its assignor, and builds the response.
 #pragma once
 
 #include <map>
@@ -49,13 +49,13 @@ class ReconcilingGroups : public GroupKind {
   using Request = typename Protocol::Request;
   using Response = typename Protocol::Response;
 
-  // "Empty", "Assigning", "Reconciling" or "Stable".
+  // Returns the group's state: "Empty", "Assigning", "Reconciling" or "Stable".
   [[nodiscard]] virtual std::string_view state(std::string_view group) const;
-  // Removes everything of the group, its members included.
+  // Adds tombstones for all records of the group, including those of its members.
   void add_tombstones(CoordinatorRecords& records, std::string_view group) const;
-  // The group has no members any more.
+  // Called when the group has no members any more.
   virtual void drop_soft_state(std::string_view group);
-  // The group was loaded or converted.
+  // Starts the sessions of all members after the group was loaded or converted from another kind.
   void start_sessions(std::string_view group);
 
   // --- GroupKind
@@ -64,8 +64,8 @@ class ReconcilingGroups : public GroupKind {
   void list(std::vector<ListedGroup>& groups) const override;
   [[nodiscard]] bool is_empty(std::string_view group) const override { return !has_members(state_.members, group); }
   ErrorCode remove(std::string_view group) override;
-  // A new epoch alone would not change the assignment. So each member revokes all its units, and then gets its target
-  // again.
+  // A new epoch alone would not change the assignment. So a forced rebalance makes each member revoke all its
+  // partitions or tasks, and then gives it its target assignment again.
   ErrorCode force_rebalance(std::string_view group) override;
   // An older member epoch is accepted for partitions that the member has had ever since. A commit can be under way
   // while a heartbeat brings the next epoch, and refusing it would abort the member's transaction.
@@ -84,20 +84,24 @@ class ReconcilingGroups : public GroupKind {
   using Units = std::vector<typename State::Unit>;
   using Assignment = CurrentAssignment<typename State::Unit>;
 
-  // One request of a member: its state before and after, and the records to write.
+  // The change that one request makes to a member: the member's state before and after, and the records to write.
   struct MemberUpdate {
     std::string group;
     std::string id;
-    std::optional<Units> owned;           // what the member says that it owns, if it does
-    std::optional<std::string> replaced;  // the previous id of a static member that rejoined
-    const Member* old_member = nullptr;   // valid until the records are written
+    // The member reports that it owns these partitions or tasks. A heartbeat may leave them out.
+    std::optional<Units> owned;
+    // If a static member has rejoined, this is its previous member id.
+    std::optional<std::string> replaced;
+    // The pointer is valid until the records are written.
+    const Member* old_member = nullptr;
     Member member;
     Assignment old_assignment;
     Assignment current;
     int32_t group_epoch = kInitialGroupEpoch;
     std::optional<Units> new_target;
     CoordinatorRecords records;
-    bool needs_assignment = false;  // the member may not know its current one
+    // The response must include the assignment if the member may not know its current assignment.
+    bool needs_assignment = false;
 
     [[nodiscard]] bool has_id(std::string_view other) const { return other == id || (replaced && other == *replaced); }
     [[nodiscard]] const std::string& stored_id() const { return replaced ? *replaced : id; }
@@ -106,20 +110,23 @@ class ReconcilingGroups : public GroupKind {
   struct Assignee {
     const std::string& id;
     const Member& member;
-    const Units& target;  // the previous one
+    // This is the member's previous target assignment.
+    const Units& target;
   };
 
   ReconcilingGroups(GroupContext& context, CoordinatorWriter& writer, const State& hard_state)
       : context_(context), writer_(writer), state_(hard_state) {}
 
   // --- The steps of a heartbeat
-  // Checks the fields that both protocols have, whatever the state of the group. A member that joins may have no id.
+  // Checks the heartbeat fields that consumer and streams groups share, whatever the state of the group. A joining
+  // member may have no id.
   [[nodiscard]] static GroupError validate_heartbeat(const Request& request);
-  // Checks that a member that does not join belongs to the group.
+  // Checks that the sender of a heartbeat belongs to the group, unless it is joining.
   [[nodiscard]] GroupError check_membership(const Request& request) const;
   // Handles a heartbeat with a negative member epoch, by which a member leaves. No further step follows.
   void leave(const Request& request, GroupReplyPtr reply);
-  // Loads the member, checks its epoch against `update.owned`, and applies the fields that both protocols have.
+  // Loads the member and checks its epoch, taking `update.owned` into account. Then applies the heartbeat fields that
+  // consumer and streams groups share.
   [[nodiscard]] GroupError begin_update(const Request& request, const GroupClient& client, MemberUpdate& update) const;
   // Adds the member's records to the update. Call it when `update.member` is complete.
   void add_member_records(MemberUpdate& update) const;
@@ -131,16 +138,16 @@ class ReconcilingGroups : public GroupKind {
   // target for each of them.
   [[nodiscard]] std::vector<Assignee> assignees(const MemberUpdate& update) const;
   void set_targets(MemberUpdate& update, std::vector<Units> targets) const;
-  // Reconciles the member's assignment, writes all records, and renews the session. The error is the writer's.
+  // Reconciles the member's assignment, writes all records, and renews the session. Returns the error of the write.
   ErrorCode finish_update(MemberUpdate& update);
-  // Sets the member's id, epoch and heartbeat interval.
+  // Returns a response that has the member's id, epoch and heartbeat interval.
   [[nodiscard]] Response make_response(const MemberUpdate& update) const;
   void refuse(GroupReplyPtr reply, const GroupError& failure) {
     respond_with_error<Response>(failure, writer_, std::move(reply));
   }
 
-  // Fills the fields that the descriptions of both protocols have. `describe_member(out, key, member)` adds the others
-  // of a member. False: there is no such group.
+  // Fills the fields that the descriptions of consumer and streams groups share. `describe_member(out, key, member)`
+  // adds the remaining fields of a member. Returns false if the group does not exist.
   template <class Description, class DescribeMember>
   bool describe_group(std::string_view group, wire::Arena& arena, typename Description::Group& out,
                       DescribeMember&& describe_member) const {
@@ -170,28 +177,30 @@ class ReconcilingGroups : public GroupKind {
   [[nodiscard]] const std::string* static_member(std::string_view group, std::string_view instance) const;
   [[nodiscard]] GroupError check_instance(const MemberKeyView& key, const wire::Nullable<wire::String>& instance) const;
   [[nodiscard]] int32_t target_epoch(std::string_view group) const;
-  // Both are empty for an unknown member.
+  // An unknown member has an empty target and an empty current assignment.
   [[nodiscard]] const Units& target_of(const MemberKeyView& key) const;
   [[nodiscard]] const Assignment& assignment_of(const MemberKeyView& key) const;
-  // The units among `wanted` for which the member has to wait, because others own them or have yet to revoke them.
+  // Returns the partitions or tasks among `wanted` that the member must wait for, because other members own them or
+  // have yet to revoke them.
   [[nodiscard]] Units unreleased(const Units& wanted, const MemberKeyView& key, const Member& member) const;
-  // False: the records could not be written.
+  // Removes a member. Returns false if the records could not be written.
   virtual bool remove_member(const MemberKeyView& key);
 
   // --- Where the protocols differ
   [[nodiscard]] virtual GroupTimeouts timeouts(std::string_view group, const Member& member) const = 0;
   [[nodiscard]] virtual size_t size_max() const = 0;
   [[nodiscard]] virtual bool is_classic(const Member&) const { return false; }
-  // The units among `wanted` that `member` cannot have while `other` has `held`.
+  // Returns the partitions or tasks among `wanted` that `member` cannot have while `other` owns `held`.
   [[nodiscard]] virtual Units conflicts(const Member& member, const Units& wanted, const Member& other,
                                         const Units& held) const = 0;
-  // Returns the units that can become the given ones without being revoked, as a standby task becomes an active one. A
-  // member keeps them until then.
+  // Returns the units of work that can turn into the given ones without being revoked, as a standby task turns into an
+  // active task. A member keeps such units until they change their role.
   [[nodiscard]] virtual Units precursors(const Units&) const { return {}; }
-  // Finds the unit that reads a partition. The result is valid until the group changes.
+  // A UnitFinder returns the unit of work (a partition or a task) that reads a partition. It is valid until the group
+  // changes.
   using UnitFinder = std::function<typename State::Unit(const TopicImage& topic, PartitionIndex partition)>;
   [[nodiscard]] virtual UnitFinder unit_finder(std::string_view group) const = 0;
-  // Tombstones for records of the protocol's own types, when a member is removed and when the group is.
+  // These add tombstones for the record types that only one protocol has, when a member or the whole group is removed.
   virtual void add_own_member_tombstones(CoordinatorRecords&, const MemberKeyView&) const {}
   virtual void add_own_group_tombstones(CoordinatorRecords& records, std::string_view group) const = 0;
 
@@ -216,8 +225,9 @@ class ReconcilingGroups : public GroupKind {
   void check_owners(const InvariantCheck& check, std::string_view group, bool of_targets) const;
 
   const Assignment no_assignment_ = {};
-  std::map<std::string, Instant, std::less<>> epoch_bumped_at_;  // by group
-  std::map<std::string, int32_t, std::less<>> forced_epochs_;    // of each group's last force_rebalance()
+  std::map<std::string, Instant, std::less<>> epoch_bumped_at_;
+  // Maps each group to the epoch that its last force_rebalance() began.
+  std::map<std::string, int32_t, std::less<>> forced_epochs_;
 };
 
 extern template class ReconcilingGroups<ConsumerProtocol>;

@@ -24,7 +24,8 @@
 namespace ottla {
 
 enum class ClassicGroupState : uint8_t { empty, preparing_rebalance, completing_rebalance, stable };
-std::string_view text(ClassicGroupState state);  // as Kafka's tools print it: "PreparingRebalance"
+// Returns the state's name as Kafka's tools print it, such as "PreparingRebalance".
+std::string_view text(ClassicGroupState state);
 
 struct ClassicMember {
   using Protocol = ClassicMemberMetadata::Protocol;
@@ -35,15 +36,19 @@ struct ClassicMember {
   std::string client_host;
   Duration rebalance_timeout;
   Duration session_timeout;
-  std::vector<Protocol> protocols;  // in order of preference
+  // The member lists its protocols in order of preference.
+  std::vector<Protocol> protocols;
   std::string assignment;
 
-  bool is_new = false;          // has not received its id yet, so it cannot send heartbeats
-  GroupReplyPtr awaiting_join;  // a JoinGroup that waits
-  GroupReplyPtr awaiting_sync;  // a SyncGroup that waits
-  Instant expires;              // the session's deadline
+  // A new member has not received its id yet, so it cannot send heartbeats.
+  bool is_new = false;
+  // These are the replies to the member's JoinGroup and SyncGroup requests while those requests wait.
+  GroupReplyPtr awaiting_join;
+  GroupReplyPtr awaiting_sync;
+  Instant expires;
 
-  [[nodiscard]] std::string_view metadata(std::string_view protocol) const;  // empty: it does not support the protocol
+  // Returns the member's metadata for a protocol, or an empty string if the member does not support that protocol.
+  [[nodiscard]] std::string_view metadata(std::string_view protocol) const;
   [[nodiscard]] bool supports_protocol(std::string_view protocol) const;
   [[nodiscard]] auto owned_parts() const {
     return std::tie(id, instance, client_id, client_host, protocols, assignment);
@@ -62,29 +67,35 @@ class ClassicGroup {
   [[nodiscard]] const std::string& id() const { return id_; }
 
   ClassicGroupState state = ClassicGroupState::empty;
-  bool is_initial_rebalance =
-      false;  // the first rebalance of an empty group: waits for more members even when all have joined
-  bool new_member_added = false;     // during this round of the initial delay
-  Duration initial_delay_remaining;  // how much longer the initial delay may become
+  // The first rebalance of an empty group waits for more members, even when all known members have joined.
+  bool is_initial_rebalance = false;
+  // The initial rebalance delay is extended if a member has joined since its last extension.
+  bool new_member_added = false;
+  // The initial rebalance delay may still be extended by this much.
+  Duration initial_delay_remaining;
   int32_t generation = 0;
   std::optional<std::string> protocol_type;
   std::optional<std::string> protocol;
   std::optional<std::string> leader;
-  Timestamp since = Timestamp::none();  // when it entered its state
+  // The group entered its current state at this time.
+  Timestamp since = Timestamp::none();
   std::map<std::string, ClassicMember, std::less<>> members;
-  std::map<std::string, std::string, std::less<>> static_members;  // member id by instance id
-  std::map<std::string, Instant, std::less<>>
-      pending;  // member ids given to clients that have yet to join, with deadlines
-  std::set<std::string, std::less<>> pending_sync_members;  // members that have not sent SyncGroup in this generation
-  // The sorted hashes of the topics that members subscribe to. Nothing: they are not known.
+  // Maps the instance id of each static member to its member id.
+  std::map<std::string, std::string, std::less<>> static_members;
+  // These member ids were given to clients that have yet to join with them. Each id expires at its deadline.
+  std::map<std::string, Instant, std::less<>> pending;
+  // These members have not sent SyncGroup in the current generation.
+  std::set<std::string, std::less<>> pending_sync_members;
+  // Holds the sorted hashes of the topics that members subscribe to, or nothing if the subscriptions are unknown.
   std::optional<std::vector<size_t>> topics;
   Instant join_deadline = Instant::never();
   Instant sync_deadline = Instant::never();
-  Instant next_timeout_check = Instant::never();  // when ClassicGroups checks its timeouts next
+  Instant next_timeout_check = Instant::never();
   CoordinatorMemory::Charge charge;
-  std::string owner;  // of the charge: the user who has joined last
+  // The group's memory is charged to the user who joined last.
+  std::string owner;
 
-  // ClassicGroups has two more copies of the id.
+  // The group id counts three times, because ClassicGroups keeps two more copies of it.
   [[nodiscard]] auto owned_parts() const {
     return std::tie(id_, id_, id_, protocol_type, protocol, leader, members, static_members, pending,
                     pending_sync_members, topics);
@@ -96,7 +107,7 @@ class ClassicGroup {
 
   [[nodiscard]] ClassicMember* find(std::string_view member);
   [[nodiscard]] bool is_leader(std::string_view member) const { return leader == member; }
-  // Returns none, unknown_member_id or fenced_instance_id.
+  // Validates a member's id and instance id. Returns none, unknown_member_id or fenced_instance_id.
   [[nodiscard]] ErrorCode check_member(std::string_view member, const wire::Nullable<wire::String>& instance) const;
 
   // --- Subscriptions. They are known only for the protocol type "consumer".
@@ -104,31 +115,30 @@ class ClassicGroup {
   [[nodiscard]] bool is_subscribed_to(std::string_view topic) const {
     return topics ? std::ranges::binary_search(*topics, KeyedHash()(topic)) : uses_consumer_protocol();
   }
-  // Whether the subscribed topics are known, so that offsets in other topics may expire. They are not while a group of
-  // consumers rebalances, and never are for other protocol types.
+  // Returns whether offsets may expire in topics that no member subscribes to. That requires known subscriptions, so a
+  // group with members must be stable and have the protocol type "consumer".
   [[nodiscard]] bool offsets_may_expire() const;
-  // When the last member left; none() while there are members, or if there never were any.
+  // Returns when the last member left. Returns none() while the group has members, or if it never had any.
   [[nodiscard]] Timestamp empty_since() const;
 
-  // Whether a client with these protocols can become a member.
+  // Returns whether a client that offers these protocols can become a member.
   [[nodiscard]] bool supports_protocols(std::string_view type,
                                         const wire::Array<wire::JoinGroupRequest::Protocol>& offered) const;
   [[nodiscard]] size_t joined_count() const;
   [[nodiscard]] bool all_joined() const { return joined_count() == members.size() && pending.empty(); }
-  [[nodiscard]] Duration rebalance_timeout() const;  // the longest of any member
+  // Returns the longest rebalance timeout of any member.
+  [[nodiscard]] Duration rebalance_timeout() const;
 
   ClassicMember& add(ClassicMember member, std::string_view type);
   void remove(std::string_view member);
-  // A static member has rejoined with a new member id.
+  // Gives a static member the new member id with which it has rejoined.
   ClassicMember& rename(const std::string& member, const std::string& to);
-  // Elects a leader among the members that have rejoined. False: none has.
+  // Elects a leader among the members that have rejoined. Returns false if no member has rejoined.
   bool elect_joined_leader();
   void begin_generation(Timestamp wall);
   [[nodiscard]] std::string choose_protocol() const;
 
-  // The group's record as it would be written now.
   [[nodiscard]] ClassicGroupRecord record() const;
-  // The group's earliest timeout.
   [[nodiscard]] Instant next_deadline() const;
 
  private:

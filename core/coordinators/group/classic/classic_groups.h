@@ -38,15 +38,16 @@ class ClassicGroups final : public GroupKind {
 
   // --- For the rest of the coordinator
   [[nodiscard]] const ClassicGroup* find(std::string_view group) const;
-  // `out` keeps views of the group: they are valid until the next turn.
+  // Describes a group. `out` keeps views into the group, which are valid until the next turn of the event loop.
   static void describe(const ClassicGroup& group, wire::Arena& arena, wire::DescribeGroupsResponse::Group& out);
-  // Writes an empty group for each id, which must have no group of any kind. The error is the writer's.
+  // Writes an empty group for each id. No group of any kind may have one of these ids. Returns the error of the write.
   ErrorCode create_empty(const std::set<std::string>& ids);
 
   // --- Upgrade and downgrade. The caller writes the records.
-  // The group has become a consumer group. Requests that wait here get REBALANCE_IN_PROGRESS.
+  // Called when a classic group has become a consumer group. Its waiting requests get REBALANCE_IN_PROGRESS.
   void on_upgrade(std::string_view group);
-  // The group was a consumer group. It begins with a rebalance: some members may not have reconciled their assignment.
+  // Called when a consumer group has become a classic group. The group begins with a rebalance, because some members
+  // may not have reconciled their assignment.
   void on_downgrade(ClassicGroup group);
 
   // --- GroupKind
@@ -75,18 +76,18 @@ class ClassicGroups final : public GroupKind {
  private:
   struct SoftState {
     std::map<std::string, ClassicGroup, std::less<>> groups;
-    std::set<std::pair<Instant, std::string>>
-        timer_queue;  // ClassicGroup::next_timeout_check of every group that has one
+    // Orders the groups by their ClassicGroup::next_timeout_check. Groups without a timeout are left out.
+    std::set<std::pair<Instant, std::string>> timer_queue;
   };
 
   [[nodiscard]] ClassicGroup* find_mutable(std::string_view group);
   void drop(const std::string& id);
-  // Drops a group that has no members and no record: a request merely mentioned it.
+  // Drops a group that has no members and no record. Such a group exists only because a request mentioned its id.
   void drop_if_unused(const std::string& id);
   // Must be called when one of the group's deadlines may have become earlier, or its size has changed.
   void schedule(ClassicGroup& group);
 
-  // JoinGroup
+  // --- JoinGroup
   ErrorCode admit_member(ClassicGroup& group, const wire::JoinGroupRequest& request, const Reply& client);
   void join_new(ClassicGroup& group, const wire::JoinGroupRequest& request, const GroupClient& client,
                 GroupReplyPtr reply);
@@ -102,7 +103,7 @@ class ClassicGroups final : public GroupKind {
                           std::string_view leader, bool skip_assignment);
   [[nodiscard]] bool can_accept_member(const ClassicGroup& group, std::string_view member) const;
 
-  // Rebalance
+  // --- Rebalance
   void rebalance_or_complete(ClassicGroup& group, std::string_view reason);
   void prepare_rebalance(ClassicGroup& group, std::string_view reason);
   void complete_if_all_joined(ClassicGroup& group);
@@ -110,12 +111,12 @@ class ClassicGroups final : public GroupKind {
   void on_initial_delay_elapsed(ClassicGroup& group);
   void on_sync_timeout(ClassicGroup& group);
 
-  // SyncGroup
+  // --- SyncGroup
   void store_assignment(ClassicGroup& group, const wire::SyncGroupRequest& request);
   void send_sync_response(const ClassicGroup& group, const ClassicMember& member, GroupReplyPtr reply);
   void fail_pending_syncs(ClassicGroup& group, ErrorCode error);
 
-  // LeaveGroup and session timeouts
+  // --- LeaveGroup and session timeouts
   ErrorCode remove_leaving_member(ClassicGroup& group, const wire::LeaveGroupRequest::Member& leaving);
   void fail_member_requests(ClassicMember& member, std::string_view member_id, ErrorCode error);
   void check_timeouts(ClassicGroup& group);

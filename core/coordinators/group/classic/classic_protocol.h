@@ -15,7 +15,8 @@
 
 namespace ottla {
 
-// What makes a JoinGroup invalid for any group: invalid_group_id, invalid_session_timeout, invalid_request.
+// Checks the parts of a JoinGroup request that do not depend on the group. Fails with invalid_group_id,
+// invalid_session_timeout or invalid_request.
 [[nodiscard]] ErrorCode check_join(const wire::JoinGroupRequest& request, const GroupClient& client,
                                    const GroupSettings& settings);
 
@@ -31,8 +32,8 @@ void send_join_error(CoordinatorWriter& writer, GroupReplyPtr reply, std::string
 void send_sync_error(CoordinatorWriter& writer, GroupReplyPtr reply, ErrorCode error);
 void send_heartbeat_response(CoordinatorWriter& writer, GroupReplyPtr reply, ErrorCode error);
 
-// The response to a LeaveGroup. `remove_leaving_member` removes one member and returns its error. Before version 3 a
-// request has one member, whose error is the top-level error.
+// Builds the response to a LeaveGroup request. `remove_leaving_member` removes one member and returns its error. Before
+// version 3 a request has one member, whose error is the top-level error.
 template <class RemoveLeavingMember>
 wire::LeaveGroupResponse build_leave_group_response(const wire::LeaveGroupRequest& request, GroupReply& reply,
                                                     RemoveLeavingMember&& remove_leaving_member) {

@@ -1,6 +1,6 @@
-// The subscriptions and assignments that are embedded in JoinGroup and SyncGroup, for the protocol type "consumer". The
-// coordinator reads and writes them only when a group migrates between the protocols. These bytes have topic names,
-// while we keep topic ids.
+// Reads and writes the subscriptions and assignments that are embedded in JoinGroup and SyncGroup, for the protocol
+// type "consumer". The coordinator needs them when a group migrates between the classic and the consumer protocol. The
+// encoded form names topics, while the coordinator keeps topic ids.
 #pragma once
 
 #include <optional>
@@ -14,19 +14,22 @@
 namespace ottla {
 
 struct Subscription {
-  std::vector<std::string> topics;  // ascending, each once
-  Partitions owned;                 // only in topics that exist
+  // The topic names are sorted and unique.
+  std::vector<std::string> topics;
+  // The owned partitions leave out topics that do not exist.
+  Partitions owned;
   std::optional<std::string> rack;
-  int16_t version = 0;  // of the bytes; the response to the member has the same
+  // The member encoded its subscription in this version, and gets its assignment in the same version.
+  int16_t version = 0;
 };
 
-// Nothing: the bytes cannot be read.
+// Both functions return nothing if the bytes are malformed.
 std::optional<Subscription> read_subscription(std::string_view bytes, const MetadataImage& image);
 std::optional<Partitions> read_assignment(std::string_view bytes, const MetadataImage& image);
-// Whether an assignment also has data of its assignor, as those of Kafka Streams have.
+// Returns whether an assignment carries user data from its assignor, as the assignments of Kafka Streams do.
 bool has_user_data(std::string_view assignment);
 
-// Deleted topics have no name and are left out.
+// Encodes an assignment. Deleted topics are left out, because they have no name any more.
 std::string write_assignment(const Partitions& partitions, int16_t version, const MetadataImage& image);
 
 }  // namespace ottla

@@ -25,14 +25,15 @@
 
 namespace ottla {
 
-// For subscriptions by regular expression.
+// These bounds apply to the regular expressions that members subscribe with.
 inline constexpr Pattern::Bounds kPatternBounds{.text_size_max = limits::kPatternSizeMax,
                                                 .program_size_max = limits::kPatternProgramMax,
                                                 .depth_max = limits::kPatternDepthMax};
 
 class ConsumerGroups final : public ReconcilingGroups<ConsumerProtocol> {
  public:
-  // Called before a member is removed. True: the group was downgraded to the classic protocol, without that member.
+  // The callback runs before a member is removed. It returns true if it has downgraded the group to the classic
+  // protocol, without that member.
   using Downgrade = std::function<bool(std::string_view group, std::string_view leaving)>;
 
   ConsumerGroups(GroupContext& context, CoordinatorWriter& writer, const GroupState& hard_state, Downgrade downgrade)
@@ -40,20 +41,20 @@ class ConsumerGroups final : public ReconcilingGroups<ConsumerProtocol> {
         patterns_(hard_state.consumer_patterns),
         downgrade_(std::move(downgrade)) {}
 
-  // Checks what does not depend on the state of the group.
+  // Checks the parts of a heartbeat that do not depend on the state of the group.
   [[nodiscard]] GroupError validate_request(const Request& request, const GroupReply& client) const;
-  // The request is valid, and no group of another kind has its id.
+  // Handles a valid heartbeat. No group of another kind may have the request's group id.
   void heartbeat(const Request& request, const GroupClient& client, GroupReplyPtr reply);
 
   // --- Requests of classic members in a consumer group
   void classic_join(const wire::JoinGroupRequest& request, const GroupClient& client, GroupReplyPtr reply);
   void classic_sync(const wire::SyncGroupRequest& request, GroupReplyPtr reply);
   void classic_heartbeat(const wire::HeartbeatRequest& request, GroupReplyPtr reply);
-  // An administrator also removes members of the consumer protocol this way.
+  // Administrators also use LeaveGroup to remove members of the consumer protocol.
   void classic_leave(const wire::LeaveGroupRequest& request, GroupReplyPtr reply);
 
   // --- For the rest of the coordinator
-  // Whether members remain without `member`, and all of them use the classic protocol.
+  // Returns whether the group has members other than `member`, and all of those use the classic protocol.
   [[nodiscard]] bool has_only_classic_members_except(std::string_view group, std::string_view member) const;
   void describe(std::string_view group, wire::Arena& arena, wire::ConsumerGroupDescribeResponse::Group& out) const;
   void drop_soft_state(std::string_view group) override;
@@ -62,13 +63,16 @@ class ConsumerGroups final : public ReconcilingGroups<ConsumerProtocol> {
   void check_invariants(const InvariantCheck& check) const override;
 
  private:
-  // The names of the topics that an expression matches, sorted. They do not depend on a member's permissions.
+  // The sorted names of the topics that a regular expression matches, before any member's permissions are applied.
   struct Matches {
-    std::optional<Offset> topics_changed;  // GroupContext::topics_changed when they were listed
+    // GroupContext::topics_changed had this value when the topics were listed.
+    std::optional<Offset> topics_changed;
     std::vector<std::string> topics;
-    std::vector<std::string> candidates;  // names that have yet to be matched
+    // These topic names have yet to be matched against the expression.
+    std::vector<std::string> candidates;
     CoordinatorMemory::Charge charge;
-    std::string resolver;  // the member whose permissions have last filtered them for the group
+    // The group's list of matching topics was last filtered with the permissions of this member.
+    std::string resolver;
 
     [[nodiscard]] size_t memory_size(std::string_view pattern) const {
       return sizeof(*this) + pattern.size() + owned_size(topics) + owned_size(candidates);
@@ -76,22 +80,27 @@ class ConsumerGroups final : public ReconcilingGroups<ConsumerProtocol> {
   };
   // The soft state of a group that has members.
   struct SoftState {
-    std::optional<Offset> topics_changed;    // when its subscriptions were last compared with the topics
-    std::map<std::string, Matches> matches;  // by expression
+    // GroupContext::topics_changed had this value when the group's subscriptions were last compared with the topics.
+    std::optional<Offset> topics_changed;
+    // The key is the regular expression.
+    std::map<std::string, Matches> matches;
   };
   struct Update : MemberUpdate {
-    const GroupReply* client = nullptr;                                     // for authorization
-    std::map<std::string, std::vector<std::string>, std::less<>> patterns;  // of the whole group, with their topics
-    bool has_unresolved_patterns = false;                                   // a later heartbeat continues
+    // The client's reply is needed to authorize topics.
+    const GroupReply* client = nullptr;
+    // Maps each regular expression of the whole group to its topics.
+    std::map<std::string, std::vector<std::string>, std::less<>> patterns;
+    // If a regular expression is not fully resolved yet, a later heartbeat continues the work.
+    bool has_unresolved_patterns = false;
   };
 
-  // ConsumerGroupHeartbeat
+  // --- ConsumerGroupHeartbeat
   static void apply_request(const Request& request, ConsumerMember& member);
   ErrorCode update_assignment(Update& update);
   void maybe_bump_group_epoch(Update& update);
   void send_response(const Request& request, const Update& update, GroupReplyPtr reply);
 
-  // Subscriptions
+  // --- Subscriptions
   bool resolve_patterns(Update& update, bool topics_changed, std::map<std::string, Matches>& matches) const;
   bool update_matches(std::string_view pattern, Matches& matches, int64_t& steps_left) const;
   [[nodiscard]] std::vector<std::span<const std::string>> different_subscriptions(const Update& update) const;
@@ -102,13 +111,13 @@ class ConsumerGroups final : public ReconcilingGroups<ConsumerProtocol> {
   [[nodiscard]] std::set<std::string_view> subscribed(const Update& update) const;
   [[nodiscard]] bool is_subscribed_to(std::string_view group, std::string_view topic) const;
 
-  // target_assignment.cc
+  // --- Defined in target_assignment.cc
   [[nodiscard]] std::vector<Partitions> assign(const Update& update) const;
 
-  // group_invariants.cc
+  // --- Defined in group_invariants.cc
   void check_target_is_complete(const InvariantCheck& check, std::string_view group) const;
 
-  // classic_members.cc
+  // --- Defined in classic_members.cc
   ErrorCode apply_classic_join(const wire::JoinGroupRequest& request, const GroupClient& client,
                                std::string_view new_id, Update& update);
   ErrorCode find_classic_member(const wire::JoinGroupRequest& request, std::string_view new_id, Update& update) const;
@@ -117,7 +126,7 @@ class ConsumerGroups final : public ReconcilingGroups<ConsumerProtocol> {
   [[nodiscard]] ErrorCode check_sync(const wire::SyncGroupRequest& request) const;
   [[nodiscard]] bool supports_protocols(std::string_view group, const wire::JoinGroupRequest& request) const;
 
-  // ReconcilingGroups
+  // --- ReconcilingGroups
   bool remove_member(const MemberKeyView& key) override {
     return downgrade_(key.group, key.member) || ReconcilingGroups::remove_member(key);
   }

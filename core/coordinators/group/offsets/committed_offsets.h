@@ -1,7 +1,8 @@
 // The committed offsets of groups: OffsetCommit, TxnOffsetCommit, OffsetFetch, OffsetDelete and expiration.
 //
-// This class knows nothing of members. The coordinator checks with the groups whether a client may commit, and which
-// topics are subscribed, and passes the results in. It has no soft state either: all that it returns is in the log.
+// This class knows nothing about members. The coordinator asks the group whether a client may commit and which topics
+// are subscribed, and passes the results in. The class has no soft state either, so everything it returns is in the
+// log.
 #pragma once
 
 #include <optional>
@@ -30,7 +31,8 @@ class CommittedOffsets {
   CommittedOffsets(const GroupContext& context, CoordinatorWriter& writer, const GroupState& hard_state)
       : context_(context), writer_(writer), hard_state_(hard_state) {}
 
-  // `validation_error` is the group's validation of the client. An error there is returned for every partition.
+  // `validation_error` is the result of the group's check of the client. If it is an error, every partition gets that
+  // error in the response.
   void commit(const wire::OffsetCommitRequest& request, ErrorCode validation_error, Timestamp wall,
               GroupReplyPtr reply);
   void commit(const wire::TxnOffsetCommitRequest& request, ErrorCode validation_error, Timestamp wall,
@@ -41,24 +43,26 @@ class CommittedOffsets {
   void fetch(const wire::OffsetFetchRequest::Group& request, bool require_stable, wire::Arena& arena,
              wire::OffsetFetchResponse::Group& out) const;
 
-  // `validation_error`: as in commit().
+  // Deletes offsets. If `validation_error` is an error, the whole request fails with it.
   void remove(const wire::OffsetDeleteRequest& request, ErrorCode validation_error, const OffsetUsage& use,
               GroupReplyPtr reply);
-  // These three write in batches. False: a batch could not be written, and the rest is still there.
+  // These two functions and expire() write tombstones in batches. They return false if a batch could not be written;
+  // the remaining offsets then still exist.
   bool remove_group(std::string_view group) { return remove_all(hard_state_.offset_keys(group)); }
   bool remove_all(const std::vector<OffsetKey>& keys_to_delete);
   // Checks some offsets of one group from `from` on, and removes the expired ones. Advances `from` to the next
   // unchecked offset, or to the next group when this one is done.
   bool expire(OffsetKey& from, const OffsetUsage& use, Timestamp wall);
 
-  // Offsets in open transactions count too.
+  // Returns whether the group has offsets, including those in open transactions.
   [[nodiscard]] bool has(std::string_view group) const { return hard_state_.has_offsets(group); }
 
  private:
   template <class Request, class Response>
   void commit(const Request& request, ErrorCode validation_error, const ProducerIdAndEpoch& transaction,
               std::optional<Timestamp> expires_at, Timestamp wall, GroupReplyPtr reply);
-  // The partitions in which the group may have an offset, sorted. Nothing: there are `count_max` or more.
+  // The sorted partitions in which a group may have an offset. known_partitions() returns nothing if there are
+  // `count_max` or more.
   using KnownPartitions = std::optional<std::vector<std::pair<std::string_view, int32_t>>>;
   [[nodiscard]] KnownPartitions known_partitions(std::string_view group, size_t count_max) const;
   void fetch_partition(const OffsetKeyView& key, bool require_stable, bool marks_copies,

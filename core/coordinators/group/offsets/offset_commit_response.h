@@ -1,4 +1,5 @@
-// The responses to OffsetCommit and TxnOffsetCommit: an error for each partition, in the order of the request.
+// Builds the responses to OffsetCommit and TxnOffsetCommit. They have an error code for each partition, in the order of
+// the request.
 #pragma once
 
 #include <cstddef>

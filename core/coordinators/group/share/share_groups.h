@@ -29,7 +29,7 @@ class ShareGroups final : public GroupKind {
   ShareGroups(GroupContext& context, CoordinatorWriter& writer, const ShareState& hard_state)
       : context_(context), writer_(writer), hard_state_(hard_state), offsets_(context, writer, hard_state) {}
 
-  // `conflict` is the error if the id belongs to another kind of group.
+  // `conflict` is the error to respond with if the group id belongs to another kind of group.
   void heartbeat(const wire::ShareGroupHeartbeatRequest& request, const GroupClient& client, const GroupError& conflict,
                  GroupReplyPtr reply);
   void alter_offsets(const wire::AlterShareGroupOffsetsRequest& request, const GroupError& conflict,
@@ -83,7 +83,8 @@ class ShareGroups final : public GroupKind {
   const ShareState& hard_state_;
   ShareOffsets offsets_;
   MemberSessions sessions_;
-  // By group: GroupContext::topics_changed when all its subscribed partitions were last known to have state.
+  // Maps each group to the value of GroupContext::topics_changed at which all its subscribed partitions were last known
+  // to have share state.
   std::map<std::string, Offset, std::less<>> topics_followed_;
   Instant now_;
 };

@@ -20,12 +20,12 @@ class ShareOffsets {
   ShareOffsets(const GroupContext& context, CoordinatorWriter& writer, const ShareState& hard_state)
       : context_(context), writer_(writer), hard_state_(hard_state) {}
 
-  // --- For leaders. Nobody may learn a result before respond() has sent its reply.
+  // --- For partition leaders. A result must not reach anybody before respond() has sent its reply.
   Result<StoredShareState, ErrorCode> load(const SharePartitionKey& key, LeaderEpoch leader_epoch);
   ErrorCode save(const SharePartitionKey& key, ShareToken token, int64_t sequence, std::string_view snapshot);
   void respond(ReplyPtr reply) { writer_.respond(std::move(reply)); }
 
-  // Creates the state that the group lacks in this topic. The error is the writer's.
+  // Creates share state for those partitions of the topic in which the group has none. Returns the error of the write.
   ErrorCode initialize(std::string_view group, const TopicImage& topic);
 
   // --- For a share group that exists and has no members
@@ -52,7 +52,8 @@ class ShareOffsets {
   const GroupContext& context_;
   CoordinatorWriter& writer_;
   const ShareState& hard_state_;
-  CoordinatorRecords records_;  // a buffer that store() reuses
+  // store() reuses this buffer.
+  CoordinatorRecords records_;
   Instant cleanup_at_ = Instant::never();
   SharePartitionKey cleanup_from_{};
 };

@@ -1,4 +1,4 @@
-// The records of consumer groups (KIP-848), as values.
+// The in-memory form of the records of consumer groups (KIP-848).
 #pragma once
 
 #include <compare>
@@ -18,16 +18,20 @@ struct AssignedPartition {
   PartitionIndex partition;
   friend auto operator<=>(const AssignedPartition&, const AssignedPartition&) = default;
 };
-using Partitions = std::vector<AssignedPartition>;  // ascending, each once
+// The partitions are sorted and unique.
+using Partitions = std::vector<AssignedPartition>;
 
 struct ConsumerGroup {
   int32_t epoch = 0;
-  int64_t metadata_hash = 0;  // of the subscribed topics, as they were when the epoch began
+  // The hash covers the subscribed topics as they were when the group epoch began.
+  int64_t metadata_hash = 0;
 };
 // The topics that a regular expression matched when it was last resolved.
 struct ConsumerPattern {
-  std::vector<std::string> topics;  // ascending
-  Offset image_end;                 // of the metadata that it was resolved against
+  // The topic names are sorted.
+  std::vector<std::string> topics;
+  // The expression was resolved against the metadata image with this end offset.
+  Offset image_end;
   Timestamp at;
   [[nodiscard]] auto owned_parts() const { return std::tie(topics); }
 };
@@ -61,7 +65,8 @@ struct ClassicMemberMetadata {
     [[nodiscard]] auto owned_parts() const { return std::tie(name, metadata); }
   };
   Duration session_timeout;
-  std::vector<Protocol> protocols;  // in order of preference
+  // The member lists its protocols in order of preference.
+  std::vector<Protocol> protocols;
   friend bool operator==(const ClassicMemberMetadata&, const ClassicMemberMetadata&) = default;
   [[nodiscard]] auto owned_parts() const { return std::tie(protocols); }
 };
@@ -71,8 +76,10 @@ struct ConsumerMember {
   std::optional<std::string> rack;
   std::string client_id;
   std::string client_host;
-  std::vector<std::string> topics;     // subscribed to by name, ascending
-  std::optional<std::string> pattern;  // a regular expression for further topics
+  // The member subscribes to these topics by name. They are sorted.
+  std::vector<std::string> topics;
+  // The member also subscribes to the topics that match this regular expression.
+  std::optional<std::string> pattern;
   Duration rebalance_timeout;
   std::optional<std::string> assignor;
   std::optional<ClassicMemberMetadata> classic;

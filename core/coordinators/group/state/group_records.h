@@ -7,7 +7,7 @@
 
 namespace ottla {
 
-// Encoding cannot fail: all texts came in requests, whose checks keep them short enough for a record.
+// Encoding cannot fail, because all strings came in requests, whose validation keeps them short enough for a record.
 template <wire::WireMessage M>
 void append_record_part(const M& part, wire::Version version, BytesBuffer& out) {
   wire::write_record_prefix(wire::message_of<M>(), version, out);
@@ -16,7 +16,8 @@ void append_record_part(const M& part, wire::Version version, BytesBuffer& out) 
 }
 template <wire::WireMessage K, wire::WireMessage V>
 void add_record(CoordinatorRecords& records, const K& key, const V& value, wire::Version version) {
-  if (records.is_oversized()) return;  // each key repeats the group's id
+  // Each key repeats the group id, so an oversized batch must not grow any further.
+  if (records.is_oversized()) return;
   records.add([&](BytesBuffer& out) { append_record_part(key, 0, out); },
               [&](BytesBuffer& out) { append_record_part(value, version, out); });
 }

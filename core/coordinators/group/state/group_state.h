@@ -8,7 +8,8 @@
 //   ConsumerGroup...   a group of the consumer protocol, in six record types: the group, its assignment epoch, its
 //                      resolved regular expressions, and each member's metadata, target assignment and current
 //                      assignment (see consumer_state.h)
-//   StreamsGroup...    a streams group: the same, with its topology in place of expressions (see streams_state.h)
+//   StreamsGroup...    a streams group. Its records are like those of a consumer group, with a topology in place of the
+//                      regular expressions (see streams_state.h)
 //   ShareGroup...      a share group, its members and its share-partitions (see share_state.h)
 //
 // A group exists when it has a record of any kind. A client that commits without being a member makes a "simple" group,
@@ -35,16 +36,15 @@
 
 namespace ottla {
 
-// The key of one committed offset.
 struct OffsetKey {
   std::string group;
   std::string topic;
   PartitionIndex partition;
   [[nodiscard]] auto owned_parts() const { return std::tie(group, topic); }
 };
-// Sorts before all keys of the group, and after those of the groups before it.
+// Returns a key that sorts before all keys of the group, and after those of earlier groups.
 inline OffsetKey first_key_of(std::string group) { return {std::move(group), {}, PartitionIndex(INT32_MIN)}; }
-// Sorts after all keys of the group, and before those of the groups after it.
+// Returns a key that sorts after all keys of the group, and before those of later groups.
 inline OffsetKey first_key_after(const std::string& group) { return first_key_of(group + '\0'); }
 
 struct OffsetKeyView {
@@ -71,8 +71,10 @@ struct CommittedOffset {
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
   std::string metadata;
   Timestamp committed_at;
-  std::optional<Timestamp> expires_at;  // from the retention time of OffsetCommit before v5
-  Offset written_at;                    // the offset of its record
+  // An offset has its own expiry time only if an OffsetCommit before version 5 gave a retention time.
+  std::optional<Timestamp> expires_at;
+  // The record of the commit has this offset in __consumer_offsets.
+  Offset written_at;
   [[nodiscard]] auto owned_parts() const { return std::tie(metadata); }
 };
 
@@ -94,13 +96,15 @@ struct PendingKeyLess {
 
 struct ClassicMemberRecord {
   std::string id;
-  std::optional<std::string> instance;  // a static member has one
+  // Only a static member has an instance id.
+  std::optional<std::string> instance;
   std::string client_id;
   std::string client_host;
   Duration rebalance_timeout;
   Duration session_timeout;
-  std::string subscription;  // the bytes that this member sent
-  std::string assignment;    // the bytes that the leader sent for it
+  // The subscription is stored as the member encoded it, and the assignment as the group's leader encoded it.
+  std::string subscription;
+  std::string assignment;
   [[nodiscard]] auto owned_parts() const {
     return std::tie(id, instance, client_id, client_host, subscription, assignment);
   }
@@ -109,9 +113,11 @@ struct ClassicMemberRecord {
 struct ClassicGroupRecord {
   std::string protocol_type;
   int32_t generation = 0;
-  std::optional<std::string> protocol;  // nothing while there are no members
+  // A group without members has no protocol.
+  std::optional<std::string> protocol;
   std::optional<std::string> leader;
-  Timestamp since = Timestamp::none();  // when the group entered its state
+  // The group entered its current state at this time.
+  Timestamp since = Timestamp::none();
   std::vector<ClassicMemberRecord> members;
   [[nodiscard]] auto owned_parts() const { return std::tie(protocol_type, protocol, leader, members); }
 };
@@ -132,21 +138,22 @@ struct GroupState {
   bool replay(const ReplayedRecord& record, wire::Arena& arena);
   void replay_end_transaction_marker(const ProducerIdAndEpoch& transaction, bool committed);
 
-  // Whether the group has any offset, pending ones included. `committed`: considers only committed records.
+  // Returns whether the group has any offset, including those in open transactions. If `committed` is set, only records
+  // that are committed in the log count.
   [[nodiscard]] bool has_offsets(std::string_view group, bool committed = false) const;
   [[nodiscard]] bool has_pending(std::string_view group) const;
   // These return the keys that have a committed or a pending offset, for one group or for some topics. Deleting the
   // offsets takes a tombstone for each of these keys.
   [[nodiscard]] std::vector<OffsetKey> offset_keys(std::string_view group) const;
   [[nodiscard]] std::vector<OffsetKey> offset_keys_in(const std::set<std::string, std::less<>>& topics) const;
-  // The first group at or after `from` that has a committed offset or a record of its own.
+  // Returns the first group id at or after `from` that has a committed offset or a group record.
   [[nodiscard]] std::optional<std::string> first_group_from(const std::string& from) const;
-  // Equal states give equal texts.
+  // Returns the whole state as text. Equal states give equal texts.
   [[nodiscard]] std::string dump() const;
 
   TimelineMap<OffsetKey, CommittedOffset, OffsetKeyLess> offsets;
   TimelineMap<PendingKey, CommittedOffset, PendingKeyLess> pending;
-  // Producers with a pending offset at the key.
+  // Maps each key to the producers that have an offset for it in an open transaction.
   TimelineMap<OffsetKey, std::vector<ProducerId>, OffsetKeyLess> unstable;
   TimelineMap<std::string, ClassicGroupRecordPtr> classic;
   ConsumerState consumers;

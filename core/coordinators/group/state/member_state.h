@@ -1,6 +1,6 @@
-// What the records of consumer groups and streams groups have in common, as values. A group counts its changes in
-// epochs. Its target assignment says what each member is to own in an epoch, and a member's current assignment says how
-// far it has reconciled. The unit of an assignment is a partition or a task.
+// The in-memory form of the records that consumer groups and streams groups have in common. A group counts its changes
+// in epochs. Its target assignment says what each member should own in an epoch, and a member's current assignment says
+// how far that member has reconciled. The unit of an assignment is a partition or a task.
 #pragma once
 
 #include <algorithm>
@@ -45,7 +45,8 @@ void for_each_entry(const Map& map, Visit&& visit) {
     return true;
   });
 }
-// Calls `visit(member id, value)` for the entries of one group in a TimelineMap by MemberKey, in the order of the ids.
+// Calls `visit(member id, value)` for the entries of one group, in the order of the member ids. `map` is a TimelineMap
+// whose keys are of the type MemberKey.
 template <class Map, class Visit>
 void for_each_member(const Map& map, std::string_view group, Visit&& visit) {
   map.for_each_from(MemberKeyView(group, {}), [&](const MemberKey& key, const auto& value) {
@@ -53,7 +54,7 @@ void for_each_member(const Map& map, std::string_view group, Visit&& visit) {
     return key.group == group;
   });
 }
-// The id of the first such entry for which `matches(member id, value)` holds, or null.
+// Returns the id of the group's first member for which `matches(member id, value)` holds, or null.
 template <class Map, class Matches>
 const std::string* find_member_if(const Map& map, std::string_view group, Matches&& matches) {
   const std::string* found = nullptr;
@@ -74,7 +75,7 @@ size_t count_members(const Map& map, std::string_view group) {
   return count;
 }
 
-// --- Sets of units: vectors that ascend and have each unit once
+// --- Sets of partitions or tasks, stored as sorted vectors without duplicates
 
 template <class Unit>
 std::vector<Unit> as_set(std::vector<Unit> units) {
@@ -102,25 +103,30 @@ std::vector<Unit> union_of(const std::vector<Unit>& a, const std::vector<Unit>& 
 }
 
 struct TargetAssignmentMetadata {
-  int32_t epoch = 0;  // for which it was computed
+  // The target assignment was computed for this group epoch.
+  int32_t epoch = 0;
   Timestamp computed_at;
 };
 
 // As in Kafka, a new group has this epoch before its first member joins.
 inline constexpr int32_t kInitialGroupEpoch = 1;
 inline constexpr int32_t kLeaveEpoch = -1;
-inline constexpr int32_t kStaticLeaveEpoch = -2;  // a static member that will rejoin
+// A static member sends this epoch when it leaves and intends to rejoin.
+inline constexpr int32_t kStaticLeaveEpoch = -2;
 
 enum class ReconciliationState : int8_t { stable = 0, unrevoked = 1, unreleased = 2 };
 
 template <class Unit>
 struct CurrentAssignment {
   int32_t epoch = 0;
-  int32_t previous_epoch = 0;  // accepted too, because the response with the new epoch may be lost
+  // The previous member epoch is still accepted, because the response with the new epoch may have been lost.
+  int32_t previous_epoch = 0;
   ReconciliationState state = ReconciliationState::stable;
   std::vector<Unit> assigned;
-  std::vector<Unit> revoking;                                    // to be revoked before the member gets the next epoch
-  std::vector<std::pair<Unit, int32_t>> assignment_epochs = {};  // of the units in both lists, ascending
+  // The member must revoke these partitions or tasks before it gets the next epoch.
+  std::vector<Unit> revoking;
+  // Each entry of `assigned` and `revoking` has the epoch in which the member got it. The list is sorted.
+  std::vector<std::pair<Unit, int32_t>> assignment_epochs = {};
 
   // Returns the member epoch since which the member has owned the unit continuously. Returns the current member epoch
   // if that is unknown.
@@ -132,7 +138,7 @@ struct CurrentAssignment {
   [[nodiscard]] auto owned_parts() const { return std::tie(assigned, revoking, assignment_epochs); }
 };
 
-// The five record types that both kinds of group have.
+// The five record types that consumer groups and streams groups both have.
 template <class GroupType, class MemberType, class UnitType>
 struct MembershipState {
   using Group = GroupType;

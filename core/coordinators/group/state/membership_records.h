@@ -7,7 +7,7 @@
 
 namespace ottla {
 
-// Kafka's records for the maps of a MembershipState.
+// Names Kafka's record type for each map of a MembershipState.
 template <class State>
 struct MembershipRecordTypes;
 template <>

@@ -9,7 +9,7 @@
 
 namespace ottla {
 
-// Nothing: the record is of another kind, or cannot be read.
+// Returns nothing if the record is of another type or cannot be decoded.
 template <wire::WireMessage M>
 std::optional<M> decode_as(const wire::RecordEnvelope& record, wire::Arena& arena) {
   if (record.message != &wire::message_of<M>()) return std::nullopt;
@@ -24,8 +24,9 @@ std::optional<M> decode_value(BytesView bytes, wire::Arena& arena) {
   return record.ok() ? decode_as<M>(*record, arena) : std::nullopt;
 }
 
-// Replays a record if it is of this kind: a value goes into the map under the key that `key_of` makes, a tombstone
-// removes it. Nothing: the record is of another kind. False: its value cannot be read.
+// Replays a record if its key has the type K. A value goes into the map under the key that `key_of` makes, and a
+// tombstone removes that key. Returns nothing if the record is of another type, and false if its value cannot be
+// decoded.
 template <wire::WireMessage K, wire::WireMessage V, class Map, class KeyOf, class ValueOf>
 std::optional<bool> replay_kind(const wire::RecordEnvelope& opened, const ReplayedRecord& record, wire::Arena& arena,
                                 Map& map, KeyOf&& key_of, ValueOf&& value_of) {

@@ -1,5 +1,5 @@
-// The hard state of share groups, and its records: Kafka's for a group and a member, and Ottla's own for the state of a
-// share-partition.
+// The hard state of share groups, and its records. Groups and members use Kafka's record types. The state of a
+// share-partition has a record type of Ottla's own.
 #pragma once
 
 #include <optional>
@@ -18,14 +18,16 @@ namespace ottla {
 
 struct ShareGroup {
   int32_t epoch = 0;
-  int64_t metadata_hash = 0;  // of the subscribed topics, as they were when the epoch began
+  // The hash covers the subscribed topics as they were when the group epoch began.
+  int64_t metadata_hash = 0;
 };
 
 struct ShareMember {
   std::optional<std::string> rack;
   std::string client_id;
   std::string client_host;
-  std::vector<std::string> topics;  // ascending
+  // The topic names are sorted.
+  std::vector<std::string> topics;
   friend bool operator==(const ShareMember&, const ShareMember&) = default;
   [[nodiscard]] auto owned_parts() const { return std::tie(rack, client_id, client_host, topics); }
 };
@@ -54,12 +56,12 @@ struct SharePartitionKeyLess {
 struct ShareState {
   explicit ShareState(Timeline& timeline) : groups(timeline, 1), members(timeline, 1), partitions(timeline) {}
 
-  // False: the record is of another type, or cannot be read.
+  // Returns false if the record is of another type or cannot be decoded.
   bool replay(const wire::RecordEnvelope& key, const ReplayedRecord& record, wire::Arena& arena);
-  // Equal states give equal texts.
+  // Returns the whole state as text. Equal states give equal texts.
   [[nodiscard]] std::string dump() const;
 
-  // Null if there is none at or after `from`.
+  // Returns the first share-partition at or after `from`, or null if there is none.
   [[nodiscard]] const SharePartitionKey* first_partition_from(const SharePartitionKeyView& from) const;
   // These list the topics in which the group has state, and the partitions of one such topic.
   [[nodiscard]] std::vector<TopicId> topics_of(std::string_view group) const;

@@ -1,4 +1,4 @@
-// The records of streams groups (KIP-1071), as values.
+// The in-memory form of the records of streams groups (KIP-1071).
 #pragma once
 
 #include <compare>
@@ -25,21 +25,25 @@ struct AssignedTask {
   friend auto operator<=>(const AssignedTask&, const AssignedTask&) = default;
   [[nodiscard]] auto owned_parts() const { return std::tie(subtopology); }
 };
-using Tasks = std::vector<AssignedTask>;  // ascending, each once
+// The tasks are sorted and unique.
+using Tasks = std::vector<AssignedTask>;
 
 inline std::span<const AssignedTask> tasks_in_role(const Tasks& tasks, TaskRole role) {
   return {std::ranges::lower_bound(tasks, role, {}, &AssignedTask::role),
           std::ranges::upper_bound(tasks, role, {}, &AssignedTask::role)};
 }
 
-// All that a target assignment depends on, apart from the members. Each change begins a new epoch.
+// Holds everything that a target assignment depends on, apart from the members. Each change begins a new group epoch.
 struct StreamsGroup {
   static constexpr int32_t kNotReady = -1;
 
   int32_t epoch = 0;
-  int64_t metadata_hash = 0;                     // of the topology's topics
-  int32_t validated_topology_epoch = kNotReady;  // the topology's epoch, while all its topics exist and fit
-  std::optional<int64_t> standby_replicas;       // nothing during the initial rebalance delay
+  // The hash covers the topics of the topology.
+  int64_t metadata_hash = 0;
+  // This is the topology's epoch while all its topics exist and have matching partition counts.
+  int32_t validated_topology_epoch = kNotReady;
+  // The number of standby replicas is unset during the initial rebalance delay.
+  std::optional<int64_t> standby_replicas;
 
   [[nodiscard]] bool is_ready() const { return validated_topology_epoch != kNotReady; }
   [[nodiscard]] bool is_delayed() const { return !standby_replicas.has_value(); }
@@ -47,7 +51,7 @@ struct StreamsGroup {
 };
 
 struct StreamsMember {
-  // Where the member's process serves interactive queries.
+  // The address at which the member's process serves interactive queries.
   struct Endpoint {
     std::string host;
     uint16_t port = 0;
@@ -70,7 +74,8 @@ struct StreamsMember {
   }
 };
 
-using TopologyPtr = std::shared_ptr<const Topology>;  // always a valid one
+// A TopologyPtr always points to a valid topology.
+using TopologyPtr = std::shared_ptr<const Topology>;
 using StreamsState = MembershipState<StreamsGroup, StreamsMember, AssignedTask>;
 
 }  // namespace ottla

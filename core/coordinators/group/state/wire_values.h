@@ -1,5 +1,6 @@
-// Converts between the values of groups and the parts of messages. Requests, responses and records each have their own
-// structs for such a part, with the same names for its fields. A part has views of its value and of the arena.
+// Converts between the in-memory state of groups and the structs of wire messages. Requests, responses and records each
+// have their own struct for the same data, with the same field names. A filled struct holds views into its source value
+// and into the arena.
 #pragma once
 
 #include <optional>
@@ -13,7 +14,7 @@
 
 namespace ottla {
 
-// One element for each value, filled by `fill(element, value)`.
+// Makes an array with one element for each value, and fills each element with `fill(element, value)`.
 template <class Element, class Values, class Fill>
 void fill_array(wire::Array<Element>& out, const Values& values, wire::Arena& arena, Fill&& fill) {
   const std::span<Element> elements = arena.array<Element>(values.size());
@@ -79,7 +80,8 @@ void write_streams_member(Out& out, const StreamsMember& member, wire::Arena& ar
 
 // --- Assignments. Messages have a list of partition numbers for each topic, or for each subtopology and role.
 
-// One list for each run of units with the same `key`. `fill(list, run)` sets its other fields.
+// Makes one list of partition numbers for each run of units with the same `key`. `fill(list, run)` sets the list's
+// other fields.
 template <class List, class Unit, class Key, class Fill>
 wire::Array<List> lists_by(Key Unit::* key, std::span<const Unit> units, wire::Arena& arena, Fill&& fill) {
   std::vector<std::span<const Unit>> runs;
@@ -120,7 +122,7 @@ void write_tasks(Out& out, const Tasks& tasks, wire::Arena& arena) {
   out.warmup_tasks = wire::Array<List>();
 }
 
-// `unit_of(list, partition)` makes a unit.
+// Reads lists of partition numbers into a sorted set. `unit_of(list, partition)` makes each partition or task.
 template <class List, class UnitOf>
 auto read_units(const wire::Array<List>& lists, UnitOf&& unit_of) {
   std::vector<decltype(unit_of(List(), 0))> units;
@@ -149,7 +151,7 @@ Tasks read_tasks(const wire::Array<List>& active, const wire::Array<List>& stand
 
 // --- Topologies
 
-// The result has yet to be validated.
+// Reads a topology without validating it.
 template <class In>
 Topology read_topology(const In& in) {
   const auto read_topics = [](const auto& topics) {

@@ -1,10 +1,11 @@
 // Groups of Kafka Streams (KIP-1071). They reconcile as consumer groups do (reconciling_groups.h), with tasks as units.
 //
-// The first member brings the topology, and the group keeps it while it has members. A group has no tasks until all its
-// topics exist and fit. Its members learn why from the statuses in each response.
+// The first member sends the topology, and the group keeps it while it has members. A group has no tasks until all its
+// topics exist and have matching partition counts. The statuses in each heartbeat response tell the members what is
+// missing.
 //
-// A task is active on at most one member, and a process has it at most once, in either role. A standby task that is to
-// become active is not revoked, so it keeps its state and goes on reading the changelog until then.
+// A task is active on at most one member, and a process has a task at most once, whether active or standby. A standby
+// task that will become active is not revoked, so it keeps its state and continues to read the changelog until then.
 #pragma once
 
 #include <functional>
@@ -26,7 +27,8 @@ inline constexpr Duration kStreamsTopicCreationWait = Duration::from_s(10);
 
 class StreamsGroups final : public ReconcilingGroups<StreamsProtocol> {
  public:
-  // Makes the group's id available for a streams group, or says why it is not. Called only for valid requests.
+  // Makes a group id available for a streams group, or returns why that is not possible. It is called only for valid
+  // requests.
   using ClaimId = std::function<GroupError(std::string_view group, bool joins)>;
 
   StreamsGroups(GroupContext& context, CoordinatorWriter& writer, const GroupState& hard_state, ClaimId claim_id)
@@ -36,11 +38,11 @@ class StreamsGroups final : public ReconcilingGroups<StreamsProtocol> {
 
   void heartbeat(const Request& request, const GroupClient& client, const CreateStreamsTopics& create_topics,
                  GroupReplyPtr reply);
-  // `refusal` is a sentence for the members, or empty after a success.
+  // Takes the result of a topic creation. `refusal` is an error message for the members, or is empty after a success.
   void on_topic_creation_ended(std::string_view group, std::string refusal);
   void describe(std::string_view group, wire::Arena& arena, wire::StreamsGroupDescribeResponse::Group& out) const;
 
-  // May also be "NotReady".
+  // A streams group may also be in the state "NotReady".
   [[nodiscard]] std::string_view state(std::string_view group) const override;
   void drop_soft_state(std::string_view group) override;
   [[nodiscard]] OffsetUsage offset_usage(std::string_view group) const override;
@@ -51,15 +53,16 @@ class StreamsGroups final : public ReconcilingGroups<StreamsProtocol> {
   // The soft state of a group that has members.
   struct SoftState {
     TopologyPtr topology;
-    std::optional<Offset> topics_changed;  // GroupContext::topics_changed when the next two were computed
+    // GroupContext::topics_changed had this value when `configured` and `metadata_hash` were computed.
+    std::optional<Offset> topics_changed;
     ConfiguredTopology configured;
     int64_t metadata_hash = 0;
 
     Instant delayed_until;
     Instant next_creation;
     std::string creation_refusal;
-    // A change of this counter tells members to take the endpoints again. It starts at a random value, so that it
-    // differs after a load.
+    // A change of this counter tells members that their list of endpoints is stale. The counter starts at a
+    // random value, so that it differs after a load.
     uint32_t endpoint_changes = 0;
     std::optional<std::string> shutdown_requester;
     CoordinatorMemory::Charge charge;
@@ -67,7 +70,7 @@ class StreamsGroups final : public ReconcilingGroups<StreamsProtocol> {
 
   [[nodiscard]] GroupError validate_request(const Request& request) const;
   [[nodiscard]] const TopologyPtr& topology_of(std::string_view group) const;
-  // Checks the request. Replaces `topology`, which is the group's, if the request may set it.
+  // Checks the request. `topology` holds the group's topology, and is replaced if the request may set a new one.
   [[nodiscard]] GroupError admit(const Request& request, const GroupReply& client, TopologyPtr& topology) const;
   [[nodiscard]] static GroupError apply_request(const Request& request, MemberUpdate& update);
   SoftState& refresh_soft_state(std::string_view group, const TopologyPtr& topology);
@@ -78,7 +81,7 @@ class StreamsGroups final : public ReconcilingGroups<StreamsProtocol> {
   [[nodiscard]] wire::Array<Response::EndpointToPartitions> endpoints(std::string_view group, wire::Arena& arena) const;
   void send_response(const Request& request, const MemberUpdate& update, const SoftState& soft, GroupReplyPtr reply);
 
-  // ReconcilingGroups
+  // --- ReconcilingGroups
   bool remove_member(const MemberKeyView& key) override;
   [[nodiscard]] GroupTimeouts timeouts(std::string_view group, const StreamsMember& member) const override;
   [[nodiscard]] size_t size_max() const override { return context_.settings.streams_size_max; }

@@ -1,8 +1,10 @@
-// The topology of a Kafka Streams application, and the tasks and internal topics that follow from it. Pure functions.
+// Pure functions that derive tasks and internal topics from the topology of a Kafka Streams application.
 //
-//   1. A repartition topic without a partition count gets that of the widest input of any subtopology that writes it.
-//   2. Copartitioned topics are made equal. Source topics and fixed counts decide and must agree, else the largest wins.
-//   3. A subtopology has as many tasks as its widest input has partitions. A changelog has a partition for each task.
+//   1. A repartition topic without a partition count gets the largest count among the inputs of the subtopologies that
+//      write to it.
+//   2. Copartitioned topics get equal partition counts. The counts of source topics and explicit counts must agree, and
+//      decide for the others. If there are none, the largest count wins.
+//   3. A subtopology has as many tasks as its largest input has partitions. A changelog has a partition for each task.
 #pragma once
 
 #include <cstdint>
@@ -20,18 +22,21 @@ namespace ottla {
 
 using KeyValues = std::vector<std::pair<std::string, std::string>>;
 
-// A repartition topic or a changelog.
+// An internal topic of a Streams application: a repartition topic or a changelog.
 struct StreamsTopic {
   std::string name;
-  int32_t partition_count = 0;     // 0: it follows from the topology
-  int16_t replication_factor = 0;  // 0 or -1: the cluster's default
+  // A partition count of 0 means that the count is derived from the topology.
+  int32_t partition_count = 0;
+  // A replication factor of 0 or -1 selects the cluster's default.
+  int16_t replication_factor = 0;
   KeyValues configs = {};
   friend bool operator==(const StreamsTopic&, const StreamsTopic&) = default;
   [[nodiscard]] auto owned_parts() const { return std::tie(name, configs); }
 };
 
 struct Subtopology {
-  // Inputs that need the same partition count. Each is an index into the subtopology's list of the same name.
+  // A set of input topics that need the same partition count. Each number is an index into the subtopology's list of
+  // the same name.
   struct Copartition {
     std::vector<int16_t> sources;
     std::vector<int16_t> repartition_sources;
@@ -46,7 +51,7 @@ struct Subtopology {
   std::vector<StreamsTopic> changelogs = {};
   std::vector<Copartition> copartitions = {};
 
-  // The names of its sources and repartition sources.
+  // Returns the names of the subtopology's source topics and repartition source topics.
   [[nodiscard]] std::vector<std::string_view> inputs() const;
   friend bool operator==(const Subtopology&, const Subtopology&) = default;
   [[nodiscard]] auto owned_parts() const {
@@ -56,20 +61,21 @@ struct Subtopology {
 
 struct Topology {
   int32_t epoch = 0;
-  std::vector<Subtopology> subtopologies;  // ascending by id
+  // The subtopologies are sorted by id.
+  std::vector<Subtopology> subtopologies;
 
   [[nodiscard]] const Subtopology* find(std::string_view id) const;
   [[nodiscard]] std::set<std::string_view> topics() const;
-  // By input topic. In a valid topology each has one reader.
+  // Maps each input topic to the subtopology that reads it. In a valid topology each input has exactly one reader.
   [[nodiscard]] std::map<std::string_view, const Subtopology*> readers() const;
   friend bool operator==(const Topology&, const Topology&) = default;
   [[nodiscard]] auto owned_parts() const { return std::tie(subtopologies); }
 };
 
-// Why no cluster could run the topology, as a sentence. Nothing: it is valid.
+// Returns a sentence that says why no cluster could run the topology, or nothing if the topology is valid.
 std::optional<std::string> validate_topology(const Topology& topology);
 
-// A condition of a group that its members are told with every heartbeat. The numbers are the protocol's.
+// A condition of a group that every heartbeat response reports to the members. The protocol defines the codes.
 struct StreamsStatus {
   enum class Code : int8_t {
     stale_topology = 0,
@@ -83,12 +89,17 @@ struct StreamsStatus {
   std::string detail;
 };
 
-// A topology on a cluster. The counts are empty if source topics are missing, or if partition counts do not fit.
+// A topology applied to the topics of a cluster. The counts are empty if source topics are missing, or if partition
+// counts do not match.
 struct ConfiguredTopology {
-  std::optional<StreamsStatus> problem;                               // nothing: its tasks can run
-  std::vector<int32_t> task_counts = {};                              // for each subtopology
-  std::map<std::string, int32_t, std::less<>> partition_counts = {};  // of all inputs and changelogs
-  std::vector<StreamsTopic> missing = {};                             // the topics to create, with their counts
+  // The tasks can run only if there is no problem.
+  std::optional<StreamsStatus> problem;
+  // There is one task count for each subtopology.
+  std::vector<int32_t> task_counts = {};
+  // The partition counts cover all input topics and changelogs.
+  std::map<std::string, int32_t, std::less<>> partition_counts = {};
+  // These internal topics must still be created, with the given partition counts.
+  std::vector<StreamsTopic> missing = {};
   [[nodiscard]] auto owned_parts() const { return std::tie(task_counts, partition_counts, missing); }
 };
 
