@@ -1,5 +1,5 @@
-// The parsing and comparing of schemas for one call. The call decides from the beginning in each step, and asks for the
-// same things again. An answer is found by the identity of its inputs, so a changed state leads to new work.
+// Parses and compares schemas for one call of the REST API. Each step of a call starts from the beginning, and asks the
+// same questions again. Answers are cached by the identity of their inputs, so a changed state leads to new work.
 //
 //   const ParsePtr parse = analysis.parse(version);
 //   const FindingPtr text = analysis.ask(Question::canonical_text, parse);
@@ -27,40 +27,43 @@ enum class Question : uint8_t {
 struct Finding {
   Question question;
   ParsePtr schema;
-  ParsePtr writer;  // only for incompatibilities
+  // Only a question about incompatibilities has a writer schema.
+  ParsePtr writer;
   bool is_done = false;
-  // One text, or any number of messages. Empty if a schema is invalid, or has no such text.
+  // The answer is one text, or any number of incompatibility messages. It is empty if a schema is invalid, or has no
+  // text of the requested kind.
   std::vector<std::string> texts{};
 
-  // Returns the size of what it has found.
+  // Answers the question, and returns the memory size of the answer.
   size_t run(Workspace& workspace, SchemaBudget& budget);
 };
 using FindingPtr = std::shared_ptr<Finding>;
 
 class Analysis {
  public:
-  // Begins a step. The state is used until the step ends.
+  // Begins a step of the call. `state` must stay valid until the step ends.
   void begin(State& state);
 
-  // The version is parsed only for a question about it.
+  // Resolves the references of a stored version. Its text is parsed only when a question about it is asked.
   ParsePtr parse(const Version& version);
-  // For a schema that is not stored. It must be the first of its step, because what the step has seen until then counts
-  // towards the limits on references.
+  // Like parse(), for a schema that is not stored. It must be the first schema of its step, because all schemas that
+  // the step has seen count towards the limits on references.
   ParsePtr parse_new(const SchemaContent& content, std::string_view context);
   FindingPtr ask(Question question, const ParsePtr& schema, const ParsePtr& writer = nullptr);
 
   enum class Progress : uint8_t { done, needs_work, over_budget };
-  // Does what was asked for, if it is little.
+  // Answers the open questions at once if that takes little work. Otherwise it returns needs_work.
   Progress finish();
-  // It touches neither the state nor this object.
+  // Returns the work that answers the open questions. The work touches neither the registry's state nor this object.
   Work take_work();
-  // All work of the call shares it. Neither this nor memory_size() may be called while work runs.
+  // All work of the call shares one budget. Neither budget() nor memory_size() may be called while work runs.
   [[nodiscard]] const SchemaBudget& budget() const { return *budget_; }
   [[nodiscard]] size_t memory_size() const;
-  // False once the step has visited too many versions. Its results mean nothing then, and is_cut_short() is true.
+  // Returns false once the step has visited too many versions. The step's results are then meaningless, and
+  // is_cut_short() is true.
   bool may_visit();
   [[nodiscard]] bool is_cut_short() const { return is_cut_short_; }
-  // The size of the texts that finish() has worked on in this step.
+  // Returns the total size of the schema texts that finish() has processed in this step.
   [[nodiscard]] size_t inline_size() const { return inline_size_; }
 
  private:
@@ -69,16 +72,20 @@ class Analysis {
   ParsePtr resolve(const SchemaContentPtr& content, uint64_t serial, std::string_view context, size_t depth);
   ParsePtr link(const SchemaContentPtr& content, uint64_t serial, std::string_view context, size_t depth);
 
-  std::shared_ptr<SchemaBudget> budget_;  // null before the first work
+  // The budget is null until the first question has to be answered.
+  std::shared_ptr<SchemaBudget> budget_;
   SchemaContentPtr new_content_;
-  // An entry may come from another state, whose serials mean other contents. So each is checked before it is used.
+  // An entry may come from another registry state, in which its serial number stands for another schema. So each entry
+  // is checked before it is used.
   ParsesBySerial parses_;
   std::map<std::tuple<Question, uint64_t, std::optional<uint64_t>>, FindingPtr> findings_;
 
-  // --- Of this step
+  // --- The current step
   State* state_ = nullptr;
-  ParsesBySerial visited_;                // null while its references are resolved
-  std::optional<int64_t> visits_before_;  // from the first reference on
+  // A schema's entry is null while its references are being resolved.
+  ParsesBySerial visited_;
+  // The limit on visited versions counts from this value of State::visit_count(), which the first may_visit() takes.
+  std::optional<int64_t> visits_before_;
   bool is_cut_short_ = false;
   std::vector<FindingPtr> asked_;
   size_t total_size_ = 0;

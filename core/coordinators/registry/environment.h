@@ -1,4 +1,5 @@
-// What the states of one node share: the parser, the cache of parsed schemas, and their parts of the memory budget.
+// The resources that the registry states of one node share: the parser, the cache of parsed schemas, and their parts of
+// the memory budget.
 #pragma once
 
 #include <algorithm>
@@ -9,10 +10,11 @@
 namespace ottla::registry {
 
 struct Environment {
-  // The coordinator has a state, and the view has two while it loads.
+  // A node has up to three registry states: one in the coordinator, and two in the node's read-only view while that
+  // loads.
   static constexpr size_t kStatesMax = 3;
 
-  // The parser outlives all work.
+  // The parser must outlive all jobs that use it.
   explicit Environment(const SchemaParser& formats, MemoryBudget memory = {})
       : parser(formats),
         state_size_max(memory.of(MemoryPart::schema_states) / kStatesMax),
@@ -23,13 +25,17 @@ struct Environment {
         response_size_max(std::min(requests_size_max, limits::kRegistryResponseSizeMax)) {}
 
   const SchemaParser& parser;
-  const size_t state_size_max;    // limits new registrations; what is stored always loads
-  const size_t lookups_size_max;  // for what record validation keeps in addition to the cache
+  // The limit on a state's size applies only to new registrations. Stored schemas are always loaded.
+  const size_t state_size_max;
+  // Record validation may keep this much memory in addition to the cache.
+  const size_t lookups_size_max;
   ParsedSchemas cache;
   const size_t job_size_max;
-  const size_t requests_size_max;  // for requests that wait at a node, and again at the leader
+  // This limit applies to the requests that wait at a node, and separately to those that wait at the leader.
+  const size_t requests_size_max;
   const size_t response_size_max;
-  // The size of all schema contents, including deleted ones that a request still uses. Any thread may free a content.
+  // Counts the size of all schema contents, including deleted ones that a request still uses. Any thread may free a
+  // content.
   const std::shared_ptr<std::atomic<size_t>> contents_size = std::make_shared<std::atomic<size_t>>(0);
 };
 

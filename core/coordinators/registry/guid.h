@@ -9,12 +9,12 @@
 
 namespace ottla::registry {
 
-// RFC 1321. Anyone can make two texts with the same hash, so equal hashes prove nothing.
+// Computes MD5 (RFC 1321). Anyone can make two texts with the same hash, so equal hashes prove nothing.
 Uuid md5(std::string_view bytes);
 
-// Hexadecimal, in groups of 8, 4, 4, 4 and 12 digits.
+// Formats a GUID in hexadecimal, in groups of 8, 4, 4, 4 and 12 digits.
 std::string guid_text(const Uuid& guid);
-// The dashes are optional.
+// Parses a GUID with or without its dashes.
 std::optional<Uuid> parse_guid(std::string_view text);
 
 }  // namespace ottla::registry

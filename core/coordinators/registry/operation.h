@@ -1,4 +1,4 @@
-// One step of a call, as the handlers of the routes see it, and those handlers. Only this module uses it.
+// The handlers of the REST routes, and their view of one step of a call. Only this module uses this header.
 #pragma once
 
 #include "core/coordinators/registry/analysis.h"
@@ -6,9 +6,10 @@
 
 namespace ottla::registry {
 
-// Confluent's error codes.
+// The error codes of Confluent's Schema Registry.
 enum class Code : int32_t {
-  needs_work = 0,  // no error: the step ends, and the call goes on after a job
+  // needs_work is not an error. The step ends, and the call continues after a job has run.
+  needs_work = 0,
   bad_request = 400,
   no_route = 404,
   wrong_method = 405,
@@ -47,11 +48,13 @@ inline Failure<Refusal> refuse(Code code, std::string message) { return Failure(
 // must have passed check_scope_name().
 inline std::string subject_text(const std::string& name) { return "Subject '" + name + "'"; }
 
-// What a request's target says.
+// The arguments in a request's path and query.
 struct Arguments {
   HttpTarget target;
-  std::string context;  // of /contexts/C/, or of the parameter `subject`
-  std::string subject;  // a qualified subject or scope
+  // The context comes from the path /contexts/C/, or from the query parameter `subject`.
+  std::string context;
+  // The subject or scope is qualified with its context (subject.h).
+  std::string subject;
   int32_t version = kLatestVersion;
   int32_t id = 0;
   std::optional<Uuid> guid;
@@ -66,36 +69,41 @@ struct Operation {
   State& state;
   const Permissions& permissions;
   Analysis& analysis;
-  std::string subject;  // after an alias was followed
+  // If the request names an alias, this is the subject that the alias stands for.
+  std::string subject;
   CoordinatorRecords records{};
-  int64_t cost = 0;              // beyond that of the state's lookups and of the analysis
-  std::optional<Limit> limit{};  // that made it refuse
-  // With needs_work: it makes the answer in a job, and does not use the state.
+  // The cost leaves out the state's lookups and the analysis, which are counted separately.
+  int64_t cost = 0;
+  // If a limit made the handler refuse the request, this field names that limit.
+  std::optional<Limit> limit{};
+  // A handler that returns needs_work may set this function to build the response in a job. The function must not use
+  // the registry's state.
   std::function<JsonValue()> render{};
-  size_t rendered_size = 0;  // about that of this answer
+  // Estimates the size of the response that `render` builds.
+  size_t rendered_size = 0;
 
   [[nodiscard]] bool flag(std::string_view parameter) const;
 
   // --- Access
   OrRefusal<void> authorize(AclOperation operation, std::string_view name) const;
   OrRefusal<void> authorize_cluster() const;
-  // Appends the user, and where to look, to the message of a denial.
+  // Appends the user's name to the message of a denial, and a hint on how to find the cause.
   [[nodiscard]] std::string denial_text(const std::string& message) const;
   [[nodiscard]] bool may_read(std::string_view name);
-  // The first version that the caller may read, in its own subject or through a schema that refers to it.
+  // Returns the first version that the caller may read, in its own subject or through a schema that refers to it.
   VersionPtr first_readable(const Versions& versions);
 
-  // --- What several routes do
-  // Refuses with needs_work if a job has to do what the analysis was asked for.
+  // --- Steps that several routes share
+  // Fails with needs_work if the open questions of the analysis need a job.
   OrRefusal<void> finish_analysis();
   [[nodiscard]] OrRefusal<void> require_subject(bool with_deleted) const;
   [[nodiscard]] OrRefusal<void> require_writable() const;
-  // The version that the path names.
+  // Returns the version that the request's path names.
   [[nodiscard]] OrRefusal<VersionPtr> find_version(bool with_deleted) const;
-  // The versions' contents, in the format that the request asks for.
+  // Returns the contents of the versions, in the format that the request asks for.
   OrRefusal<std::vector<SchemaContentPtr>> formatted(const Versions& versions);
   OrRefusal<JsonValue> describe(const VersionPtr& version);
-  // Refuses if the state may not grow by this much.
+  // Fails if the registry's state may not grow by `size` bytes.
   OrRefusal<void> require_memory(size_t size);
 };
 

@@ -1,5 +1,5 @@
-// Parsed schemas. A short text can take megabytes when it is parsed, so they have only two owners: the node's cache,
-// and the jobs that run. Whatever waits has a weak pointer, and parses the schema again if that has expired.
+// Parsed schemas. A short text can take megabytes when it is parsed, so parsed schemas have only two owners: the node's
+// cache and the running jobs. A waiting call has only a weak pointer, and parses the schema again if that has expired.
 #pragma once
 
 #include <functional>
@@ -12,42 +12,53 @@ namespace ottla::registry {
 
 struct Parsed;
 using ParsedPtr = std::shared_ptr<const Parsed>;
-using ParsedList = std::vector<ParsedPtr>;  // each is after its references
+// Each schema in the list comes after the schemas that it refers to.
+using ParsedList = std::vector<ParsedPtr>;
 
 struct Parsed {
   std::weak_ptr<const SchemaContent> content;
-  const SchemaContent* key = nullptr;  // for the cache. Once the content is freed, another may have its address
+  // The cache finds a schema by the address of its content. Once the content is freed, another content may have that
+  // address.
+  const SchemaContent* key = nullptr;
   ParsedList references{};
-  SchemaPtr schema{};  // null with an error
+  // The schema is null if parsing has failed.
+  SchemaPtr schema{};
   std::string error{};
-  size_t size = 0;  // in memory, without the references
+  // The size is the schema's memory without its references.
+  size_t size = 0;
 };
 
-// What to parse: a content together with the schemas that its references named at one time.
+// The input of a parse: a schema's content, with the schemas that its references named at one time.
 struct Parse {
   SchemaContentPtr content;
-  uint64_t serial = 0;  // that of Version, or 0 if the content is not stored
+  // The serial number is Version::serial, or 0 if the content is not stored.
+  uint64_t serial = 0;
   std::vector<std::shared_ptr<Parse>> references{};
-  size_t depth = 0;                      // of references
-  size_t weight = 0;                     // about the size of the texts of all that
-  std::weak_ptr<const Parsed> cached{};  // it may have other references
-  // A missing reference is an error at once. A finding about the schema fills in the rest.
+  // The depth is the length of the longest chain of references.
+  size_t depth = 0;
+  // The weight estimates the size of the schema's text and the texts of all its references.
+  size_t weight = 0;
+  // The cached schema may have been parsed with other references, so those are compared before it is used.
+  std::weak_ptr<const Parsed> cached{};
+  // A missing reference sets the error at once. Other errors and the flaw are set when a question about the schema is
+  // answered.
   std::optional<std::string> error{};
   std::string flaw{};
 };
 using ParsePtr = std::shared_ptr<Parse>;
 
-// It may run once on any thread. It gets its job's Job::is_cancelled(), or null. Its result is for the cache.
+// Work runs at most once, on any thread. Its argument is the job's Job::is_cancelled() flag, or null. It returns the
+// parsed schemas for the cache.
 using Work = std::function<ParsedList(const std::atomic<bool>* is_cancelled)>;
 
-// The cache drops the least recently used schema. A schema is always older than its references, so they are counted as
-// long as it holds them.
+// The cache drops the least recently used schema. A schema always counts as older than the schemas that it refers to.
+// So a referenced schema stays in the cache's accounting as long as a cached schema keeps it alive.
 class ParsedSchemas {
  public:
   explicit ParsedSchemas(size_t size_max) : size_max_(size_max) {}
 
   [[nodiscard]] ParsedPtr find(const SchemaContentPtr& content) const;
-  // Returns what it has dropped.
+  // Adds schemas to the cache or marks them as used. Returns the schemas that were evicted.
   std::vector<ParsedPtr> add(const ParsedList& used);
   [[nodiscard]] size_t size() const { return size_; }
 
@@ -56,37 +67,41 @@ class ParsedSchemas {
 
   const size_t size_max_;
   size_t size_ = 0;
-  Entries entries_;  // the oldest first
+  // The least recently used schema comes first.
+  Entries entries_;
   HashMap<const Parsed*, Entries::iterator> places_;
   HashMap<const SchemaContent*, ParsedPtr> by_content_;
 };
 
-// The parsed schemas of one job. They are charged to its budget, also those from the cache.
+// The parsed schemas of one job. All of them are charged to the job's budget, even those that come from the cache.
 class Workspace {
  public:
-  // Both outlive the workspace, and so does each Parse that it gets.
+  // The parser, the budget and each Parse that is passed in must outlive the workspace.
   Workspace(const SchemaParser& parser, SchemaBudget& budget) : parser_(parser), budget_(budget) {}
 
-  // Null if the budget is exceeded.
+  // Returns the parsed schema, or null if the budget is exceeded.
   ParsedPtr get(const Parse& parse);
-  // Runs a task that gets these schemas, of which `other` may be null. If memory is short, it drops the schemas of
-  // earlier tasks, and runs this one again. The task returns the size of its result. False: the budget is exceeded.
+  // Runs a task that uses the schemas `parse` and `other`; `other` may be null. The task returns the size of its
+  // result. If memory is short, the workspace drops the schemas of earlier tasks and runs the task again. Returns false
+  // if the budget is exceeded.
   bool run(const Parse& parse, const Parse* other, const std::function<size_t()>& task);
   [[nodiscard]] ParsedList list() const;
 
  private:
   struct Entry {
     ParsedPtr parsed;
-    uint64_t task = 0;  // the last one that has needed it
+    // This is the number of the last task that needed the schema.
+    uint64_t task = 0;
   };
-  // Returns the size of what it has marked.
+  // Marks a schema and its references as needed by the current task. Returns the size of the newly marked schemas.
   size_t mark_needed(const Parse* parse);
   void drop_spare();
 
   const SchemaParser& parser_;
   SchemaBudget& budget_;
   HashMap<const Parse*, Entry> entries_;
-  std::vector<const Parse*> order_;  // of those that are parsed
+  // Lists the parsed schemas in the order in which they were parsed.
+  std::vector<const Parse*> order_;
   uint64_t task_ = 0;
   size_t size_ = 0;
   size_t results_size_ = 0;

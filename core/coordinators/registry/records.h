@@ -20,7 +20,7 @@ namespace ottla::registry {
 void write_version(CoordinatorRecords& records, const Version& version);
 void write_version_tombstone(CoordinatorRecords& records, const Version& version);
 void write_highest_id(CoordinatorRecords& records, std::string_view context, int32_t id);
-// Nothing writes a tombstone.
+// These functions write a tombstone if their last argument is empty.
 void write_subject_deletion(CoordinatorRecords& records, std::string_view subject, std::optional<int32_t> version_last);
 void write_config(CoordinatorRecords& records, std::string_view scope, const std::optional<Config>& config);
 void write_mode(CoordinatorRecords& records, std::string_view scope, std::optional<Mode> mode);

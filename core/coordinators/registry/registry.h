@@ -14,42 +14,51 @@
 
 namespace ottla::registry {
 
-// What the caller may do.
+// Decides what the client of a request is authorized to do.
 class Permissions {
  public:
   virtual ~Permissions() = default;
-  // `is_quiet`: a denial is not logged, because it only filters a list.
+  // If `is_quiet` is set, a denial is not logged, because the check only filters a list.
   [[nodiscard]] virtual bool on_topic(AclOperation operation, std::string_view topic, bool is_quiet) const = 0;
   [[nodiscard]] virtual bool on_cluster(AclOperation operation) const = 0;
-  // For the message of a denial.
+  // Returns the user's name for the message of a denial.
   [[nodiscard]] virtual std::string user() const { return "ANONYMOUS"; }
 };
 
-// The status is the code's first three digits.
+// The HTTP status of the response is the first three digits of the error code.
 HttpResponse error_response(int32_t code, std::string_view message);
 
-// What a request holds, with the bookkeeping around it.
+// Returns the memory that a request holds, including its bookkeeping.
 size_t request_size(const HttpRequest& request);
 
-// One request, from its arrival until its response.
+// One request to the REST API, from its arrival until its response.
 class Call {
  public:
   enum class Needs : uint8_t {
-    nothing,        // any state will do, even an empty one: an unknown route, a malformed request, /schemas/types
-    known_schema,   // by id or GUID: any state will do if the status is 200. Otherwise as current_state
-    current_state,  // a state with everything that was acknowledged before the request
-    leader,         // it may write
+    // Any registry state can answer the request, even an empty one. Examples are an unknown route, a malformed request
+    // and /schemas/types.
+    nothing,
+    // The request looks up a schema by id or GUID. Any state that responds with 200 will do; any other response needs
+    // the current state.
+    known_schema,
+    // The request needs a state that has every write that was acknowledged before the request arrived.
+    current_state,
+    // The request may write, so only the leader can handle it.
+    leader,
   };
   struct Step {
-    // Parsing or a check that is too long for the event loop. It may run on any thread, and touches neither the state
-    // nor the call. advance() follows when it is done, with the state of that time.
+    // The work is a parse or a check that takes too long for the event loop. It may run on any thread, and touches
+    // neither the registry's state nor the call. When it is done, the caller calls advance() again with the state of
+    // that time.
     Work work{};
-    // Without work: the records to write in one batch, and the response for when they, and all that the call has seen,
-    // are committed.
+    // A step without work has records to write in one batch, and a response. The response may be sent once these
+    // records, and all records that the call has seen, are committed.
     CoordinatorRecords records{};
     HttpResponse response{};
-    int64_t cost = 1;              // of this step, in units of TurnBudget
-    std::optional<Limit> limit{};  // that the response is about; the caller reports it
+    // The cost of the step is in the units of TurnBudget.
+    int64_t cost = 1;
+    // If the request was refused because of a limit, the caller must report that limit.
+    std::optional<Limit> limit{};
   };
 
   Call(HttpRequest request, std::string cluster_id);
@@ -58,11 +67,12 @@ class Call {
   ~Call();
   [[nodiscard]] const HttpRequest& request() const;
   [[nodiscard]] Needs needs() const;
-  // Whether it may be sent to a leader again, if nobody knows what became of it. A delete may not.
+  // Returns whether the request may be sent to a leader again if its outcome is unknown. A delete must not be repeated.
   [[nodiscard]] bool is_repeatable() const;
-  // What the call and its work hold while they wait. It must not be called while work runs.
+  // Returns the memory that the call and its work hold while they wait. It must not be called while work runs.
   [[nodiscard]] size_t memory_size() const;
-  // Decides from the beginning each time, so it may be called again with any state. It keeps the results of its work.
+  // Runs the next step of the call. Each step starts from the beginning, so any registry state may be passed. The call
+  // keeps the results of earlier work.
   Step advance(State& state, const Permissions& permissions);
 
  private:

@@ -1,8 +1,9 @@
-// What the registry knows of a schema format. cluster/schema implements Avro, Protobuf and JSON Schema, and the
-// simulator has a toy format.
+// The interface between the registry and a schema format. cluster/schema implements Avro, Protobuf and JSON Schema, and
+// the simulator has a toy format.
 //
 // A schema is immutable, and any thread may use it. All functions depend only on their arguments. Their time and their
-// recursion are bounded (limits.h), whatever the input. A broker also gives them a budget, which bounds their sum.
+// recursion are bounded (limits.h), whatever the input. A broker also passes a budget, which bounds the total work of
+// several calls.
 #pragma once
 
 #include <memory>
@@ -20,7 +21,7 @@ namespace ottla {
 
 enum class SchemaType : uint8_t { avro, json, protobuf };
 
-// As the REST API spells it.
+// Returns the type's name as the REST API spells it.
 constexpr std::string_view schema_type_name(SchemaType type) {
   return type == SchemaType::avro ? "AVRO" : type == SchemaType::json ? "JSON" : "PROTOBUF";
 }
@@ -36,20 +37,22 @@ class Schema {
   virtual ~Schema() = default;
 
   [[nodiscard]] virtual SchemaType type() const = 0;
-  // The text that the registry stores. Parsing it gives the same text again.
+  // Returns the text that the registry stores. Parsing that text gives the same canonical text again.
   [[nodiscard]] virtual std::string canonical_text() const = 0;
-  // The text that `normalize=true` stores.
+  // Returns the text that the registry stores for a request with `normalize=true`.
   [[nodiscard]] virtual std::string normalized_text() const = 0;
-  // Equal for two schemas of one type that mean the same, references included. It is only compared, never stored.
+  // Returns a string that is equal for two equivalent schemas of one type, including their references. The string is
+  // only compared, and never stored.
   [[nodiscard]] virtual std::string meaning() const = 0;
-  // For `format=serialized`: Protobuf's FileDescriptorProto in base64. Nothing for other types.
+  // Returns the text for `format=serialized`, which is Protobuf's FileDescriptorProto in base64. Other schema types
+  // return nothing.
   [[nodiscard]] virtual std::optional<std::string> serialized_text() const { return std::nullopt; }
-  // What a strict parser would refuse, such as an Avro default of the wrong type; empty if nothing. Such schemas are in
-  // wide use. As with Confluent's registry, only a registration with `normalize` refuses them.
+  // Describes what a strict parser would refuse, such as an Avro default of the wrong type, or returns an empty string.
+  // Such schemas are in wide use. As with Confluent's registry, only a registration with `normalize` refuses them.
   [[nodiscard]] virtual std::string flaw() const { return {}; }
 
-  // Why this schema cannot read what `writer`, which has the same type, may write. Each message names the field and the
-  // cure. Empty: it can.
+  // Returns the reasons why this schema cannot read all data of `writer`, which has the same schema type. Each message
+  // names the field and the fix. The result is empty if the schemas are compatible.
   [[nodiscard]] virtual std::vector<std::string> incompatibilities(const Schema& writer,
                                                                    SchemaBudget& budget) const = 0;
   [[nodiscard]] std::vector<std::string> incompatibilities(const Schema& writer) const {
@@ -57,10 +60,11 @@ class Schema {
     return incompatibilities(writer, unlimited);
   }
 
-  // A payload is a record's key or value without its magic byte and its id. With Protobuf it begins with the message
-  // indexes.
-  // The name for RecordNameStrategy: of the Avro record or the Protobuf message, or the JSON Schema's title. Empty if
-  // there is none. It is valid as long as the schema.
+  // A payload is a record's key or value without its magic byte and schema id. A Protobuf payload begins with the
+  // message indexes.
+  //
+  // Returns the name that RecordNameStrategy uses: the name of the Avro record or the Protobuf message, or the JSON
+  // Schema's title. The name is empty if there is none, and is valid as long as the schema.
   [[nodiscard]] virtual std::string_view record_name(BytesView payload) const = 0;
   // Checks that the payload is one value of this schema, with no bytes left over. The error names the field.
   [[nodiscard]] virtual Result<void, std::string> validate(BytesView payload, SchemaBudget& budget) const = 0;
@@ -68,28 +72,30 @@ class Schema {
     SchemaBudget unlimited;
     return validate(payload, unlimited);
   }
-  // Why validate() refuses every payload, such as a pattern that cannot be run. Empty if it works.
+  // Returns why validate() refuses every payload, such as a pattern that cannot be run. Returns an empty string if
+  // validation works.
   [[nodiscard]] virtual std::string why_not_validating() const { return {}; }
 };
 
 using SchemaPtr = std::shared_ptr<const Schema>;
 
 struct ResolvedReference {
-  std::string name;  // an Avro type, the path of a Protobuf import, or the URL in a $ref
-  SchemaPtr schema;  // it has its own references
+  // The name is an Avro type, the path of a Protobuf import, or the URL in a $ref.
+  std::string name;
+  SchemaPtr schema;
 };
 
 class SchemaParser {
  public:
   virtual ~SchemaParser() = default;
-  // The error says what is wrong and where, and what would be right. A Protobuf text may be a FileDescriptorProto in
-  // base64. The result keeps what it needs of the references. What it holds beyond them is added to the
-  // budget's kept_size(), with the most that its patterns may cache later.
+  // Parses a schema. An error says what is wrong and where, and what would be right. A Protobuf text may be a
+  // FileDescriptorProto in base64. The schema keeps what it needs of the references. Its own memory is added to the
+  // budget's kept_size(), including the most that its patterns may cache later.
   [[nodiscard]] virtual Result<SchemaPtr, std::string> parse(SchemaType type, std::string_view text,
                                                              std::span<const ResolvedReference> references,
                                                              SchemaBudget& budget) const = 0;
-  // True if short texts are quick to parse and to compare, so that the event loop may do it. No real format is like
-  // that: a few patterns, or defaults within defaults, take up to seconds.
+  // Returns true if short texts are so quick to parse and to compare that the event loop may do it. No real format is
+  // that quick, because a few patterns or nested defaults can take seconds.
   [[nodiscard]] virtual bool is_quick_for_short_texts() const { return false; }
 };
 

@@ -1,7 +1,8 @@
-// The work and the memory that the schemas of one request or one batch may take. One thread at a time uses it.
+// Limits the work and the memory that the schemas of one request or one batch may take. Only one thread at a time may
+// use a budget.
 //
-// A function that exhausts its budget returns early, and its result means nothing. So the budget's owner asks
-// exceeded() first. Cancellation looks like the end of the steps.
+// A function that exhausts its budget returns early with a meaningless result. So the budget's owner must check
+// exceeded() first. A cancelled job looks as if it had run out of steps.
 #pragma once
 
 #include <atomic>
@@ -18,15 +19,17 @@ namespace ottla {
 
 class SchemaBudget {
  public:
-  SchemaBudget() = default;  // without limits, for clients
+  // A default budget has no limits. Clients use it.
+  SchemaBudget() = default;
   explicit SchemaBudget(size_t size_max, size_t steps = limits::kSchemaStepsMax)
       : steps_left_(steps), steps_at_once_max_(limits::kSchemaStepsAtOnceMax), size_max_(size_max) {}
 
-  // The flag of the job that uses the budget from now on, or null.
+  // Sets the cancellation flag of the job that uses the budget from now on. The pointer may be null.
   void watch(const std::atomic<bool>* is_cancelled) { is_cancelled_ = is_cancelled; }
-  // job_work or job_memory. From then on all functions that charge something return false.
+  // Returns the limit that was exceeded, which is job_work or job_memory. After that, every function that charges the
+  // budget returns false.
   [[nodiscard]] std::optional<Limit> exceeded() const { return exceeded_; }
-  // For messages: "more work than a job may do".
+  // Describes the exceeded limit for an error message, such as "more work than a job may do".
   [[nodiscard]] std::string excess() const;
 
   // --- Work. A step takes some tens of nanoseconds.
@@ -37,26 +40,27 @@ class SchemaBudget {
     return !exceeded_;
   }
   [[nodiscard]] size_t steps_left() const { return steps_left_; }
-  // Before a call that cannot be cancelled.
+  // Charges the steps for a call that cannot be cancelled. Such a call has a limit of its own.
   bool spend_at_once(size_t steps) { return steps <= steps_at_once_max_ ? spend(steps) : exceed(Limit::job_work); }
-  // A payload was refused because it takes too many steps for its size. The budget is not exceeded by that.
+  // Notes that a payload was refused because it takes too many steps for its size. This does not exceed the budget.
   void note_costly_payload() { has_costly_payload_ = true; }
   [[nodiscard]] bool has_costly_payload() const { return has_costly_payload_; }
 
-  // --- Memory. A parsed schema keeps memory, and a function borrows it. Both spend the steps to fill it.
+  // --- Memory. A parsed schema keeps memory, and a function borrows it. Both also spend steps for filling that memory.
   bool keep(size_t size);
   bool borrow(size_t size);
-  // As keep(), for memory that may be filled later.
+  // Charges memory like keep(), but spends no steps, because the memory may only be filled later.
   void reserve(size_t size) { kept_size_ += size; }
-  // For memory that is freed before the next charge.
+  // Checks that a temporary allocation fits. The memory must be freed before the next charge.
   bool has_room(size_t size);
   [[nodiscard]] size_t kept_size() const { return kept_size_; }
-  // Says that only this much is in use now.
+  // Sets the memory in use to `kept_size`, and forgets all borrowed memory.
   void reset_memory(size_t kept_size);
-  // The owner has freed memory, and tries again.
+  // Clears the exceeded limit, so that the owner can try again after it has freed memory.
   void retry() { exceeded_.reset(); }
 
-  // parse_json() within the memory that is left. The caller charges the result if it needs more memory.
+  // Calls parse_json() within the memory that is left. The result is not charged, so the caller must charge it before
+  // it takes more memory.
   Result<JsonValue, std::string> read_json(std::string_view text, JsonOptions options = {});
 
  private:
@@ -75,11 +79,12 @@ class SchemaBudget {
   bool has_costly_payload_ = false;
 };
 
-// What a value holds beyond its sizeof, with the allocator's overhead.
-inline constexpr size_t kMapEntrySize = 80;  // with a small key and a small value
+// A map entry with a small key and a small value takes about this much memory.
+inline constexpr size_t kMapEntrySize = 80;
 size_t heap_size(const std::string& text);
 size_t heap_size(const JsonValue& json);
-// Of the elements it includes only what strings and JSON values hold.
+// Returns the size of a vector's buffer. The heap memory of its elements counts only if they are strings or JSON
+// values.
 template <class T>
 size_t heap_size(const std::vector<T>& items) {
   // NOLINTNEXTLINE(bugprone-sizeof-expression): the elements may be pointers

@@ -17,13 +17,14 @@ struct SubjectParts {
 SubjectParts split_subject(std::string_view subject);
 inline std::string_view context_of(std::string_view subject) { return split_subject(subject).context; }
 
-// The one spelling that the state uses. A subject that names no context is in `context`.
+// Returns the canonical spelling of a subject, which the registry's state uses. A subject that names no context is
+// placed in `context`.
 std::string qualify(std::string_view subject, std::string_view context);
 
-// Why a qualified scope has an illegal name. Nothing if it is legal.
+// Returns why the name of a qualified scope is illegal, or nothing if it is legal.
 std::optional<std::string> check_scope_name(std::string_view scope);
 
-// The topic whose ACLs count for a subject.
+// Returns the topic whose ACLs apply to a subject.
 std::string_view topic_of_subject(std::string_view subject);
 
 }  // namespace ottla::registry

@@ -1,5 +1,6 @@
-// How a record names its schema, in Confluent's wire format. A key or value begins with a zero and the schema's id in
-// four bytes. Or a header has a one and the schema's GUID; then the key or value has no prefix.
+// Reads which schema a record names, in Confluent's wire format. A key or value begins with the byte 0 and the schema's
+// id in four bytes. Alternatively, a record header has the byte 1 and the schema's GUID, and the key or value has no
+// prefix.
 #pragma once
 
 #include <algorithm>
@@ -17,13 +18,16 @@ inline constexpr size_t kSchemaPrefixSize = 5;
 
 struct FramedPayload {
   int32_t id = 0;
-  std::optional<Uuid> guid{};  // if it is set, `id` means nothing
-  // With a header, Protobuf's message indexes follow the id or the GUID there. They belong before the payload.
+  // If the GUID is set, `id` is meaningless.
+  std::optional<Uuid> guid{};
+  // If a record header names the schema, Protobuf's message indexes follow the id or GUID in that header. They belong
+  // in front of the payload.
   BytesView indexes{};
   BytesView payload{};
 };
 
-// `header` is the value of the last header with the name for this part of the record. Nothing: it names no schema.
+// `header` is the value of the record's last schema header for this key or value, if it has one. Returns nothing if the
+// record names no schema.
 inline std::optional<FramedPayload> read_schema_frame(BytesView bytes, std::optional<BytesView> header) {
   FramedPayload framed;
   const BytesView prefix = header.value_or(bytes);
