@@ -16,10 +16,12 @@
 namespace ottla {
 
 struct StoredShareState {
-  ShareToken token = kNoShareToken;         // of the last load
-  int64_t sequence = 0;                     // of the last save with that token
-  LeaderEpoch load_epoch = kNoLeaderEpoch;  // the leader epoch of the last load
-  std::string snapshot{};                   // encoded, because replay would decode millions that nobody reads
+  // The token and `load_epoch` belong to the last load. `sequence` is the number of the last save with that token.
+  ShareToken token = kNoShareToken;
+  int64_t sequence = 0;
+  LeaderEpoch load_epoch = kNoLeaderEpoch;
+  // The snapshot stays encoded, because a replay would otherwise decode millions of snapshots that nobody reads.
+  std::string snapshot{};
 
   friend auto operator<=>(const StoredShareState&, const StoredShareState&) = default;
 };
@@ -27,10 +29,11 @@ struct StoredShareState {
 // `token` must be new. A load from an older leader epoch is refused, or two leaders would keep fencing each other.
 Result<StoredShareState, ErrorCode> state_after_load(const StoredShareState& stored, LeaderEpoch leader_epoch,
                                                      ShareToken token);
-// The last save may be repeated.
+// Refuses a save with an old token or a lower sequence number. The last save may be repeated.
 Result<StoredShareState, ErrorCode> state_after_save(const StoredShareState& stored, ShareToken token, int64_t sequence,
                                                      std::string_view snapshot);
-// The group starts again at `next`, which may be ShareSnapshot::kUnsettled. A new state is a reset of the default one.
+// Makes the group start again at `next`, which may be ShareSnapshot::kUnsettled. A new share-partition is created by
+// resetting a default state.
 StoredShareState state_after_reset(const StoredShareState& stored, Offset next);
 
 }  // namespace ottla

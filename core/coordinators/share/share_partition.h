@@ -1,9 +1,9 @@
 // A share-partition in the memory of its leader: which records are unfinished, who holds them, and how often they were
 // delivered. It is a value that knows no log and no clock. docs/internals/share-groups.md has the states of a record.
 //
-// No response may leave before the state that it rests on is committed. So acquire() and acknowledge() name a save, and
-// the caller responds when is_committed() holds for it. Nothing is rolled back: if a save fails, the caller drops the
-// object and loads the state again.
+// No response may be sent before the state that it depends on is committed. So acquire() and acknowledge() return the
+// number of a save, and the caller responds when is_committed() holds for that number. Nothing is rolled back. If a
+// save fails, the caller drops the object and loads the state again.
 //
 //   const SaveSequence save = partition.acquire(session, batch, demand, acquired);
 //   if (partition.needs_save()) send(partition.begin_save(), partition.snapshot());
@@ -26,7 +26,7 @@
 namespace ottla {
 
 using ShareSessionId = StrongId<struct ShareSessionIdTag, uint64_t>;
-// Saves count from 1 after a load. The load itself is 0, and so is always committed.
+// Saves are numbered from 1 after a load. The load itself has the number 0, which always counts as committed.
 using SaveSequence = int64_t;
 
 struct DeliveryRules {
@@ -66,23 +66,27 @@ class SharePartition {
   struct LogBounds {
     Offset start;
     Offset end;
-    Offset epoch_end;  // its divergence_offset() from the snapshot; unused if that has no leader epoch
+    // This is the log's divergence_offset() from the snapshot. It is unused if the snapshot has no leader epoch.
+    Offset epoch_end;
   };
-  // What one response can still take, from all its partitions.
+  // Says how many more records one fetch response can take, across all its partitions.
   struct Demand {
     int64_t count = 0;
-    bool is_exact = true;  // otherwise the count is rounded up to the end of a batch
+    // If the demand is not exact, the count is rounded up to the end of a batch.
+    bool is_exact = true;
     bool has_records = false;
-    bool is_reduced = false;  // for records that have failed often
+    // The count is reduced when the response takes records whose delivery has failed often.
+    bool is_reduced = false;
   };
-  // All but the last have the protocol's numbers. `unstarted` is a release that takes the attempt back.
+  // All verdicts but `unstarted` have the protocol's numbers. `unstarted` releases a record without counting the
+  // delivery attempt.
   enum class Verdict : int8_t { gap, accept, release, reject, renew, unstarted };
   struct Acknowledgement {
     Offset first;
     Offset end;
     Verdict verdict;
   };
-  // Records that have died while the group has no dead-letter topic.
+  // Counts the records that were rejected or ran out of attempts while the group had no dead-letter topic.
   struct Dropped {
     int64_t count = 0;
     Offset last{0};
@@ -90,27 +94,32 @@ class SharePartition {
     friend auto operator<=>(const Dropped&, const Dropped&) = default;
   };
   struct Revival {
-    int32_t handled_count = 0;    // so many of the first offsets are going to be delivered
-    int32_t revived_count = 0;    // those of them that were finished or dead
-    std::string_view obstacle{};  // a literal: why the next one has to wait
+    // The first `handled_count` of the requested offsets will be delivered. `revived_count` of those had been finished
+    // or dead.
+    int32_t handled_count = 0;
+    int32_t revived_count = 0;
+    // A string literal says why the next requested offset has to wait.
+    std::string_view obstacle{};
     SaveSequence save = 0;
   };
   struct Refusal {
     ErrorCode error = ErrorCode::none;
-    std::string_view message{};  // a literal
+    // The message is a string literal.
+    std::string_view message{};
   };
 
-  // `acquired` records wait for their response to leave, and are `locked` from then on. `dead` ones wait for their dead
-  // letter. No range is `finished` between two calls.
+  // Records are `acquired` until their response is sent, and `locked` from then on. `dead` records wait for their dead
+  // letter to be written. Ranges are `finished` only during a call, which removes them.
   enum class State : uint8_t { available, acquired, locked, backing_off, dead, finished };
-  // How the last attempt of a dead record has ended, if not by an acknowledgement. It is not saved.
+  // Says how the last delivery attempt of a dead record ended, if no acknowledgement ended it. The value is not saved.
   enum class Ending : uint8_t { other, lock_expired, session_ended };
   struct Status {
     State state = State::available;
     int16_t delivery_count = 0;
     DeadLetterCause cause = DeadLetterCause::none;
     ShareSessionId holder{0};
-    Instant until = Instant::never();  // the end of the lock or of the back-off
+    // The lock or the back-off ends at this time.
+    Instant until = Instant::never();
     SaveSequence dead_since = 0;
     Ending ending = Ending::other;
 
@@ -124,22 +133,23 @@ class SharePartition {
     friend auto operator<=>(const Range&, const Range&) = default;
   };
 
-  // The snapshot's `next` must be settled. Whatever it says about offsets that the log has lost is forgotten.
+  // The snapshot's `next` must not be kUnsettled. The constructor ignores what the snapshot says about offsets that the
+  // log has lost.
   SharePartition(const ShareSnapshot& loaded, LeaderEpoch leader_epoch, const LogBounds& log,
                  const DeliveryRules& rules);
   void set_rules(const DeliveryRules& rules);
 
   // --- Delivery
-  // The lowest offset from `from` on that could be acquired if the log has it.
+  // Returns the lowest offset at or after `from` that could be acquired if the log has it.
   [[nodiscard]] std::optional<Offset> first_available(Offset from = Offset(0)) const;
-  // Acquires available records of one batch, which begins at or below next(). They are taken off the demand, and
-  // appended to `acquired`. Each must be passed to deliver() or to undo() later.
+  // Acquires the available records of one batch, which begins at or below next(). The records are subtracted from the
+  // demand and appended to `acquired`. Each range must later be passed to deliver() or to undo().
   SaveSequence acquire(ShareSessionId session, Offsets batch, Demand& demand, std::vector<UnfinishedRange>& acquired);
-  // The response leaves, so the locks begin to run.
+  // Starts the lock timeouts of acquired records, because their response is being sent.
   void deliver(std::span<const UnfinishedRange> acquired, Instant now);
-  // The response cannot leave, so the attempt does not count.
+  // Gives back acquired records whose response cannot be sent. The delivery attempt does not count.
   void undo(std::span<const UnfinishedRange> acquired);
-  // Applies all acknowledgements or none. They ascend and do not overlap.
+  // Applies all acknowledgements or none. Their ranges must be sorted and must not overlap.
   Result<SaveSequence, Refusal> acknowledge(ShareSessionId session, std::span<const Acknowledgement> acknowledgements,
                                             Instant now);
   // Releases the session's locks.
@@ -147,21 +157,21 @@ class SharePartition {
   // Ends the locks and the back-offs that are due.
   void expire(Instant now);
   [[nodiscard]] Instant next_deadline() const;
-  // Finishes offsets without delivery, except those that are held or dead. They begin at or below next(). Returns how
-  // many it has finished.
+  // Finishes a range of offsets without delivering them, except for records that are held or dead. The range begins at
+  // or below next(). Returns the number of offsets that were finished.
   int64_t skip(Offsets offsets, ShareOutcome why = ShareOutcome::skipped);
 
   // --- Dead letters
-  // The dead records that a committed save lists as such.
+  // Returns the dead records whose dead letters may be written, because a committed save lists them as dead.
   [[nodiscard]] std::vector<UnfinishedRange> due_dead_letters() const;
   void dead_letters_committed(std::span<const UnfinishedRange> written);
-  // Returns whether the problem is another one than before.
+  // Sets why dead letters cannot be written. Returns whether the reason has changed.
   bool set_dead_letter_problem(std::string_view problem);
-  // Makes finished and dead records available with a delivery count of 0, in this order, until one has to wait. A
-  // record that is going to be delivered anyway stays as it is.
+  // Makes finished and dead records available again with a delivery count of 0. It takes the offsets in the given
+  // order, and stops at the first that has to wait. A record that will be delivered anyway stays as it is.
   Revival revive(std::span<const Offset> offsets, bool are_letters_in_flight);
 
-  // --- Saves. One is in flight at a time, and what happens meanwhile goes into the next.
+  // --- Saves. Only one save is in flight at a time, and changes in the meantime go into the next save.
   SaveSequence request_save() { return requested_ = begun_ + 1; }
   [[nodiscard]] bool needs_save() const { return requested_ > begun_ && begun_ == committed_; }
   SaveSequence begin_save() { return ++begun_; }
@@ -173,20 +183,21 @@ class SharePartition {
   [[nodiscard]] Offset next() const { return next_; }
   [[nodiscard]] std::span<const Range> ranges() const { return ranges_; }
   [[nodiscard]] bool is_held_by(ShareSessionId session) const;
-  // Whether nothing is lost if the object is dropped: all is saved, and every unfinished record is available.
+  // Returns whether the object can be dropped without loss, because everything is saved and every unfinished record is
+  // available.
   [[nodiscard]] bool is_idle() const;
-  // What has happened since the last call.
+  // Returns how many records had each outcome since the last call.
   ShareOutcomeCounts take_counts() {
     dropped_ = Dropped();
     return std::exchange(counts_, {});
   }
-  // Since the last take_counts().
+  // Returns the records that were dropped since the last take_counts().
   [[nodiscard]] Dropped dropped() const { return dropped_; }
 
   friend auto operator<=>(const SharePartition&, const SharePartition&) = default;
 
  private:
-  // The index of the first range that ends above `offset`.
+  // Returns the index of the first range that ends above `offset`.
   [[nodiscard]] size_t index_of(Offset offset) const;
   size_t split_at(Offset offset);
   // Splits ranges at both offsets, and returns those in between.
@@ -207,7 +218,8 @@ class SharePartition {
   DeliveryRules rules_;
   LeaderEpoch leader_epoch_;
   Offset next_;
-  std::vector<Range> ranges_;  // the unfinished records, ascending
+  // The ranges hold the unfinished records in ascending order.
+  std::vector<Range> ranges_;
   int64_t unfinished_count_ = 0;
   int64_t dead_count_;
   std::string dead_letter_problem_;

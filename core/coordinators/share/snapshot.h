@@ -21,11 +21,11 @@ struct SharePartitionKey {
   friend auto operator<=>(const SharePartitionKey&, const SharePartitionKey&) = default;
 };
 
-// The fencing token of one load. Only its holder may save.
+// The fencing token that a leader gets when it loads a share-partition. Only the holder of the latest token may save.
 using ShareToken = StrongId<struct ShareTokenTag, uint64_t>;
 inline constexpr ShareToken kNoShareToken{0};
 
-// Why a record waits for its dead letter. The numbers are stored.
+// The reason why a record goes to the dead-letter topic. The numbers are part of the stored format.
 enum class DeadLetterCause : uint8_t { none = 0, rejected = 1, exhausted = 2 };
 
 struct UnfinishedRange {
@@ -38,7 +38,8 @@ struct UnfinishedRange {
 };
 
 struct ShareSnapshot {
-  // The group has no start yet. The first leader that loads the state applies share.auto.offset.reset.
+  // `next` has this value while the group has no start offset yet. The first leader that loads the state applies
+  // share.auto.offset.reset.
   static constexpr Offset kUnsettled{-1};
   static constexpr size_t kEpochsMax = 4;
   struct Epoch {
@@ -47,19 +48,21 @@ struct ShareSnapshot {
     friend auto operator<=>(const Epoch&, const Epoch&) = default;
   };
 
-  // The first offset that was never delivered. Every record below it is finished, unless it is in `unfinished`.
+  // `next` is the first offset that was never delivered. Every record below it is finished, unless it is in
+  // `unfinished`.
   Offset next = kUnsettled;
-  // The epoch of the leader that saved it. kNoLeaderEpoch: the coordinator chose `next`, as in a reset.
+  // The snapshot was saved by the leader of this epoch. kNoLeaderEpoch means that the coordinator chose `next`, as in a
+  // reset.
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
-  // Ascending, disjoint, not empty and below `next`. At most limits::kShareRangesMax.
+  // The ranges are sorted, disjoint, not empty and below `next`. There are at most limits::kShareRangesMax of them.
   std::vector<UnfinishedRange> unfinished{};
-  // The records that were finished as rejected or exhausted since the last reset, with or without a dead letter.
-  // A revival takes one off.
+  // Counts the records that were rejected or ran out of attempts since the last reset, with or without a dead letter.
+  // Reviving a record lowers the count by one.
   int64_t dead_count = 0;
-  // Why dead letters cannot be written, as a sentence for operators. Empty: nothing is wrong. Only the first
+  // Tells operators why dead letters cannot be written, and is empty if nothing is wrong. Only the first
   // limits::kDeadLetterProblemSizeMax bytes are stored.
   std::string dead_letter_problem{};
-  // The log's last leader epochs that start below `next`, the newest first (truncation.h).
+  // Lists the log's last leader epochs that start below `next`, the newest first (truncation.h).
   std::vector<Epoch> epochs{};
 
   [[nodiscard]] Offset start() const { return unfinished.empty() ? next : unfinished.front().first; }
@@ -69,17 +72,18 @@ struct ShareSnapshot {
 
 // The records of a log that a group has not finished.
 struct ShareBacklog {
-  int64_t waiting = 0;     // never delivered
-  int64_t unfinished = 0;  // delivered at least once
+  // Waiting records were never delivered. Unfinished records were delivered at least once.
+  int64_t waiting = 0;
+  int64_t unfinished = 0;
 
   [[nodiscard]] int64_t lag() const { return waiting + unfinished; }
 };
-// Records below the log's start do not count. `next` must be settled.
+// Counts a group's backlog, without the records below the log start. The snapshot's `next` must not be kUnsettled.
 ShareBacklog backlog_of(const ShareSnapshot& snapshot, Offset log_start, Offset high_watermark);
 
-// The bytes of a snapshot in the log and between nodes. docs/internals/share-groups.md describes them.
+// Encodes a snapshot for the log and for requests between nodes. docs/internals/share-groups.md describes the format.
 std::string encode_share_snapshot(const ShareSnapshot& snapshot);
-// Returns nothing unless the bytes are exactly one snapshot that keeps the rules above.
+// Returns nothing unless the bytes are exactly one snapshot that keeps the invariants of ShareSnapshot.
 std::optional<ShareSnapshot> decode_share_snapshot(std::string_view bytes);
 
 }  // namespace ottla

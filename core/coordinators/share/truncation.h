@@ -13,12 +13,13 @@
 
 namespace ottla {
 
-// For ShareSnapshot::epochs.
+// Returns the log's last leader epochs that start below `next`, for ShareSnapshot::epochs.
 std::vector<ShareSnapshot::Epoch> epochs_below(Offset next, const LeaderEpochs& log);
 
-// The first offset at which this log may differ from the one that the snapshot describes, or `next`. It can be too high
-// only if the logs diverge before all of the snapshot's epochs. It can be too low only by records that compaction has
-// removed from one of the logs, because a follower never learns an epoch whose batches are gone.
+// Returns the first offset at which this log may differ from the log that the snapshot describes, or else the
+// snapshot's `next`. The result can be too high only if the logs diverge before all of the snapshot's epochs. It can be
+// too low only by records that compaction has removed from one of the logs, because a follower never learns an epoch
+// whose batches are gone.
 Offset divergence_offset(const ShareSnapshot& snapshot, const LeaderEpochs& log);
 
 }  // namespace ottla
