@@ -1,5 +1,6 @@
 // The channel from a transaction coordinator to the partition leaders, which write the transaction markers. The
-// coordinator's owner implements it: by calls for partitions that this broker leads, over the network for others.
+// coordinator's owner implements the channel. It uses direct calls for partitions that this broker leads, and the
+// network for others.
 #pragma once
 
 #include <cstdint>
@@ -12,22 +13,26 @@
 
 namespace ottla {
 
-// A request for one marker in each of the partitions. A marker is a control batch of the producer, in this epoch.
+// A request to write a transaction marker to each of the partitions. A marker is a control batch with the given
+// producer id and epoch.
 struct TransactionMarkers {
   ProducerIdAndEpoch producer;
   bool commit = false;
-  LeaderEpoch coordinator_epoch = kNoLeaderEpoch;  // the leader epoch of the coordinator's own partition
-  // 2: the marker's epoch is above that of the records (KIP-890), which fences records that are still in flight.
-  // 0: both have the same epoch.
+  // The coordinator epoch is the leader epoch of the coordinator's own partition.
+  LeaderEpoch coordinator_epoch = kNoLeaderEpoch;
+  // With transaction version 2, the marker's epoch is above that of the records (KIP-890), which fences records that
+  // are still in flight. With version 0, the marker and the records have the same epoch.
   int16_t transaction_version = 0;
-  std::vector<TopicPartition> partitions;  // sorted, at least one
+  // The partitions are sorted, and there is at least one.
+  std::vector<TopicPartition> partitions;
 };
 
-// Takes the results. It may outlive the coordinator that sent the request; it does nothing then.
+// Receives the results of a marker request. A reply may outlive the coordinator that sent the request, and then does
+// nothing.
 class MarkerReply {
  public:
-  // Ends the request. The coordinator retries partitions that got no result. So a request must not end while a leader
-  // may still read it: its marker could end half of the producer's next transaction.
+  // Destroying the reply ends the request, and the coordinator retries the partitions that got no result. So a request
+  // must not end while a leader may still read it. A late marker could end half of the producer's next transaction.
   virtual ~MarkerReply() = default;
   // Called once for each partition. No error means that the marker is committed, as records of the partition are.
   // Otherwise:

@@ -1,4 +1,4 @@
-// What all transaction coordinators on one broker share.
+// The settings, metadata and services that all transaction coordinators on one broker share.
 #pragma once
 
 #include <optional>
@@ -24,14 +24,15 @@ class ProducerIdSource {
   virtual std::optional<ProducerId> take() = 0;
 };
 
-// Outlives the coordinators. The broker replaces `settings` and `image` when they change.
+// The context outlives the coordinators. The broker replaces `settings` and `image` when they change.
 struct TransactionContext {
   TransactionSettings settings;
   ImagePtr image;
   MarkerChannel* markers = nullptr;
   ProducerIdSource* producer_ids = nullptr;
   LogSink* sink = nullptr;
-  bool is_clock_trusted = true;  // otherwise nothing expires
+  // No transactional id expires while the wall clock is not trusted.
+  bool is_clock_trusted = true;
 };
 
 }  // namespace ottla

@@ -30,11 +30,12 @@ namespace ottla {
 
 struct TransactionResult {
   ErrorCode error = ErrorCode::none;
-  // The id and epoch that the producer has from now on; unset with an error, and for add_partitions().
+  // The producer uses this id and epoch from now on. They are unset after an error, and in the result of
+  // add_partitions().
   ProducerIdAndEpoch producer = {};
 };
 
-// Completed once: the runtime either sends what was prepared, or refuses.
+// A reply is completed exactly once. The runtime either sends the prepared result, or refuses the request.
 class TransactionReply : public Reply {
  public:
   virtual void prepare(const TransactionResult& result) = 0;
@@ -53,25 +54,27 @@ class TransactionCoordinator final : public CoordinatorShard {
   // transaction, that is aborted first: the response is concurrent_transactions, and the producer retries.
   void init_producer_id(std::string_view id, Duration timeout, const std::optional<ProducerIdAndEpoch>& expected,
                         TransactionReplyPtr reply);
-  // Whether init_producer_id() may take a new producer id: the id is unknown, or its epoch is exhausted.
+  // Returns whether init_producer_id() may take a new producer id, because the transactional id is unknown or its epoch
+  // is exhausted.
   [[nodiscard]] bool needs_producer_id(std::string_view id) const;
   // Opens a transaction, or adds partitions to it. `client_version` is kTransactionsV2 if a partition leader sends the
   // request on behalf of the producer, and 0 if the producer sends it itself.
   void add_partitions(std::string_view id, const ProducerIdAndEpoch& producer,
                       std::span<const TopicPartition> partitions, int16_t client_version, TransactionReplyPtr reply);
-  // Whether the partition is in the transaction, by committed records: none if so, else transaction_abortable or why
-  // the producer may not write.
+  // Checks that committed records list the partition in the producer's transaction. Fails with transaction_abortable if
+  // they do not, or with the error that says why the producer may not write.
   [[nodiscard]] ErrorCode verify(std::string_view id, const ProducerIdAndEpoch& producer,
                                  const TopicPartition& partition) const;
-  // The response has the id and epoch for the next transaction; only v2 clients use them.
+  // Commits or aborts a transaction. The response has the producer id and epoch for the next transaction, which only
+  // clients of transactions v2 use.
   void end(std::string_view id, const ProducerIdAndEpoch& producer, bool commit, int16_t client_version,
            TransactionReplyPtr reply);
 
   // --- DescribeTransactions and ListTransactions
   void describe(std::string_view id, wire::Arena& arena,
                 wire::DescribeTransactionsResponse::TransactionState& described) const;
-  // Calls visit(const std::string& id, const Transaction&) in the order of ids, from `from` on, until it returns false.
-  // Both stay valid until the next turn.
+  // Calls visit(const std::string& id, const Transaction&) in the order of the ids, starting at `from`, until it
+  // returns false. Both arguments stay valid until the next turn of the event loop.
   template <class Visit>
   void list_from(std::string_view from, Visit&& visit) const {
     hard_state_.transactions.for_each_committed_from(
@@ -85,7 +88,7 @@ class TransactionCoordinator final : public CoordinatorShard {
     });
   }
 
-  // Calls visit(const Transaction&) for those that are ongoing or ending, without looking at the others.
+  // Calls visit(const Transaction&) for each transaction that is ongoing or ending, without looking at the others.
   template <class Visit>
   void for_each_open(Visit&& visit) const {
     for (const auto& [id, deadline] : soft_state_.deadlines) {
@@ -110,34 +113,44 @@ class TransactionCoordinator final : public CoordinatorShard {
   [[nodiscard]] bool awaits_results() const override { return !soft_state_.pending_markers.empty(); }
   void expire_now() override;
   [[nodiscard]] bool is_expiring() const override;
-  void check_invariants(const InvariantCheck& check) const override;  // transaction_invariants.cc
+  void check_invariants(const InvariantCheck& check) const override;
 
  private:
-  // The backoff before missing markers are requested again. It doubles up to the maximum.
+  // The coordinator backs off before it requests missing markers again. The backoff doubles up to the maximum.
   static constexpr Duration kMarkerBackoffMin = Duration::from_ms(20);
   static constexpr Duration kMarkerBackoffMax = Duration::from_s(1);
 
-  // A transaction whose end is decided.
+  // Tracks the markers of a transaction whose commit or abort is decided.
   struct PendingMarkers {
-    std::set<TopicPartition> unwritten;  // partitions that have not confirmed their marker
-    uint64_t request_id = 0;             // of the marker request in flight; 0: none
-    Backoff backoff;                     // before the next request, if this one leaves markers unwritten
+    // These partitions have not confirmed their marker yet.
+    std::set<TopicPartition> unwritten;
+    // Identifies the marker request in flight, and is 0 if there is none.
+    uint64_t request_id = 0;
+    Backoff backoff;
     CoordinatorMemory::Charge charge;
-    bool is_inherited = false;  // an earlier coordinator may have written the decision
-    bool was_due = false;       // send_markers() has run, so any further wait is a backoff
+    // A transaction is inherited if an earlier coordinator may have written its decision.
+    bool is_inherited = false;
+    // The flag is set once send_markers() has run, so any further wait is a backoff.
+    bool was_due = false;
   };
-  // Rebuilt from the hard state after a load or a rollback.
+  // The soft state is rebuilt from the hard state after a load or a rollback.
   struct SoftState {
     std::map<std::string, PendingMarkers, std::less<>> pending_markers;
-    // When to check a transaction next: at its timeout while it is ongoing, at the next marker request while it ends.
+    // Says when to check each transaction next. An ongoing transaction is due at its timeout, and an ending one at its
+    // next marker request.
     std::map<std::string, Instant, std::less<>> deadlines;
-    std::set<std::pair<Instant, std::string>> timer_queue;  // the same, ordered by time
-    Instant expire_at;                                      // the next check for expired ids
-    std::string expire_from;                                // the id at which that check continues
-    Instant backoff_until;                                  // after repeated rollbacks
+    // Has the entries of `deadlines`, ordered by time.
+    std::set<std::pair<Instant, std::string>> timer_queue;
+    // The next check for expired transactional ids is due at `expire_at`, and continues at `expire_from`.
+    Instant expire_at;
+    std::string expire_from;
+    // After repeated rollbacks, the timers pause until this time.
+    Instant backoff_until;
   };
-  class PrepareRecordWaiter;  // waits for a decision to be committed
-  class MarkerHandler;        // passes the marker channel's results to this coordinator, if it still exists
+  // Waits until the record of a commit or abort decision is committed.
+  class PrepareRecordWaiter;
+  // Passes the marker channel's results to this coordinator, if the coordinator still exists.
+  class MarkerHandler;
 
   [[nodiscard]] TransactionPtr find(std::string_view id) const;
   [[nodiscard]] bool is_committed(std::string_view id, const TransactionPtr& transaction) const;
@@ -155,12 +168,13 @@ class TransactionCoordinator final : public CoordinatorShard {
   }
   void respond(TransactionReplyPtr reply, ErrorCode error) { respond(std::move(reply), TransactionResult{error}); }
 
-  // EndTxn and aborts
+  // --- EndTxn and aborts
   struct EndTxnValidation {
     ErrorCode error = ErrorCode::none;
-    bool is_retry = false;  // the transaction has ended this way already, and the response was lost
+    // An EndTxn is a retry if the transaction has already ended in the requested way, and the response was lost.
+    bool is_retry = false;
   };
-  // Neither is called while a transaction is ending.
+  // Neither validation function is called while a transaction is ending.
   [[nodiscard]] static EndTxnValidation validate_end_txn(const Transaction& txn, const ProducerIdAndEpoch& producer,
                                                          bool commit);
   [[nodiscard]] static EndTxnValidation validate_end_txn_v2(const Transaction& txn, const ProducerIdAndEpoch& producer,
@@ -170,14 +184,14 @@ class TransactionCoordinator final : public CoordinatorShard {
   ErrorCode write_prepare_record(std::string_view id, Transaction next);
   void abort_timed_out(const std::string& id, const Transaction& txn);
 
-  // Markers
+  // --- Markers
   void on_prepare_committed(const std::string& id);
   void send_markers(const std::string& id, const TransactionPtr& transaction);
   void on_marker_result(const std::string& id, uint64_t request_id, const TopicPartition& partition, ErrorCode error);
   void on_marker_request_ended(const std::string& id, uint64_t request_id);
   void complete(const std::string& id);
 
-  // Expiration
+  // --- Expiration
   [[nodiscard]] Duration age(Timestamp stamped) const { return writer_.age_of(stamped, wall_); }
   bool expire_some_ids();
 
@@ -186,11 +200,12 @@ class TransactionCoordinator final : public CoordinatorShard {
   TransactionContext& context_;
   CoordinatorWriter& writer_;
   TransactionState hard_state_;
-  std::optional<Instant> rolled_back_at_;  // when an append last failed
+  std::optional<Instant> rolled_back_at_;
   SoftState soft_state_;
   uint64_t marker_request_count_ = 0;
-  std::shared_ptr<TransactionCoordinator*> self_;  // points to null once this coordinator has gone
-  wire::Arena arena_;                              // for replay()
+  // The shared pointer's value becomes null when this coordinator is destroyed.
+  std::shared_ptr<TransactionCoordinator*> self_;
+  wire::Arena arena_;
   Instant now_;
   Timestamp wall_;
 };

@@ -15,7 +15,8 @@ void add_transaction(CoordinatorRecords& records, std::string_view id, const Tra
                      wire::Version version);
 void add_transaction_tombstone(CoordinatorRecords& records, std::string_view id);
 
-// Returns nothing (or null) for another kind of record, or one that cannot be read. The text lives in the arena.
+// These return nothing, or null, if the record is of another type or cannot be decoded. The returned id lives in the
+// arena.
 std::optional<std::string_view> read_transaction_key(BytesView key, wire::Arena& arena);
 TransactionPtr read_transaction(BytesView value, wire::Arena& arena);
 

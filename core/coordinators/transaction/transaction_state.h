@@ -28,7 +28,8 @@
 
 namespace ottla {
 
-// Kafka's numbers. We never write the last two: an expired id gets a tombstone, and a fence is an ordinary abort.
+// The numbers are Kafka's. Ottla never writes the last two, because an expired id gets a tombstone, and fencing is an
+// ordinary abort.
 enum class TransactionStatus : int8_t {
   empty = 0,
   ongoing = 1,
@@ -39,11 +40,12 @@ enum class TransactionStatus : int8_t {
   dead = 6,
   prepare_epoch_fence = 7,
 };
-// The names that clients see, such as "PrepareCommit".
+// Returns the name that clients see, such as "PrepareCommit".
 std::string_view name_of(TransactionStatus status);
 std::optional<TransactionStatus> transaction_status(std::string_view name);
 
-// Version 2 of transactions (KIP-890): a level of the feature transaction.version, and a client's transaction version.
+// Version 2 of transactions (KIP-890). The number is both a level of the feature transaction.version and a client's
+// transaction version.
 inline constexpr int16_t kTransactionsV2 = 2;
 
 inline size_t owned_size(const TopicPartition& partition) { return owned_size(partition.topic); }
@@ -51,25 +53,27 @@ inline size_t owned_size(const TopicPartition& partition) { return owned_size(pa
 struct Transaction {
   ProducerId producer = kNoProducer;
   ProducerEpoch epoch = kNoProducerEpoch;
-  // The producer id that had the previous epoch, if the same producer continued from there; none if another took over.
-  // It distinguishes a retry after a lost response from a fenced producer that tries to come back (KIP-360).
+  // This producer id had the previous epoch, if the same producer continued from there. It is unset if another producer
+  // took over. It distinguishes a retry after a lost response from a fenced producer that tries to come back (KIP-360).
   ProducerId previous_producer = kNoProducer;
-  // Set while the transaction ends and the epoch of `producer` is exhausted: the producer's next id.
+  // If the epoch of `producer` is exhausted, this field holds the producer's next id while the transaction ends.
   ProducerId next_producer = kNoProducer;
   Duration timeout = {};
   TransactionStatus status = TransactionStatus::empty;
-  std::vector<TopicPartition> partitions = {};  // sorted; the producer may have written to them
+  // The producer may have written to these partitions. They are sorted.
+  std::vector<TopicPartition> partitions = {};
   Timestamp updated_at = Timestamp::none();
   Timestamp started_at = Timestamp::none();
-  int16_t client_version = 0;  // the version of transactions that the producer's last request used
+  // The producer's last request used this version of transactions.
+  int16_t client_version = 0;
 
-  // The end is decided, and some partitions may lack their marker.
+  // Returns whether the commit or abort is decided, while some partitions may still lack their marker.
   [[nodiscard]] bool is_prepared() const {
     return status == TransactionStatus::prepare_commit || status == TransactionStatus::prepare_abort;
   }
   [[nodiscard]] bool open() const { return status == TransactionStatus::ongoing || is_prepared(); }
   [[nodiscard]] bool contains(const TopicPartition& partition) const;
-  // The last epoch is reserved for fencing, so a producer may have the one below it at most.
+  // The last epoch is reserved for fencing, so a producer's epoch is exhausted one below it.
   [[nodiscard]] bool is_epoch_exhausted() const { return epoch.value() >= INT16_MAX - 1; }
   [[nodiscard]] ProducerEpoch next_epoch() const { return epoch.value() == INT16_MAX ? epoch : epoch + 1; }
   [[nodiscard]] bool matches_producer(const ProducerIdAndEpoch& claimed) const {
@@ -77,14 +81,14 @@ struct Transaction {
   }
   [[nodiscard]] auto owned_parts() const { return std::tie(partitions); }
 };
-// Two equal pointers mean the same record.
+// Two equal pointers refer to the same record in the log.
 using TransactionPtr = std::shared_ptr<const Transaction>;
 
 struct TransactionState {
   explicit TransactionState(Timeline& timeline) : transactions(timeline, 2) {}
 
   bool replay(const ReplayedRecord& record, wire::Arena& arena);
-  // The whole state as text; equal states give equal texts.
+  // Returns the whole state as text. Equal states give equal texts.
   [[nodiscard]] std::string dump() const;
 
   TimelineMap<std::string, TransactionPtr> transactions;
