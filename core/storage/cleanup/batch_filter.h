@@ -32,13 +32,17 @@
 
 namespace ottla {
 
-// A producer that the log still remembers. Its last batches must stay. Otherwise a replica that reads nothing but the
-// log would not recognize their retries. If the last batch may still be truncated, the one before it must stay too.
+// Describes a producer that the log still remembers. Compaction must keep its last batches. Otherwise a replica that
+// reads nothing but the log would not recognize their retries. If the last batch may still be truncated, the batch
+// before it must stay too.
 struct LastRecordOfProducer {
-  Offset last_offset{-1};  // of its last batch of data; -1: the producer is known by markers alone
+  // This is the last offset of the producer's last data batch, or -1 if the producer is known only from markers.
+  Offset last_offset{-1};
   ProducerEpoch epoch = kNoProducerEpoch;
-  bool last_unknown = false;  // the last data batch is unknown, so all are kept
-  // It may also send the batches from this offset on again, unless their transaction has ended. -1: there are none.
+  // If the producer's last data batch is unknown, all its batches are kept.
+  bool last_unknown = false;
+  // The producer may also retry its batches from this offset on, unless their transaction has ended. The value is -1 if
+  // there are no such batches.
   Offset window_start{-1};
 };
 using LastRecordsOfProducers = HashMap<ProducerId, LastRecordOfProducer>;
@@ -46,15 +50,17 @@ using LastRecordsOfProducers = HashMap<ProducerId, LastRecordOfProducer>;
 struct FilterOptions {
   Timestamp now = Timestamp::none();
   int64_t delete_retention_ms = 0;
-  // The map has the keys below this offset. A batch that reaches it stays as it is, because its records may not be the
-  // newest.
+  // The offset map has the keys below this offset. A batch that reaches this offset stays as it is, because its records
+  // may not be the newest.
   Offset mapped_end;
-  // A follower is still replicating from this offset. A replica that has a value must also get its tombstone.
+  // A follower is still replicating from this offset. Tombstones and markers from here on are kept, because a replica
+  // that has a value must also get its tombstone.
   Offset read_from{INT64_MAX};
-  // For a log whose records a test has aged.
+  // A test that advances the cluster's time adds these ages to the log's records.
   RecordAges ages{};
   int64_t min_compaction_lag_ms = 0;
-  int32_t record_size_max = INT32_MAX;  // a batch with a larger compressed record is rejected with record_too_large
+  // A batch with a larger compressed record is rejected with record_too_large.
+  int32_t record_size_max = INT32_MAX;
 };
 
 struct FilterCounts {
@@ -63,7 +69,8 @@ struct FilterCounts {
   uint64_t batches_read = 0;
   uint64_t batches_verbatim = 0;
   bool has_kept_tombstones = false;
-  Offset removed_tombstones_end{};  // after the last tombstone or marker that was dropped
+  // This is the offset after the last tombstone or marker that was dropped.
+  Offset removed_tombstones_end{};
 };
 
 class BatchFilter {
@@ -73,22 +80,23 @@ class BatchFilter {
       : keys_(keys), transactions_(transactions), producers_(producers), rules_(rules), marks_(marks) {}
 
   struct Outcome {
-    BytesView kept;  // in `out`; empty when the batch is dropped
-    // The marker's entry in the aborted index, where the marker stays.
+    // The kept bytes point into `out`. They are empty if the batch is dropped.
+    BytesView kept;
+    // If an abort marker stays in the log, this is its entry for the aborted index.
     std::optional<AbortedTransaction> still_aborted;
     bool verbatim = false;
   };
-  // Takes checked batches in the order of their offsets. A result may be larger than its batch was, up to `size_max`. A
-  // batch whose records cannot be read is rejected, because it is damaged.
+  // Filters one batch. Batches must be validated, and must come in the order of their offsets. The result may be larger
+  // than the original batch, up to `size_max`. A batch whose records cannot be read is damaged, and is rejected.
   Result<Outcome, BatchError> apply(const BatchView& batch, size_t size_max, BytesBuffer& out);
 
   [[nodiscard]] const FilterCounts& counts() const { return counts_; }
 
  private:
-  // The result of a walk over a batch's records.
   struct RecordScan {
     int32_t kept = 0;
-    bool has_tombstone = false;  // among those kept
+    // Only the records that are kept count for this flag.
+    bool has_tombstone = false;
     Timestamp earliest = Timestamp::none();
     size_t uncompressed_size = 0;
   };
@@ -114,12 +122,14 @@ class BatchFilter {
   FilterCounts counts_;
   DecompressionScratch scratch_;
   BatchBuilder builder_;
-  std::vector<bool> kept_;  // for each record of the current batch
+  // Has one flag for each record of the current batch.
+  std::vector<bool> kept_;
 };
 
-// Appends a batch that has the offsets, epoch and largest timestamp of the one with this header, and no records,
-// producer or transaction. It ends a compacted segment whose last records are gone. The segment's end offset is then
-// stored in its own bytes and need not be taken from the next segment's name. It also marks the bounds of leader epochs.
+// Appends a placeholder batch. It has the offsets, leader epoch and largest timestamp from `header`, but no records,
+// producer or transaction. A placeholder ends a compacted segment whose last records are gone. The segment's end offset
+// is then stored in its own bytes and need not be taken from the next segment's name. Placeholders also mark the bounds
+// of leader epochs.
 BytesView append_placeholder(BytesView header, BytesBuffer& out);
 
 }  // namespace ottla

@@ -42,7 +42,8 @@ struct CompactionSource {
   SegmentInfo info;
   ChunkChecksums checksums;
 
-  // Whether a scan has read the whole segment as it was written. The checksums count if they cover it.
+  // Returns whether a scan has read the whole segment as it was written. The checksums are compared only if they cover
+  // the whole segment.
   [[nodiscard]] bool matches(const SegmentContent& read) const {
     return read.size() == info.size &&
            (checksums.covered_end() != info.size || read.checksums().all() == checksums.all());
@@ -53,28 +54,34 @@ struct CompactionInput {
   Disk* disk = nullptr;
   Marks* marks = nullptr;
   std::string directory;
-  std::vector<CompactionSource> sources;  // the segments below compactable_end, by base
+  // The sources are the segments below compactable_end, sorted by base offset.
+  std::vector<CompactionSource> sources;
   Offset first_dirty;
   Offset compactable_end;
-  Offset read_from{INT64_MAX};              // where followers still replicate (batch_filter.h)
-  std::vector<AbortedTransaction> aborted;  // all transactions that touch the sources
+  // Followers are still replicating from this offset on (batch_filter.h).
+  Offset read_from{INT64_MAX};
+  // Lists all aborted transactions that overlap the source segments.
+  std::vector<AbortedTransaction> aborted;
   LastRecordsOfProducers producers;
-  std::vector<Offset> epoch_bounds{};  // where one leader epoch ends and the next begins, in ascending order
+  // Lists the offsets at which one leader epoch ends and the next begins, in ascending order.
+  std::vector<Offset> epoch_bounds{};
   LogSettingsPtr settings;
   Timestamp now = Timestamp::none();
   RecordAges ages{};
   HashSecret secret{};
   size_t map_size_max = limits::kCleanerMapSizeMax;
-  std::shared_ptr<const std::atomic<bool>> cancelled;  // once true, the pass fails at its next step
+  // Once this flag is true, the pass fails at its next step.
+  std::shared_ptr<const std::atomic<bool>> cancelled;
 };
 
-// The segment that takes the place of those with bases in [first, end).
+// A compacted segment that replaces the segments whose base offsets are in [first, end).
 struct CompactedGroup {
   Offset first;
   Offset end;
   LoadedSegment segment;
   int64_t size_before = 0;
-  Offset removed_tombstones_end{};  // after the last tombstone or marker that was dropped so far
+  // This is the offset after the last tombstone or marker that the pass has dropped so far.
+  Offset removed_tombstones_end{};
 };
 
 class CompactionPass {
@@ -83,26 +90,31 @@ class CompactionPass {
 
   enum class Progress : uint8_t {
     more,
-    group_done,  // take_group() has the result; continue when the log has taken it over
-    finished,    // the log is compacted below compacted_end()
-    failed,      // see error(), damage() and oversized_batch(); none: the pass was cancelled
+    // take_group() has a compacted segment. The pass may continue once the log has taken that segment over.
+    group_done,
+    // The log is compacted below compacted_end().
+    finished,
+    // error(), damage() or oversized_batch() has the cause. If none of them is set, the pass was cancelled.
+    failed,
   };
   [[nodiscard]] Progress step();
 
   [[nodiscard]] CompactedGroup take_group();
   [[nodiscard]] Offset compacted_end() const { return mapped_end_; }
   [[nodiscard]] const std::optional<IoError>& error() const { return error_; }
-  // The log's bytes are not those that were written: it is to be quarantined.
+  // Describes the damage if the log's bytes are not those that were written. The log must then be quarantined.
   [[nodiscard]] const std::optional<std::string>& damage() const { return damage_; }
-  // The base offset of a batch with a record above max.decompressed.message.bytes. The log is sound, and keeps it.
+  // Returns the base offset of a batch that has a record above max.decompressed.message.bytes. The log is not damaged,
+  // and keeps the batch.
   [[nodiscard]] const std::optional<Offset>& oversized_batch() const { return oversized_batch_; }
   [[nodiscard]] const FilterCounts& counts() const { return filter_->counts(); }
-  // Bytes read and written so far.
+  // Returns the number of bytes that the pass has read and written so far.
   [[nodiscard]] int64_t io_size() const { return io_size_; }
   [[nodiscard]] bool is_cancelled() const {
     return (input_.cancelled != nullptr && *input_.cancelled) || (job_cancelled != nullptr && *job_cancelled);
   }
-  // Set during a step. Only a host that stops cancels the job, and it drops the pass.
+  // Points to the job's cancellation flag during a step. A job is cancelled only when its host stops, and the host then
+  // drops the pass.
   const std::atomic<bool>* job_cancelled = nullptr;
 
  private:
@@ -128,7 +140,7 @@ class CompactionPass {
   [[nodiscard]] bool is_at_epoch_bound(const BatchView& batch) const;
   void keep(BytesView batch);
   IoResult<> open_source(SegmentScan::Visitor& visitor);
-  // After the scan has stopped: whether it read the whole source and found it as it was written.
+  // Returns whether the finished scan has read the whole source segment and found it as it was written.
   bool is_intact(const CompactionSource& source);
   Progress fail();
   [[nodiscard]] const SegmentGroup& group() const { return groups_[group_index_]; }
@@ -142,12 +154,14 @@ class CompactionPass {
   std::optional<Offset> oversized_batch_;
 
   int64_t io_size_ = 0;
-  size_t source_ = 0;  // the one that is being read
+  // This is the index of the source segment that is being read.
+  size_t source_ = 0;
   std::unique_ptr<SegmentScan::Visitor> visitor_;
   std::optional<SegmentScan> scan_;
 
   OffsetMap keys_;
-  HashMap<ProducerId, Offset> last_offsets_;  // the last offset of each producer's data in the dirty part
+  // Maps each producer to the last offset of its data in the dirty part of the log.
+  HashMap<ProducerId, Offset> last_offsets_;
   Offset mapped_end_;
   bool map_full_ = false;
   std::optional<CompactionTransactions> map_transactions_;
@@ -158,11 +172,14 @@ class CompactionPass {
   std::optional<CompactionTransactions> transactions_;
   std::optional<BatchFilter> filter_;
   FilePtr compacted_file_;
-  std::optional<SegmentContent> content_;  // of the compacted file
-  BytesBuffer out_;                        // not yet written to it
-  int64_t unread_ = 0;                     // bytes of the group that are still to be copied, with the current batch
+  // `content_` describes the compacted file, and `out_` has the bytes that are not yet written to that file.
+  std::optional<SegmentContent> content_;
+  BytesBuffer out_;
+  // Counts the bytes of the segment group that are still to be copied, including the current batch.
+  int64_t unread_ = 0;
   bool changed_ = false;
-  BytesBuffer dropped_header_;  // of the last batch that was read, if it was dropped
+  // Holds the header of the last batch that was read, if that batch was dropped.
+  BytesBuffer dropped_header_;
 };
 
 // Runs the pass until it has finished a group, has read and written `size_max` bytes, or has done everything. The owner
@@ -183,7 +200,7 @@ class CompactionJob final : public Job {
  private:
   std::unique_ptr<CompactionPass> pass_;
   int64_t size_max_;
-  int64_t io_size_ = 0;  // of this job
+  int64_t io_size_ = 0;
   CompactionPass::Progress progress_ = CompactionPass::Progress::more;
 };
 

@@ -23,18 +23,18 @@ namespace ottla {
 
 class CompactionTransactions {
  public:
-  // `aborted`: all aborted transactions that touch the part to be walked.
+  // `aborted` must list all aborted transactions that overlap the part of the log that will be read.
   explicit CompactionTransactions(std::vector<AbortedTransaction> aborted);
 
-  // Takes a batch of data. True when it belongs to an aborted transaction.
+  // Takes a data batch. Returns true if the batch belongs to an aborted transaction.
   [[nodiscard]] bool on_data_batch(const BatchView& batch);
 
   struct Marker {
     bool discardable = false;
-    // The transaction's entry in the aborted index, which stays because some of the data was seen.
+    // If some of an aborted transaction's data was seen, its entry in the aborted index must stay.
     std::optional<AbortedTransaction> still_aborted;
   };
-  // Takes a control batch. `type` is nothing when the batch has no record any more.
+  // Takes a control batch. `type` is empty if compaction has already removed the batch's record.
   [[nodiscard]] Marker on_control_batch(const BatchView& batch, std::optional<ControlRecordType> type);
 
  private:
@@ -44,9 +44,12 @@ class CompactionTransactions {
   };
   void advance(Offset offset);
 
-  std::vector<AbortedTransaction> pending_;  // not begun yet; by first offset, the next one last
-  HashMap<ProducerId, Aborted> aborted_;     // open where the walk is
-  HashSet<ProducerId> committed_;            // the same, of those whose data was seen
+  // These aborted transactions have not begun yet. They are sorted by first offset, with the next one last.
+  std::vector<AbortedTransaction> pending_;
+  // These aborted transactions are open at the current offset.
+  HashMap<ProducerId, Aborted> aborted_;
+  // These producers have an open transaction that is not aborted, and whose data was seen.
+  HashSet<ProducerId> committed_;
 };
 
 }  // namespace ottla

@@ -15,7 +15,7 @@
 
 namespace ottla {
 
-// The logs that need a pass, with those that have one now.
+// Sums up the logs that need compaction, including those that are being compacted.
 struct CompactionBacklog {
   size_t log_count = 0;
   int64_t dirty_size = 0;
@@ -25,36 +25,41 @@ struct CompactionBacklog {
 class Compactor {
  public:
   struct Options {
-    size_t map_size_max = limits::kCleanerMapSizeMax;  // log.cleaner.dedupe.buffer.size
-    Duration retry_after = Duration::from_s(15);       // pause for a log whose pass failed
+    // The map's size comes from log.cleaner.dedupe.buffer.size.
+    size_t map_size_max = limits::kCleanerMapSizeMax;
+    // A log whose pass has failed waits this long for its next pass.
+    Duration retry_after = Duration::from_s(15);
   };
   // A log that may need compaction, with its high watermark.
   struct Candidate {
     TopicPartition partition;
     Offset high_watermark;
-    Offset read_from{INT64_MAX};  // where lagging followers still replicate
+    // Lagging followers are still replicating from this offset on.
+    Offset read_from{INT64_MAX};
   };
 
   Compactor(LogDirectory& directory, Entropy& entropy, Options options)
       : directory_(directory), entropy_(entropy), options_(options) {}
 
-  // Returns the dirty part of a ready log, if that is worth a pass. The log counts in the backlog from then on, until a
-  // pass has finished. `wall` is the clock for lags and delete horizons, and `at` the one for all waits.
+  // Returns the dirty part of a ready log, if that part is worth a pass. The log counts in the backlog from then on,
+  // until a pass has finished. `wall` is the time for compaction lags and delete horizons, and `at` is the monotonic
+  // time for all waits.
   std::optional<CompactionRange> find_dirty(const Log& log, Offset high_watermark, Timestamp wall, Instant at);
-  // Begins a pass over the log if it needs one, and if the compactor is idle. Returns false if the call has to be
-  // repeated when the compactor is idle again, because it reads an index of the log first.
+  // Begins a pass over the log if it needs one. Returns false if the compactor is busy, or has to read an index of the
+  // log first. The call must then be repeated when the compactor is idle.
   bool compact(const Candidate& candidate, Timestamp wall, Instant at);
-  // Compacts the records of a ready log that a test has aged, whatever its dirty ratio. One more pass in each round
-  // (time_advances.h) drops the tombstones that are due. Call it until it returns true.
+  // Compacts the records of a ready log that a test has aged, whatever the log's dirty ratio. In each round of time
+  // advances (time_advances.h), one more pass drops the tombstones that are due. Call this function until it returns
+  // true.
   bool catch_up(Log& log, Offset high_watermark, Offset read_from, Timestamp wall, Instant at);
-  // log.cleaner.io.max.bytes.per.second
+  // Applies the setting log.cleaner.io.max.bytes.per.second.
   void set_rate_max(double bytes_per_second) { throttler_.set_limit(bytes_per_second); }
   // Continues a paused pass when its pause is over.
   void resume(Instant at);
   [[nodiscard]] Instant next_deadline() const;
-  // To be called for every job. False when the result is not the compactor's.
+  // Must be called for every finished job. Returns false if the job is not the compactor's.
   bool completed(JobId id, Job& job, Instant at);
-  // Gives up the pass. Call it before the directory stops.
+  // Abandons the running pass. Call it before the data directory stops.
   void stop();
 
   [[nodiscard]] bool compacting() const { return job_.has_value() || paused_ != nullptr; }
@@ -64,9 +69,9 @@ class Compactor {
   }
   [[nodiscard]] uint64_t passes_count() const { return passes_count_; }
   [[nodiscard]] uint64_t failed_passes_count() const { return failed_passes_count_; }
-  // Adds to `backlog`.
+  // Adds this compactor's logs to `backlog`.
   void count_backlog(CompactionBacklog& backlog) const;
-  // Frees what it remembers of logs that are gone.
+  // Frees the compactor's state for logs that no longer exist.
   void forget_removed_logs();
 
  private:
@@ -74,16 +79,19 @@ class Compactor {
     Instant dirty_since = Instant::never();
     int64_t dirty_size = 0;
     Instant not_before;
-    std::optional<Offset> read_index;  // the segment whose aborted index was read last, before a pass
-    bool may_have_tombstones = true;   // below the compacted end
-    uint64_t tombstones_round = 0;     // in which catch_up() has last dropped them
+    // This offset lies in the segment whose aborted index was last read in preparation for a pass.
+    std::optional<Offset> read_index;
+    // The flag refers to the part of the log that is already compacted.
+    bool may_have_tombstones = true;
+    // catch_up() last dropped the log's tombstones in this round of time advances.
+    uint64_t tombstones_round = 0;
   };
 
-  // Returns false if it reads an index first.
+  // Returns false if an aborted index has to be read before the pass can start.
   bool start_pass(Log& log, const CompactionRange& range, Offset read_from, Timestamp wall, Instant at);
   [[nodiscard]] CompactionInput make_input(const Log& log, const CompactionRange& range);
   [[nodiscard]] bool waits_for_replacements() const;
-  // Takes the result of a job. True if the pass continues.
+  // Takes the result of a job. Returns true if the pass continues.
   bool handle_result(Log& log, CompactionJob& done, Instant at);
   void pass_ended(Log& log, CompactionPass::Progress progress, CompactionPass& pass, Instant at);
 
@@ -97,15 +105,18 @@ class Compactor {
   Instant job_started_at_;
   std::unique_ptr<CompactionPass> paused_;
   Instant resume_at_;
-  LogNumber log_{0};  // of the running pass
+  // Identifies the log that the running pass compacts.
+  LogNumber log_{0};
   uint64_t generation_ = 0;
-  uint64_t tombstones_round_ = 0;  // for the state of its log, if the running pass finishes
+  // If the running pass finishes, this value becomes State::tombstones_round of its log.
+  uint64_t tombstones_round_ = 0;
   bool is_stopping_ = false;
   uint64_t passes_count_ = 0;
   uint64_t failed_passes_count_ = 0;
 };
 
-// Whether the log, dormant or not, has nothing to compact before somebody writes to it. False where that is not known.
+// Returns true if the log, dormant or not, has nothing to compact until its next write. Returns false if that is not
+// known.
 bool is_compacted(const Log& log);
 
 }  // namespace ottla

@@ -1,8 +1,8 @@
 // Computes a LogDigest from the files of a log. It reads in steps of about a MiB, and changes nothing.
 //
 // The digest of keys is a sum of hashes, so neither the order of the keys nor the number of passes affects it. A map
-// remembers what each key has added to the sum, and a newer record takes that back. If the keys do not fit into the map,
-// the pass begins again for half of all hashes, and further passes do the rest.
+// remembers what each key has added to the sum, and a newer record takes that back. If the keys do not fit into the
+// map, the pass begins again for half of all hashes, and further passes do the rest.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +23,7 @@ class DigestPass final : private SegmentScan::Visitor {
   struct Input {
     Disk* disk = nullptr;
     std::string directory;
-    // These are the segments that overlap the range, in order.
+    // These are the segments that overlap the digest's range, in order.
     std::vector<CompactionSource> sources;
     DigestRange range;
     // A digest of keys needs all aborted transactions that overlap the range.
@@ -31,12 +31,12 @@ class DigestPass final : private SegmentScan::Visitor {
     HashSecret secret{};
     size_t map_size_max = 0;
   };
-  // Takes the sources from a ready log, whose compaction must not run until the pass has ended.
+  // Returns the segments to read from a ready log. The log must not be compacted until the digest pass has ended.
   static std::vector<CompactionSource> sources_of(const Log& log, const DigestRange& range);
 
   explicit DigestPass(Input input);
 
-  // Returns the number of bytes that it has read. A set flag makes the pass fail.
+  // Runs one step, and returns the number of bytes that it has read. The pass fails if `is_cancelled` is set.
   int64_t step(const std::atomic<bool>& is_cancelled);
   // Must be called before each job, so that the log serves nothing unchecked that the job brings into the page cache.
   void announce_read(Log& log, int64_t size) const;
@@ -76,7 +76,8 @@ class DigestPass final : private SegmentScan::Visitor {
   DecompressionScratch scratch_;
 };
 
-// Runs a pass to the end of a segment, or until it has read `size_max` bytes. The owner starts the next job with the same pass.
+// Runs a pass to the end of a segment, or until it has read `size_max` bytes. The owner starts the next job with the
+// same pass.
 class DigestJob final : public Job {
  public:
   static constexpr std::string_view kName = "digest log";

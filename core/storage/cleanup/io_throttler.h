@@ -14,14 +14,14 @@ class IoThrottler {
  public:
   void set_limit(double bytes_per_second) { limit_ = std::max(bytes_per_second, 1.0); }
 
-  // Bytes to read and write before the next pause; without a limit there is none.
+  // Returns how many bytes to read and write before the next pause. Without a rate limit there is no pause.
   [[nodiscard]] int64_t bytes_per_interval() const {
     constexpr double kUnlimited = 1e15;
     constexpr double kIntervalsPerSecond = 4;
     return limit_ >= kUnlimited ? std::numeric_limits<int64_t>::max()
                                 : static_cast<int64_t>(limit_ / kIntervalsPerSecond);
   }
-  // When work may continue after a piece of `size` bytes that began at `began`.
+  // Returns when work may continue after a piece of `size` bytes that began at `began`.
   [[nodiscard]] Instant resume_time(Instant began, int64_t size) const {
     constexpr double kPauseSecondsMax = 3600;
     const double seconds = std::min(static_cast<double>(size) / limit_, kPauseSecondsMax);

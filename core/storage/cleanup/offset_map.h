@@ -25,7 +25,8 @@ class OffsetMap {
  public:
   explicit OffsetMap(const HashSecret& secret, size_t size_max = limits::kCleanerMapSizeMax);
 
-  // A key's offsets rise from call to call. False when the key is new and there is no room; then nothing changes.
+  // Stores a key's newest offset. The offsets of a key must rise from call to call. Returns false, and changes nothing,
+  // if the key is new and the map is full.
   [[nodiscard]] bool put(BytesView key, Offset offset);
   [[nodiscard]] std::optional<Offset> find(BytesView key) const;
   // Returns the number that is stored for a key, which is 0 for a new one. The caller may change it to any number that
@@ -36,7 +37,8 @@ class OffsetMap {
   [[nodiscard]] size_t count() const { return count_; }
   [[nodiscard]] size_t count_max() const { return count_max_; }
   [[nodiscard]] size_t memory_size() const { return slots_.size() * sizeof(Slot); }
-  // Doubles the bound, for a batch that a pass must take whole to make any progress.
+  // Doubles the map's capacity. A pass needs this if the keys of a single batch do not fit, because it could not
+  // progress otherwise.
   void raise_capacity();
 
  private:

@@ -1,6 +1,6 @@
-// Which segments a log need not keep any longer: a pure function from numbers to a new log start. The owner of the log
-// then raises the log start and releases the segments below it (log_segments.h).
-// Their files are deleted only when the journal has both.
+// Decides which segments a log no longer needs. A pure function computes the new log start. The owner of the log then
+// raises the log start and releases the segments below it (log_segments.h). Their files are deleted only when the
+// journal has recorded both steps.
 #pragma once
 
 #include <cstdint>
@@ -18,10 +18,11 @@ namespace ottla {
 class Log;
 
 struct RetentionPlan {
-  Offset log_start;  // the new one
-  // Even the active segment is deleted. Roll first, because the last segment determines the log end offset.
+  Offset log_start;
+  // If even the active segment is deleted, the log must roll first, because the last segment determines the log end
+  // offset.
   bool roll = false;
-  // The number of segments that are deleted for each reason.
+  // These count the deleted segments by the reason for their deletion.
   size_t by_log_start = 0;
   size_t by_size = 0;
   size_t by_time = 0;
@@ -38,11 +39,11 @@ struct RetentionPlan {
 RetentionPlan plan_retention(std::span<const SegmentInfo> segments, Offset log_start, Offset high_watermark,
                              const LogSettings& settings, Timestamp now, Duration min_age = Duration());
 
-// Whether a dormant log has a segment that retention would delete, and is worth loading. The oldest segment decides,
-// because it is deleted first. True if that segment is unknown.
+// Returns whether a dormant log is worth loading, because retention would delete one of its segments. The oldest
+// segment decides, because it is deleted first. Returns true if that segment is unknown.
 bool needs_retention(const Log& dormant, Timestamp now);
 
-// Applies retention to a ready log. Returns how many segments left it.
+// Applies retention to a ready log. Returns the number of segments that were released.
 LogResult<size_t> apply_retention(Log& log, Offset high_watermark, Timestamp wall, Instant now, Marks& marks);
 
 }  // namespace ottla
