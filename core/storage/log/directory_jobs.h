@@ -12,12 +12,13 @@
 
 namespace ottla {
 
-// A part of a sync round: the files and directories of some logs. Each log has a result of its own.
+// Syncs the files and directories of some logs, as a part of a sync round. Each log has its own result.
 class SyncJob final : public Job {
  public:
   static constexpr std::string_view kName = "sync";
 
-  // `all`: the whole disk is synced, because that is cheaper for so many files, or because some of them are closed.
+  // If `all` is set, the job syncs the whole disk. That is cheaper for many files, and necessary if some of the files
+  // are closed.
   SyncJob(Disk& disk, std::vector<SyncItem> items, bool all, JobPriority priority)
       : Job(priority), disk_(disk), items_(std::move(items)), all_(all) {}
 
@@ -25,7 +26,7 @@ class SyncJob final : public Job {
   [[nodiscard]] std::string_view name() const override { return kName; }
 
   [[nodiscard]] const std::vector<SyncItem>& items() const { return items_; }
-  // Lets go of the items' files, so that the pool can close them.
+  // Releases the items' files, so that the file pool can close them.
   void release_files() {
     for (SyncItem& item : items_) item.files.clear();
   }
@@ -60,7 +61,7 @@ class SyncDiskJob final : public Job {
   bool succeeded_ = false;
 };
 
-// Writes what Kafka expects after a clean shutdown: its two checkpoints, and last the file that says so.
+// Writes the files that Kafka expects after a clean shutdown: two offset checkpoints, and then the clean shutdown file.
 class ExportJob final : public Job {
  public:
   static constexpr std::string_view kName = "export checkpoints";
@@ -82,7 +83,7 @@ class ExportJob final : public Job {
   std::optional<IoError> error_;
 };
 
-// Deletes partition directories that were renamed for it. If it fails, or a crash comes, the next startup finds the
+// Deletes partition directories that were renamed for deletion. After a failure or a crash, the next startup finds the
 // rest and deletes it.
 class DeleteDirectoriesJob final : public Job {
  public:
@@ -101,7 +102,8 @@ class DeleteDirectoriesJob final : public Job {
   IoResult<bool> delete_more(const std::string& directory);
 
   Disk& disk_;
-  std::vector<std::string> directories_;  // the last one is being deleted
+  // The directories are deleted from the back of the list.
+  std::vector<std::string> directories_;
   std::optional<std::vector<DirectoryEntry>> entries_;
   bool renames_synced_ = false;
   std::vector<std::string> errors_;

@@ -10,22 +10,24 @@
 
 namespace ottla {
 
-// The leader that this node has followed until its own election.
+// The leader that this node followed until its own election.
 struct FormerLeader {
-  BrokerId node = kNoBroker;  // kNoBroker: there was none, or it was long ago
-  Duration silence{};         // since its last message
+  // The node is kNoBroker if there was no former leader, or if that was long ago.
+  BrokerId node = kNoBroker;
+  // This much time has passed since the former leader's last message.
+  Duration silence{};
 };
 
 class LeadershipCheck {
  public:
-  // Starts a leadership check with the other voters and returns its number; 0 if there are none. The checks of one turn
-  // are sent together.
+  // Starts a leadership check with the other voters and returns the check's number, or 0 if there are no other voters.
+  // The checks of one turn of the event loop are sent together.
   virtual uint64_t request_leadership_check() = 0;
-  // The newest check that a majority has confirmed. This node was the leader when that check started.
+  // Returns the newest check that a majority has confirmed. This node was the leader when that check started.
   [[nodiscard]] virtual uint64_t confirmed_leadership_check() const = 0;
   [[nodiscard]] virtual FormerLeader former_leader() const = 0;
-  // Whether this leader is going to change the voters for the node, or cannot tell yet. False as soon as the change
-  // that makes it a voter is in the log, so whatever is appended then commits after that change.
+  // Returns true if this leader is going to make the node a voter, or cannot tell yet. Returns false as soon as that
+  // change is in the log, so whatever is appended then commits after the change.
   [[nodiscard]] virtual bool is_becoming_voter(BrokerId node) const = 0;
 
  protected:

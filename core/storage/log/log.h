@@ -1,7 +1,8 @@
 // The log of a partition: an append-only sequence of batches in segment files, with what is derived from them (indexes,
 // leader epochs, producer state). It lives on one loop.
 //
-// Log itself owns the settings and the state below. Everything else belongs to its parts, and callers use them directly.
+// Log itself owns the settings and the state below. Everything else belongs to its parts, and callers use them
+// directly.
 //
 //   dormant      no file is open, and memory holds only the manifest. The ends are exact after a clean shutdown or an
 //                unload
@@ -47,13 +48,23 @@ class Log {
   static LogResult<std::unique_ptr<Log>> create(LogHost& host, LogNumber number, TopicPartition partition,
                                                 TopicId topic_id, LogSettingsPtr settings, Offset start = Offset(0));
 
-  LogSegments segments;      // the list of segments, the log's ends and the leader epochs
-  LogAppender appender;      // appends, rolls and producer state
-  LogReader reader;          // reads, searches and scrubs
-  LogSealer sealer;          // the files beside the segments, and the deletion of released segments
-  LogCompaction compaction;  // the replacement of segments by compacted ones
-  LogLoader loader;          // loads and truncations
-  LogDurability durability;  // the manifest, the journal's records and the syncs; last, as it takes the manifest
+  // Each part of the log has one responsibility:
+  //
+  //   segments     the list of segments, the log's ends and the leader epochs
+  //   appender     appends, rolls and producer state
+  //   reader       reads, searches and scrubs
+  //   sealer       the files beside the segments, and the deletion of released segments
+  //   compaction   the replacement of segments by compacted ones
+  //   loader       loads and truncations
+  //   durability   the manifest, the journal's records and the syncs
+  LogSegments segments;
+  LogAppender appender;
+  LogReader reader;
+  LogSealer sealer;
+  LogCompaction compaction;
+  LogLoader loader;
+  // This part must be declared last, because its constructor takes over the manifest that other parts read.
+  LogDurability durability;
 
   [[nodiscard]] LogNumber number() const { return number_; }
   [[nodiscard]] const LogManifest& manifest() const { return durability.manifest(); }
@@ -67,14 +78,17 @@ class Log {
 
   // --- What the log holds. Readers can have [log_start, log_end).
 
-  // False until a log that was not shut down cleanly is loaded. log_end() and size() mean nothing until then.
+  // Returns false for a log that was not shut down cleanly, until that log is loaded. log_end() and size() are
+  // meaningless until then.
   [[nodiscard]] bool ends_known() const { return !segments.empty() || loader.is_exact(); }
   [[nodiscard]] Offset log_start() const { return segments.log_start(); }
   [[nodiscard]] Offset log_end() const { return segments.log_end(); }
-  // The end of what the topic's durability policy guarantees.
+  // Returns the end of the records that are as durable as the topic's durability policy requires.
   [[nodiscard]] Offset durable_end() const { return settings_->persisted ? durability.synced_end() : log_end(); }
-  [[nodiscard]] int64_t size() const;                                 // of all segments, in bytes
-  [[nodiscard]] std::optional<OldestSegment> oldest_segment() const;  // empty unless ends_known()
+  // Returns the total size of all segments in bytes.
+  [[nodiscard]] int64_t size() const;
+  // Describes the oldest segment. Returns nothing while the log's ends are unknown.
+  [[nodiscard]] std::optional<OldestSegment> oldest_segment() const;
   [[nodiscard]] const LeaderEpochs& epochs() const { return segments.epochs(); }
   [[nodiscard]] const ProducerState& producers() const { return appender.producers(); }
   // Readers of committed records stop here, at or below `high_watermark`. (As in Kafka, recovery after a clean shutdown
@@ -90,11 +104,11 @@ class Log {
   [[nodiscard]] LogState state() const { return state_; }
   [[nodiscard]] uint64_t generation() const { return generation_; }
   [[nodiscard]] bool has_failed() const { return state_ == LogState::quarantined || state_ == LogState::offline; }
-  // A human-readable reason why the log is quarantined or offline.
+  // Returns a human-readable reason why the log is quarantined or offline.
   [[nodiscard]] const std::string& failure_reason() const { return failure_reason_; }
-  // Whether recovery has found something that damage causes more often than a crash does: a wrong batch after the
-  // manifest's end, a bad frame in the journal, or no manifest at all. A failed sync counts, too. Committed records may
-  // then be missing. The flag stays set until LogDurability::set_complete(), even across restarts.
+  // Returns whether recovery has found something that damage causes more often than a crash does: a wrong batch after
+  // the manifest's end, a bad frame in the journal, or no manifest at all. A failed sync counts, too. Committed records
+  // may then be missing. The flag stays set until LogDurability::set_complete(), even across restarts.
   [[nodiscard]] bool may_lack_records() const { return manifest().status.may_lack_records; }
   // Reports damage, once. The log serves nothing from now on.
   void quarantine(std::string what);
@@ -108,12 +122,15 @@ class Log {
   bool completed(JobId id, Job& job);
   [[nodiscard]] bool has_running_jobs() const { return loader.has_job() || sealer.has_job() || durability.syncing(); }
 
-  // --- For the parts
+  // --- For the parts of the log
 
   [[nodiscard]] LogResult<> check_ready() const;
-  [[nodiscard]] LogResult<> check_open() const;  // for changes: the log is ready, and no shutdown has begun
-  [[nodiscard]] bool is_settled() const;         // everything is synced, and no job is changing a file
-  void assert_invariants() const;                // of a ready log
+  // Checks that the log accepts changes, which requires that it is ready and that no shutdown has begun.
+  [[nodiscard]] LogResult<> check_open() const;
+  // Returns whether everything is synced, and no job is changing a file of the log.
+  [[nodiscard]] bool is_settled() const;
+  // The log must be ready.
+  void assert_invariants() const;
   void set_state(LogState state);
   void begin_generation() { ++generation_; }
   void go_offline(std::string what);

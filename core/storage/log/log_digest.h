@@ -14,8 +14,8 @@ struct DigestRange {
 
   Offset start{0};
   Offset end{0};
-  // The digest covers the newest committed record of each key, which compaction does not change. Otherwise it covers
-  // the offsets and the CRC of each batch that begins in the range.
+  // If `by_key` is set, the digest covers the newest committed record of each key, which compaction does not change.
+  // Otherwise it covers the offsets and the CRC of each batch that begins in the range.
   bool by_key = false;
 
   [[nodiscard]] int64_t slice_width() const { return (end - start - 1) / static_cast<int64_t>(kSliceCount) + 1; }
@@ -32,7 +32,7 @@ struct LogDigest {
   // If they agree, compaction cannot explain a difference in the other bits.
   static constexpr uint64_t kLayoutBits = 0xffff'ffff'0000'0000;
 
-  // A digest of batches has a sum of hashes for each slice of the range. One of keys uses only the first sum.
+  // A digest of batches has a sum of hashes for each slice of the range. A digest of keys uses only the first sum.
   std::array<uint64_t, DigestRange::kSliceCount> sums{};
   // A bit is set for each slice in which offsets have no record, or in which compaction has rewritten a batch.
   uint64_t compacted_slices = 0;

@@ -1,13 +1,13 @@
 // A data directory: the logs of its partitions, and what they share: the lock, the journal, the pool of open files, and
 // the sync rounds. A broker with several data directories has several of these.
 //
-// Start. It takes the lock, reads the journal and lists the directory once (directory_recovery.h). Every partition is
-// dormant then, and loads at its first use.
+// At startup the directory takes its lock, reads the journal and lists its entries once (directory_recovery.h). Every
+// partition is dormant then, and loads at its first use.
 //
-// Jobs. Everything that waits for a device is a job of `jobs`, and its result comes to completed(). All else happens on
-// one loop. Syncs go in rounds (sync_rounds.h). Loads (load_queue.h), seals (seal_queue.h) and deletions run a few at a time, and the
-// rest wait as numbers or names. A walk over all logs takes some of them in each turn. So neither the jobs, nor the
-// open files, nor the length of a turn grow with the number of logs.
+// Everything that waits for a device runs as a job, whose result comes to completed(). All else happens on one event
+// loop. Syncs run in rounds (sync_rounds.h). Loads (load_queue.h), seals (seal_queue.h) and deletions run a few at a
+// time, and only the numbers or names of the others are queued. A walk over all logs takes a few of them in each turn.
+// So the number of jobs, the number of open files and the length of a turn do not grow with the number of logs.
 #pragma once
 
 #include <algorithm>
@@ -36,31 +36,39 @@
 namespace ottla {
 
 struct LogDirectoryOptions {
-  size_t files_open_max = 512;  // in the pool
-  size_t loads_max = 16;        // of each priority, at one time
+  size_t files_open_max = 512;
+  // This many loads of each priority may run at the same time.
+  size_t loads_max = 16;
   int64_t turn_work_max = kTurnWorkDefault;
   // A directory with at least this many logs does not seal the small ones. Its startup syncs the whole disk once
   // instead of each log.
   size_t many_logs_min = 1024;
-  Duration checkpoint_interval = Duration::from_s(60);  // at which all dirty files are synced, and logs are sealed
-  Duration expiry_interval = Duration::from_s(600);     // of producers
+  // At this interval all dirty files are synced, and logs are sealed.
+  Duration checkpoint_interval = Duration::from_s(60);
+  // At this interval the logs forget expired producers.
+  Duration expiry_interval = Duration::from_s(600);
   ProducerLimit producers{.retry_window = Duration::from_s(360)};
-  size_t sync_jobs_max = 4;  // of one round
-  // How long a closed segment of a lazy log waits for its sync. By then the system has written most of it, or retention
-  // has released it.
+  // One sync round is split into at most this many jobs.
+  size_t sync_jobs_max = 4;
+  // A closed segment of a log without ottla.durability=persisted waits this long for its sync. By then the operating
+  // system has written most of it, or retention has released it.
   Duration closed_sync_delay = Duration::from_s(10);
 
-  size_t sync_all_above = 256;  // with so many files in a round, sync_all() is cheaper than one sync each
-  int64_t journal_file_size_max = 64 * limits::kMiB;  // ottla.journal.file.bytes
-  // A persisted log with more new bytes in a round syncs its own files, and the journal takes no copy.
+  // A background round with at least this many files calls sync_all(), which is cheaper than syncing each file.
+  size_t sync_all_above = 256;
+  // The size comes from ottla.journal.file.bytes.
+  int64_t journal_file_size_max = 64 * limits::kMiB;
+  // A persisted log that has more new bytes than this in a round syncs its own files, and the journal takes no copy.
   int64_t copy_size_max = 128 * limits::kKiB;
-  LogNumber first_number{1};  // each directory of a broker has a range of its own
+  // Each data directory of a broker has its own range of log numbers.
+  LogNumber first_number{1};
   OtherDirectories other_directories{};
   // A log uses these settings until it gets those of its topic.
   LogSettingsPtr settings = std::make_shared<const LogSettings>();
 };
 
-// Something happened to this log that the directory's owner may react to. The log itself shows what.
+// Tells the directory's owner that a log has changed in a way that may need a reaction. The owner inspects the log to
+// see what changed.
 struct LogChangeEvent {
   LogNumber log{0};
 };
@@ -69,7 +77,8 @@ class LogDirectory final : public LogHost {
  public:
   using Options = LogDirectoryOptions;
 
-  // Blocks, because recovery has nothing else to do. Fails with `locked` when another process has the directory.
+  // Recovers and opens a data directory. The call blocks, because the node has nothing else to do during recovery.
+  // Fails with `locked` if another process has the directory.
   static IoResult<std::unique_ptr<LogDirectory>> start(Disk& disk, Jobs& jobs, LogSink& sink, Marks& marks,
                                                        Entropy& entropy, Options options, Instant now);
   ~LogDirectory() override;
@@ -77,13 +86,14 @@ class LogDirectory final : public LogHost {
   // --- Partitions
   [[nodiscard]] Log* find(const TopicPartition& partition) { return logs_.find(partition); }
   [[nodiscard]] Log* find(LogNumber number) override { return logs_.find(number); }
-  // These two are as in LogTable.
+  // next_after() and visit_from() iterate over the logs as the functions of LogTable do.
   [[nodiscard]] Log* next_after(const TopicPartition& partition) { return logs_.next_after(partition); }
   template <class Visit>
   bool visit_from(TopicPartition& position, Visit&& visit) {
     return logs_.visit_from(position, std::forward<Visit>(visit));
   }
-  [[nodiscard]] std::vector<TopicPartition> partitions() const;  // in order
+  // Returns all partitions in sorted order.
+  [[nodiscard]] std::vector<TopicPartition> partitions() const;
   [[nodiscard]] size_t partition_count() const { return logs_.size(); }
   // Fails with not_ready for a moment after the removal of a log of this name (log_table.h).
   LogResult<Log*> create(const TopicPartition& partition, const TopicId& topic_id, LogSettingsPtr settings,
@@ -91,62 +101,67 @@ class LogDirectory final : public LogHost {
   // Renames the partition directory so that it counts as deleted, and starts a job that deletes it. The Log is gone
   // when this returns.
   LogResult<> remove(const TopicPartition& partition);
-  // The same, but keeps the files: the partition directory gets Kafka's name for a stray one, and stays for an operator
-  // to inspect. Returns that name.
+  // Removes a log like remove(), but keeps its files for an operator to inspect. The partition directory gets Kafka's
+  // name for a stray directory. Returns that name.
   LogResult<std::string> mark_stray(const TopicPartition& partition);
-  // Returns the logs whose folders the start has found elsewhere, once. The caller removes them from the journal.
+  // Returns the logs whose folders were found in other data directories at startup. Each is returned once, and the
+  // caller removes it from the journal.
   std::vector<LogManifest> take_moved_logs() { return std::exchange(moved_logs_, {}); }
-  // Before the first turn: a log that is to be imported gets what another directory's journal knew of it.
+  // Gives a log that must be imported what another data directory's journal knew about it. Call it before the first
+  // turn of the event loop.
   void adopt(const LogManifest& former);
   // --- Damage
-  // As mark_stray(), under a name that depends only on the partition and its topic id. If an earlier log has that name,
-  // this one is deleted instead: it holds only what was copied since.
+  // Sets a log aside like mark_stray(), under a name that depends only on the partition and its topic id. If an earlier
+  // log has that name, this log is deleted instead, because it holds only what was copied since.
   LogResult<> set_aside_damaged(const TopicPartition& partition, const TopicId& topic_id);
   [[nodiscard]] DetachedFolders& folders() { return folders_; }
-  // Puts a dormant log in the place of a quarantined one, which has no jobs. Mended files are imported.
+  // Replaces a quarantined log, which must have no jobs, with a dormant one. If its files were repaired, they are
+  // imported.
   void reopen(const TopicPartition& partition, bool is_mended);
   [[nodiscard]] bool has_jobs(const Log& log) const { return logs_.has_jobs(log.number()) || log.loader.needs_redo(); }
-  // Returns the loss reports (salvage.h) that were found at startup, once.
+  // Returns the loss reports (salvage.h) that were found at startup. Each is returned once.
   std::vector<std::string> take_loss_reports() { return std::exchange(loss_reports_, {}); }
-  // The disk has failed. All logs go offline, and nothing is written any more.
+  // Called when the disk has failed. All logs go offline, and nothing is written any more.
   void fail();
   [[nodiscard]] bool has_failed() const { return has_failed_; }
 
-  // Whether the start found this log. Otherwise it was created since.
+  // Returns true if the log was found at startup, and false if it was created later.
   [[nodiscard]] bool was_found(const Log& log) const { return log.number().value() < found_end_; }
-  // Whether the start found a log that may lack records, for example because a sync has failed.
+  // Returns whether a log that was found at startup may lack records, for example because a sync has failed.
   [[nodiscard]] bool may_have_lost_records() const { return may_have_lost_records_; }
 
   // --- Turns of the loop
   // Nothing expires while the wall clock is not trusted.
   void tick(Instant now, Timestamp wall, bool is_clock_trusted = true);
   [[nodiscard]] Instant next_deadline() const;
-  // Begins the rounds that are due. To be called after a turn's appends.
+  // Begins the sync rounds that are due. Call it after the appends of each turn of the event loop.
   void sync_due();
-  // Begins the rounds that make all batches and all records durable, unless they run already.
+  // Begins the sync rounds that make all batches and all journal records durable, unless those rounds are already
+  // running.
   void sync();
-  // The same, and also syncs the files that the journal has copies of.
+  // Like sync(), but also syncs the segment files whose batches are durable only as copies in the journal.
   void sync_files();
-  // Begins a checkpoint of the journal before it is full.
+  // Begins a checkpoint of the journal even though the journal is not full.
   void checkpoint();
-  // Returns the duration of the last round that somebody has waited for, once.
+  // Returns the duration of the last sync round that somebody waited for. Each duration is returned once.
   std::optional<Duration> take_round_time() { return rounds_.take_round_time(); }
   [[nodiscard]] bool syncing() const { return rounds_.running(); }
   [[nodiscard]] Instant oldest_sync_began() const { return rounds_.oldest_began(); }
-  [[nodiscard]] int64_t turn_work() const { return turn_work_; }  // since the last tick, as in turn_budget.h
+  // Returns the work done since the last tick, in the units of turn_budget.h.
+  [[nodiscard]] int64_t turn_work() const { return turn_work_; }
   [[nodiscard]] size_t waiting_load_count() const { return loads_.waiting_count(); }
   // Returns false and leaves the result alone when the job is not this directory's. Otherwise it may take the result.
   bool completed(JobId id, JobResult&& result);
   std::vector<LogChangeEvent> take_change_events();
 
   // --- Stop. Jobs sync, seal and checkpoint everything. The process may end when stopped(). Appends and truncations
-  // fail with not_ready from here on. The stop is clean only if all records are durable, including those that an earlier
-  // process has left unsynced.
+  // fail with not_ready from here on. The stop is clean only if all records are durable, including those that an
+  // earlier process has left unsynced.
   void stop();
   [[nodiscard]] bool stopping() const { return shutdown_phase_ != ShutdownPhase::none; }
   [[nodiscard]] bool stopped() const { return shutdown_phase_ == ShutdownPhase::stopped; }
 
-  // To be called when a job of a log ended whose result goes elsewhere: a compaction pass.
+  // Must be called when a job of a log has ended whose result does not go to the log, such as a compaction pass.
   void job_ended(JobId id);
 
   // --- LogHost
@@ -169,7 +184,8 @@ class LogDirectory final : public LogHost {
   IoResult<> recover(Instant now);
   Log& add(std::unique_ptr<Log> log);
   LogResult<> detach(const TopicPartition& partition, const std::string& folder);
-  Uuid unique_of(const TopicPartition& partition);  // for the name of its detached folder
+  // Returns the unique part of the name that the partition's folder gets when it is detached.
+  Uuid unique_of(const TopicPartition& partition);
   bool dispatch(JobId id, JobResult& result);
   [[nodiscard]] bool has_unsynced_found_logs() const;
   void advance_shutdown();
@@ -184,7 +200,8 @@ class LogDirectory final : public LogHost {
   const Options options_;
   std::unique_ptr<DirectoryLock> lock_;
   uint64_t next_number_;
-  uint64_t found_end_ = 0;  // the first number of a log that the start did not find
+  // The logs that were found at startup have numbers below this one.
+  uint64_t found_end_ = 0;
 
   LogTable logs_;
   SyncRounds rounds_;

@@ -1,6 +1,5 @@
-// What a log needs to know of its topic's and its node's settings. All partitions of a topic share one object, which
-// never changes: Log::set_settings replaces it between two calls. The defaults are those of the settings
-// (core/foundation/model/settings).
+// The topic and node settings that a log needs. All partitions of a topic share one immutable object, and
+// Log::set_settings() replaces it when a setting changes. The defaults are defined in core/foundation/model/settings.
 #pragma once
 
 #include <cstddef>
@@ -13,18 +12,20 @@
 
 namespace ottla {
 
-// cleanup.policy
+// The parsed value of cleanup.policy.
 struct CleanupPolicy {
-  bool deletes = false;   // old records are deleted by age and size
-  bool compacts = false;  // only the last record of each key is kept
+  bool deletes = false;
+  bool compacts = false;
 };
 CleanupPolicy read_cleanup_policy(const SettingValues& topic);
 
 struct LogSettings {
-  LogSettings();  // a topic that sets nothing, on a node that sets nothing
+  // The default constructor takes the default of every setting.
+  LogSettings();
   LogSettings(const SettingValues& topic, const SettingValues& node);
 
-  // segment.bytes, segment.ms, segment.jitter.ms, segment.index.bytes, index.interval.bytes, preallocate
+  // These come from segment.bytes, segment.ms, segment.jitter.ms, segment.index.bytes, index.interval.bytes and
+  // preallocate.
   int64_t segment_size_max;
   Duration segment_age_max;
   Duration segment_jitter_max;
@@ -35,28 +36,32 @@ struct LogSettings {
   // system's cost of an append.
   int64_t reserve_from = int64_t{1} << 20;
 
-  // ottla.durability=persisted, or flush.messages=1. Otherwise bytes are durable when the system writes them: at the
-  // latest when their segment closes, at each checkpoint, and as flush.ms and flush.messages say.
+  // A log is persisted with ottla.durability=persisted or flush.messages=1. Otherwise its bytes are durable when the
+  // operating system writes them. Such a log is synced after a segment closes, at each checkpoint, and as flush.ms and
+  // flush.messages say.
   bool persisted;
   Duration flush_interval;
   int64_t flush_records;
 
-  // cleanup.policy, retention.ms, retention.bytes (-1: no limit), file.delete.delay.ms
+  // These come from cleanup.policy, retention.ms, retention.bytes and file.delete.delay.ms. A retention of -1 means no
+  // limit.
   bool deletes = false;
   bool compacts = false;
   int64_t retention_ms;
   int64_t retention_size;
   Duration file_delete_delay;
 
-  // delete.retention.ms, min.compaction.lag.ms, max.compaction.lag.ms, min.cleanable.dirty.ratio
+  // These come from delete.retention.ms, min.compaction.lag.ms, max.compaction.lag.ms and min.cleanable.dirty.ratio.
   int64_t delete_retention_ms;
   int64_t min_compaction_lag_ms;
   int64_t max_compaction_lag_ms;
   double min_cleanable_dirty_ratio;
-  size_t batch_size_max;    // max.message.bytes: the largest batch that compaction may write
-  int32_t record_size_max;  // max.decompressed.message.bytes: compaction and searches by time fail at a larger record
+  // Compaction writes no batch that is larger than this (max.message.bytes).
+  size_t batch_size_max;
+  // Compaction and searches by timestamp fail at a larger record (max.decompressed.message.bytes).
+  int32_t record_size_max;
 
-  // The node's: producer.id.expiration.ms, and how many producers a partition remembers.
+  // These apply to the whole node: producer.id.expiration.ms, and the number of producers that a partition remembers.
   Duration producer_expiration;
   size_t producers_max = limits::kProducersMax;
 

@@ -25,19 +25,22 @@ namespace ottla {
 enum class LogState : uint8_t { dormant, loading, ready, quarantined, offline };
 std::string_view text(LogState state);
 
-// A producer's or coordinator's batch, checked (check_append) and not yet placed.
+// A batch from a producer or a coordinator that has passed check_append(), and has no offsets yet.
 struct LeaderAppend {
-  Bytes batch;  // a single batch, as it was sent; kept in memory while it is unsynced
+  // The bytes are a single batch, as it was sent. The log may keep them in memory until they are synced.
+  Bytes batch;
   LeaderEpoch epoch = kNoLeaderEpoch;
   BatchOrigin origin = BatchOrigin::client;
   VerificationGuard guard{0};
   bool verification_required = false;
-  int16_t transaction_version = 0;  // of the request for a marker; see ProducerBatch::Marker
-  // The timestamp that goes into the header: the broker's time under log_append_time, else the latest of the records'
-  // own (ValidatedBatchInfo::max_timestamp).
+  // For a transaction marker, this is the transaction version of its request (ProducerBatch::Marker).
+  int16_t transaction_version = 0;
+  // The batch's header gets this timestamp. It is the broker's time under log_append_time, and otherwise the latest
+  // timestamp of the records (ValidatedBatchInfo::max_timestamp).
   TimestampType timestamp_type = TimestampType::create_time;
   Timestamp max_timestamp = Timestamp::none();
-  Timestamp now = Timestamp::none();  // for rolling by time where batches have no timestamps
+  // The current time decides when to roll a segment whose batches have no timestamps.
+  Timestamp now = Timestamp::none();
 };
 
 using BatchHeader = std::array<uint8_t, batch_format::kHeaderSize>;
@@ -46,27 +49,35 @@ struct AppendedBatch {
   Offset first_offset;
   Offset last_offset;
   Timestamp timestamp = Timestamp::none();
-  bool duplicate = false;  // it was in the log already; these are its original offsets
+  // If the batch was already in the log, the offsets are those of the original.
+  bool duplicate = false;
 };
 
 struct ReadRequest {
-  Offset offset;  // of the first record wanted
-  Offset end;     // only batches below this: a high watermark, a stable end, or log_end
+  Offset offset;
+  // The read returns only batches below this offset, which is the high watermark, the last stable offset or the log
+  // end.
+  Offset end;
   int64_t size_max = 0;
-  bool at_least_one = true;  // a batch larger than size_max is returned alone, rather than nothing
-  // Set after a cold read of the same place: the read then waits for the device if the bytes have left memory again.
+  // If the flag is set and the first batch is larger than size_max, the read returns that batch alone instead of
+  // nothing.
+  bool at_least_one = true;
+  // The caller sets this flag after a cold read of the same offset. The read then waits for the disk if the bytes have
+  // left the page cache again.
   bool may_block = false;
-  // The caller keeps the slice beyond this turn. If no more files may stay open, the slice refers to a copy in memory,
-  // and may be shorter or empty.
+  // The caller sets this flag if it keeps the slice beyond this turn of the event loop. If no more files may stay open,
+  // the slice refers to a copy in memory, and may be shorter or empty.
   bool is_kept = false;
 };
 
 struct LogRead {
-  // Whole batches of one segment. The first one holds the requested offset, or is the next after it. Empty when there
-  // is nothing below `end`, or when that batch is larger than size_max.
+  // The slice has whole batches of one segment. The first batch holds the requested offset, or is the next batch after
+  // it. The slice is empty if there is nothing below the request's `end`, or if the first batch exceeds size_max and
+  // at_least_one is not set.
   FileSlice records;
   Offset first_base;
-  Offset end_max{0};  // the records end here, or before
+  // The records end at or before this offset.
+  Offset end_max{0};
   // The bytes, or the index that leads to them, must be fetched and checked first. Call start_cold_read() with the same
   // request, and then read again.
   bool needs_cold_read = false;
@@ -74,7 +85,8 @@ struct LogRead {
 
 struct AbortedRead {
   std::vector<AbortedTransaction> aborted;
-  bool needs_cold_read = false;  // as in LogRead, at `cold_offset`
+  // If the flag is set, the caller must start a cold read at `cold_offset`, and then ask again.
+  bool needs_cold_read = false;
   Offset cold_offset;
 };
 
@@ -83,18 +95,23 @@ struct AbortedRead {
 struct SyncItem {
   LogNumber log{0};
   uint64_t generation = 0;
-  std::vector<SegmentEntry> segments;  // from the manifest's last one on, as far as the sync covers them
+  // Lists the segments from the manifest's last one on, as far as the sync covers them.
+  std::vector<SegmentEntry> segments;
   std::vector<FilePtr> files;
-  std::string directory;          // to be synced; empty if the file names in it are durable already
-  bool directory_is_new = false;  // its own name and partition.metadata must be synced too
+  // The directory is synced too. The name is empty if the file names in the directory are already durable.
+  std::string directory;
+  // For a new directory, its own name and partition.metadata must be synced too.
+  bool directory_is_new = false;
   ClosedFiles closed;
-  // The job sets it at once, because the rest of its round may take long. The log serves no unsynced segment then.
+  // The job sets this flag as soon as the sync fails, because the rest of its round may take long. The log then serves
+  // no unsynced segment.
   std::shared_ptr<std::atomic<bool>> has_failed = std::make_shared<std::atomic<bool>>(false);
 };
 
 // The oldest segment of a log, which may be the active one. Retention decides by it whether to load a dormant log.
 struct OldestSegment {
-  Offset end;  // where the next one begins
+  // The next segment begins at this offset.
+  Offset end;
   int64_t size = 0;
   Timestamp largest_timestamp = Timestamp::none();
 

@@ -16,7 +16,7 @@
 
 namespace ottla {
 
-// One for each row of marks.inc. The code that hits a mark explains the case.
+// There is one mark for each row of marks.inc. The code that hits a mark explains the case.
 enum class Mark : uint8_t {
 #define OTTLA_MARK(name) name,
 #include "core/storage/log/marks.inc"

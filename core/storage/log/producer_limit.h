@@ -1,11 +1,12 @@
-// Bounds the producers that the logs of a data directory remember.
+// Limits the number of producers that the logs of a data directory remember.
 //
-// A producer may repeat a batch for ottla.producer.retry.window.ms. After that it may be forgotten: a log that does not know
-// it accepts its next batch. Above half of the limit, logs forget such producers in log order, down to their equal part of
-// that half. At the limit, a leader that has more than its part refuses new producers, and they retry.
+// A producer may retry a batch for ottla.producer.retry.window.ms. After that the producer may be forgotten, because a
+// log accepts the next batch of an unknown producer. Once half of the limit is in use, each log forgets such producers,
+// the oldest first, until it is down to its equal share of that half. At the limit, a leader that has more than its
+// share refuses new producers, and they retry.
 //
-// A follower has received each batch later than its leader. So it never forgets a producer within the leader's window.
-// One that catches up takes the start of that window from its leader.
+// A follower receives each batch later than its leader. So it never forgets a producer that is still within the
+// leader's retry window. A follower that is catching up takes the start of that window from its leader.
 #pragma once
 
 #include <algorithm>
@@ -19,7 +20,8 @@
 namespace ottla {
 
 struct ProducerLimit {
-  size_t count = 0;  // in all logs
+  // Counts the producers of all logs in the data directory.
+  size_t count = 0;
   size_t count_max = SIZE_MAX;
   Duration retry_window{};
 
@@ -28,14 +30,16 @@ struct ProducerLimit {
   [[nodiscard]] bool refuses(size_t of_log, size_t log_count) const {
     return count >= count_max && of_log >= equal_part(log_count);
   }
-  // How often the logs note their ends.
+  // Returns how often each log notes its end offset in RecentEnds.
   [[nodiscard]] Duration interval() const { return std::max(retry_window / 6, Duration::from_ms(100)); }
 };
 
-// Where a log ended at some moments of the last retry window. Batches have no time that the node could trust.
+// Remembers a log's end offset at a few moments of the last retry window. That tells the age of batches, whose own
+// timestamps the node cannot trust.
 class RecentEnds {
  public:
-  // Returns the offset below which all batches are older than the window; at least `known`, its last result.
+  // Returns the offset below which all batches are older than the retry window. The result is at least `known`, which
+  // is the previous result.
   Offset advance(Offset known, Offset log_end, Instant now, const ProducerLimit& limit) {
     if (ends_.empty() ? log_end > known : log_end > ends_.back().end && now - ends_.back().at >= limit.interval())
       ends_.push_back({log_end, now});

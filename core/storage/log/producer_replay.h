@@ -20,11 +20,12 @@ inline void replay(const std::optional<ProducerBatch>& batch, ProducerState& pro
 
 class ProducerReplay : public SegmentScan::Visitor {
  public:
-  // `producers` has every batch below its map_end. `now` is as in ProducerState::apply().
+  // `producers` must already have every batch below its map_end(). The producers of replayed batches count as active at
+  // `now`.
   explicit ProducerReplay(ProducerState& producers, Timestamp now = Timestamp::none())
       : producers_(producers), now_(now) {}
 
-  // A marker that cannot be read counts as damage: the checksum is right, so no working program wrote it.
+  // A marker that cannot be read counts as damage. Its checksum is right, so no working program can have written it.
   bool accept(const BatchView& batch) override {
     batch_.reset();
     if (!batch.has_producer() || batch.base_offset() < producers_.map_end()) return true;

@@ -7,8 +7,8 @@
 //   ...write...
 //   const auto ended = producers.apply(batch);           // a marker ended a transaction
 //
-// The state depends on the batches applied and on what was forgotten (expire, truncate_start). Only the moment at which a
-// producer expires also depends on when this replica has applied its last batch.
+// The state depends on the batches applied and on what was forgotten (expire, truncate_start). Only the moment at which
+// a producer expires also depends on when this replica has applied its last batch.
 //
 // Producers without an open transaction are idle. They are ordered by their last batch in the log, and are forgotten
 // only in that order: when there are too many, and when they expire. Replicas expire
@@ -45,30 +45,35 @@ struct ProducerBatch {
   ProducerEpoch epoch = kNoProducerEpoch;
   Sequence first_sequence = kNoSequence;
   Sequence last_sequence = kNoSequence;
-  Offset first_offset;  // base offset; before a leader's append, the one it will get
+  // Before a leader's append, this is the base offset that the batch will get.
+  Offset first_offset;
   Offset last_offset;
-  Timestamp timestamp = Timestamp::none();  // the largest in the batch
+  // This is the largest timestamp in the batch.
+  Timestamp timestamp = Timestamp::none();
   bool transactional = false;
-  bool control = false;  // a control batch; compaction may have removed its marker
+  // A control batch may have no marker, because compaction may have removed it.
+  bool control = false;
   struct Marker {
     bool commit = false;
     int32_t coordinator_epoch = 0;
-    // The version of the request for the marker; the log does not store it. From 2 on (KIP-890) each
-    // transaction has an epoch of its own. The marker's epoch is above that of the data, and fences whatever is still
-    // on its way.
+    // This is the transaction version of the request for the marker, which the log does not store. From version 2 on
+    // (KIP-890), each transaction has its own epoch. The marker's epoch is above that of the data, and fences batches
+    // that are still in flight.
     int16_t transaction_version = 0;
 
     friend bool operator==(const Marker&, const Marker&) = default;
   };
-  std::optional<Marker> marker;  // if this is a control batch that ends a transaction
+  // Only a control batch that ends a transaction has a marker.
+  std::optional<Marker> marker;
 
-  // Reads a control batch's marker from its record. Other control batches (a leader change) have none. Never fails for
-  // a batch that was checked.
+  // Extracts the producer's fields from a batch, and the marker from the record of a control batch. Other control
+  // batches, such as a leader change, have no marker. The function never fails for a validated batch.
   static LogResult<ProducerBatch> of(const BatchView& batch);
 };
 
-// Stands for "the coordinator confirmed that this partition is in the client's transaction". The guard ties that
-// response to the state at the time of the request: a marker in between invalidates it. 0: none.
+// A guard stands for the coordinator's confirmation that this partition is in the client's transaction. It ties that
+// confirmation to the state at the time of the request, so a marker in between invalidates the guard. The value 0 means
+// no guard.
 using VerificationGuard = StrongId<struct VerificationGuardTag, uint64_t>;
 
 struct ProducerCheckResult {
@@ -79,25 +84,27 @@ struct ProducerCheckResult {
 
     friend bool operator==(const Duplicate&, const Duplicate&) = default;
   };
-  std::optional<Duplicate>
-      duplicate;  // one of the last kProducerWindow batches was sent again: it is acknowledged, not appended
+  // A duplicate is a retry of one of the producer's last kProducerWindow batches. It is acknowledged, but not appended.
+  std::optional<Duplicate> duplicate;
 };
 
 struct CompletedTransaction {
   ProducerId producer_id = kNoProducer;
   Offset first_offset;
-  Offset last_offset;  // the marker's
+  // The last offset is that of the transaction's marker.
+  Offset last_offset;
   bool aborted = false;
 
   friend bool operator==(const CompletedTransaction&, const CompletedTransaction&) = default;
 };
 
-// For DescribeProducers and compaction.
+// Describes one producer, for DescribeProducers and for compaction.
 struct ProducerView {
   ProducerId producer_id = kNoProducer;
   ProducerEpoch epoch = kNoProducerEpoch;
   Sequence last_sequence = kNoSequence;
-  Offset last_offset{-1};  // of its last data batch; -1: none remembered
+  // This is the last offset of the producer's last data batch, or -1 if no batch is remembered.
+  Offset last_offset{-1};
   Timestamp last_timestamp = Timestamp::none();
   int32_t coordinator_epoch = -1;
   std::optional<Offset> transaction_first_offset;
@@ -109,42 +116,45 @@ class ProducerState {
  public:
   explicit ProducerState(size_t producers_max = limits::kProducersMax) : producers_max_(producers_max) {}
 
-  // Whether this batch may be appended now. Changes nothing. A client's batch that opens a transaction needs a `guard`
-  // when `verification_required`, as in Kafka.
+  // Checks whether a batch may be appended now, without changing anything. As in Kafka, a client's batch that opens a
+  // transaction needs a `guard` if `verification_required` is set.
   [[nodiscard]] LogResult<ProducerCheckResult> check(const ProducerBatch& batch, BatchOrigin origin,
                                                      VerificationGuard guard = VerificationGuard(0),
                                                      bool verification_required = false) const;
-  // Whether the batch begins with the sequence of one whose transaction has ended. librdkafka sends new records like that
-  // after it has aborted with a batch in doubt. check() follows Kafka, and may take them for a retry.
+  // Returns whether the batch begins with the sequence number of a batch whose transaction has ended. librdkafka sends
+  // new records like that after it has aborted with a batch in doubt. check() follows Kafka, and may take them for a
+  // retry.
   [[nodiscard]] bool reuses_sequence(const ProducerBatch& batch) const;
-  // To be called when the batch was written at its offsets. Its producer counts as active at `now`, however old its
-  // timestamp is. Allocates only for a new producer.
+  // Must be called when a batch was written at its offsets. Its producer counts as active at `now`, however old the
+  // batch's timestamp is. The call allocates only for a new producer.
   std::optional<CompletedTransaction> apply(const ProducerBatch& batch, Timestamp now = Timestamp::none());
 
-  // Makes a guard for a producer that wants to open a transaction here; 0 when its transaction is open already, or its
-  // epoch is an old one. Many producers may start a verification and never return. So when producers_max guards are
-  // out, all are forgotten, and batches that bring one fail with invalid_transaction.
+  // Returns a guard for a producer that wants to open a transaction in this partition. Returns 0 if its transaction is
+  // already open, or if its epoch is old. Many producers may start a verification and never return. So once
+  // producers_max guards are outstanding, all are forgotten, and batches that bring one fail with invalid_transaction.
   //
   // Anybody can claim a producer's id and any epoch. So all requests for one id share a guard, whatever their epochs,
   // and none of them can take it from another.
   VerificationGuard start_verification(ProducerId producer, ProducerEpoch epoch);
-  // The coordinator did not confirm one request. The guard ends when all requests that got it have dropped it, because
-  // a producer's retry shares it with the attempt before.
+  // Called when the coordinator did not confirm a request. The guard ends only when all requests that got it have
+  // dropped it, because a producer's retry shares the guard with the earlier attempt.
   void drop_verification(ProducerId producer, VerificationGuard guard);
-  // Whether a producer with this `guard` (0: none) may write to a transaction here now. Fails with
-  // invalid_producer_epoch or invalid_transaction. For callers whose batches do not go through check(), which does the
-  // same for one batch.
+  // Checks whether a producer with this `guard` (0 for none) may now write to a transaction in this partition. Fails
+  // with invalid_producer_epoch or invalid_transaction. It is for callers whose batches do not go through check(),
+  // which includes this check.
   [[nodiscard]] LogResult<> check_verified(ProducerId producer, ProducerEpoch epoch, VerificationGuard guard) const;
   [[nodiscard]] bool has_verifications() const { return !verifications_.empty(); }
   [[nodiscard]] bool has_open_transaction(ProducerId producer, ProducerEpoch epoch) const;
 
-  // The first offset that readers of committed data must not see yet: the start of the earliest transaction that is
-  // open, or whose marker is not below the high watermark. None when there is no such transaction.
+  // Returns the first offset that readers of committed data must not see yet. That is the start of the earliest
+  // transaction that is open, or whose marker is not below the high watermark. Returns nothing if there is no such
+  // transaction.
   [[nodiscard]] std::optional<Offset> first_unstable_offset(Offset high_watermark) const;
-  // The high watermark advanced: removes the completed transactions below it.
+  // Forgets the completed transactions below the high watermark. Call it when the high watermark has advanced.
   void remove_replicated_transactions(Offset high_watermark);
   [[nodiscard]] size_t unreplicated_transaction_count() const { return unreplicated_.size(); }
-  // The last stable offset once `ended` is done. An aborted index stores it beside the abort.
+  // Returns the last stable offset after the transaction `ended` has completed. The aborted index stores that offset
+  // with each abort.
   [[nodiscard]] Offset last_stable_after(const CompletedTransaction& ended) const;
 
   // Returns the time that tests have added to the age of a producer's last batch. `data` is the batch's offset, and is
@@ -152,32 +162,33 @@ class ProducerState {
   using AddedAge = std::function<Duration(std::optional<Offset> data, Timestamp stamped)>;
   // Forgets producers that have been idle for `expiration`, up to the first one that has not. Returns how many.
   size_t expire(Timestamp now, Duration expiration, const AddedAge& added = nullptr);
-  // Whether the batch is older than its producer's window, and is certainly stored below `end`. Java's producer repeats
-  // such a batch if a new leader has taken later ones before the old leader has responded.
+  // Returns whether a batch is older than its producer's remembered batches, and is certainly stored below `end`.
+  // Java's producer retries such a batch if a new leader has accepted later batches before the old leader has
+  // responded.
   [[nodiscard]] bool has_stored(const BatchView& batch, Offset end) const;
-  // Whether the oldest idle producer has no batch at or above `end`.
+  // Returns whether the oldest idle producer has no batch at or above `end`.
   [[nodiscard]] bool can_forget_below(Offset end) const;
-  // Forgets such producers until `count_max` are left.
+  // Forgets idle producers that have no batch at or above `end`, until `count_max` producers are left.
   void forget_below(Offset end, size_t count_max);
-  // The log start rose: transactions that ended below it are forgotten. Producers stay, and so do open transactions,
-  // which may then begin below the log start.
+  // Forgets the transactions that ended below the new log start. Producers stay, and so do open transactions, which may
+  // then begin below the log start.
   void truncate_start(Offset log_start);
 
   [[nodiscard]] std::optional<ProducerView> find(ProducerId producer) const;
-  [[nodiscard]] std::vector<ProducerView> producers() const;  // by id
-  // The last offset of the producer's last batch below `end`, as far as its batches are remembered; -1 when none is
-  // below.
+  // Returns all producers, sorted by id.
+  [[nodiscard]] std::vector<ProducerView> producers() const;
+  // Returns the last offset of the producer's last remembered batch below `end`, or -1 if there is none.
   [[nodiscard]] Offset last_offset_below(ProducerId producer, Offset end) const;
-  // The last offset of the oldest batch that the producer may send again; -1 when none is remembered.
+  // Returns the last offset of the oldest batch that the producer may retry, or -1 if no batch is remembered.
   [[nodiscard]] Offset window_start(ProducerId producer) const;
   [[nodiscard]] bool contains(ProducerId producer) const { return producers_.contains(producer); }
   [[nodiscard]] size_t count() const;
   [[nodiscard]] bool empty() const { return count() == 0; }
-  // Whether a batch of this producer would make the state forget another one.
+  // Returns whether a batch of this producer would make the state forget another producer.
   [[nodiscard]] bool displaces_another(ProducerId producer) const {
     return count() >= producers_max_ && oldest_idle_ != kNoProducer && !producers_.contains(producer);
   }
-  // The offset after the last batch applied: recovery continues from here.
+  // Returns the offset after the last applied batch. Recovery continues from there.
   [[nodiscard]] Offset map_end() const { return map_end_; }
   void set_map_end(Offset end) { map_end_ = end; }
 
@@ -188,19 +199,21 @@ class ProducerState {
   static FormatResult<ProducerState> decode_snapshot(Offset snapshot_offset, BytesView bytes,
                                                      size_t producers_max = limits::kProducersMax);
   void encode_windows(BytesBuffer& out) const;
-  // Skips producers whose last batch is another one than in `bytes`, and returns false when there were any. Changes
-  // nothing when it fails.
+  // Restores the producers' earlier batches from the result of encode_windows(). It skips producers whose last batch
+  // differs from the one in `bytes`, and returns false if there were any. It changes nothing if it fails.
   FormatResult<bool> restore_windows(BytesView bytes);
   // Copies the earlier batches of each producer's window from `before`, the state before a truncation. This state was
   // read from files after that truncation. The files may have only each producer's last batch before a snapshot, and a
   // producer sends up to a whole window again.
   void merge_windows(const ProducerState& before);
 
-  // The state for a log that begins at `start`: the remembered batches that end below it, and the epochs that markers
-  // have set. A transaction is open in it only if it began below `start` and is still open. Any other one is opened by
-  // its first batch from `start` on, and without such a batch it has no records to hide.
+  // Returns the producer state for a log that begins at `start`. It has the remembered batches that end below `start`,
+  // and the epochs that markers have set. A transaction is open in the result only if it began below `start` and is
+  // still open. Any other transaction is opened by its first batch from `start` on, and without such a batch it has no
+  // records to hide.
   [[nodiscard]] ProducerState below(Offset start) const;
-  // Encodes that state for another replica, without open transactions. Empty if it has no producers.
+  // Encodes the result of below() for another replica, without open transactions. Returns no bytes if there are no
+  // producers.
   [[nodiscard]] Bytes encode_below(Offset start) const;
   static FormatResult<ProducerState> decode_below(Offset start, BytesView bytes);
 
@@ -213,11 +226,12 @@ class ProducerState {
 
     [[nodiscard]] Offset first_offset() const { return last_offset - offset_delta; }
   };
-  // Oldest first.
+  // A producer's last batches, the oldest first.
   struct Window {
     std::array<Batch, limits::kProducerWindow> batches;
     uint8_t count = 0;
-    // The log is known to have so many records without a gap, up to the last sequence. No file keeps this.
+    // The log is known to have this many of the producer's records without a gap, up to the last sequence number. The
+    // count is not stored in any file.
     int32_t contiguous_count = 0;
 
     void push(const Batch& batch);
@@ -225,16 +239,20 @@ class ProducerState {
     [[nodiscard]] const Batch* with_sequences(Sequence first, Sequence last) const;
   };
   struct Producer {
-    Offset transaction_first_offset{-1};           // -1: none is open
-    Timestamp last_timestamp = Timestamp::none();  // of its last batch or marker, or the later time of its arrival
+    // The offset is -1 if the producer has no open transaction.
+    Offset transaction_first_offset{-1};
+    // This is the timestamp of the producer's last batch or marker, or its arrival time if that is later.
+    Timestamp last_timestamp = Timestamp::none();
     int32_t coordinator_epoch = -1;
     ProducerEpoch epoch = kNoProducerEpoch;
     Window window;
-    ProducerId older = kNoProducer;  // the neighbours of an idle producer
+    // Idle producers form a doubly linked list, in the order of their last batches.
+    ProducerId older = kNoProducer;
     ProducerId newer = kNoProducer;
 
     [[nodiscard]] bool in_transaction() const { return transaction_first_offset >= Offset(0); }
-    [[nodiscard]] const Batch* last_batch() const;  // null if a marker came later
+    // Returns the producer's last batch, or null if a marker came after it.
+    [[nodiscard]] const Batch* last_batch() const;
     void update_epoch(ProducerEpoch now);
   };
   struct Verification {
@@ -261,8 +279,10 @@ class ProducerState {
   ProducerId oldest_idle_ = kNoProducer;
   ProducerId newest_idle_ = kNoProducer;
   HashMap<ProducerId, Verification> verifications_;
-  std::vector<OpenTransaction> open_;               // by first offset
-  std::vector<CompletedTransaction> unreplicated_;  // whose end is not below the high watermark yet; by last offset
+  // The open transactions are sorted by first offset.
+  std::vector<OpenTransaction> open_;
+  // These completed transactions do not end below the high watermark yet. They are sorted by last offset.
+  std::vector<CompletedTransaction> unreplicated_;
   Offset map_end_{0};
   uint64_t next_guard_ = 1;
 };

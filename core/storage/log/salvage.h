@@ -1,5 +1,5 @@
-// Gets what is intact out of the files of a damaged log, and puts the log together again. It is for the last replica of
-// a partition: any other one is copied anew (core/replication/replica/replica_repair.h).
+// Extracts the intact batches from the files of a damaged log, and rebuilds the log from them. Only the last replica of
+// a partition is salvaged. Any other replica is copied anew (core/replication/replica/replica_repair.h).
 //
 //   SurveyJob    finds the gaps: the offsets whose batches are damaged or missing
 //   ExtractJob   reads the intact batches of a gap from another replica's files, which may be damaged elsewhere
@@ -30,8 +30,8 @@ namespace ottla {
 
 // The first line of a loss report is "<partition> <first offset> <last offset>".
 inline constexpr std::string_view kLossReportPrefix = "ottla.lost.";
-// Some offsets of a compacted log could not be restored exactly. No value is missing, but deleted or aborted ones may be
-// back, or a batch may have another offset.
+// A report with this prefix says that some offsets of a compacted log could not be restored exactly. No value is
+// missing, but deleted or aborted values may be back, or a batch may have another offset.
 inline constexpr std::string_view kUnverifiedReportPrefix = "ottla.lost.unverified.";
 
 struct OffsetRange {
@@ -40,20 +40,22 @@ struct OffsetRange {
 };
 
 struct Gap : OffsetRange {
-  // Of the intact batches around it.
+  // These are the leader epochs of the intact batches before and after the gap.
   LeaderEpoch epoch_before{0};
   LeaderEpoch epoch_after{INT32_MAX};
 };
 
-// What is known of a quarantined log.
+// The facts that are known about a quarantined log.
 struct DamagedLog {
   std::string directory;
   TopicId topic_id;
   Offset log_start;
-  Offset trusted_end;   // the log had all offsets below this one
-  LeaderEpochs epochs;  // empty: unknown
+  // The log is known to have had all offsets below this one.
+  Offset trusted_end;
+  // The epochs are empty if they are unknown.
+  LeaderEpochs epochs;
   bool is_compacted = false;
-  // Of its manifest:
+  // The change count and the segments come from the log's manifest.
   uint32_t change_count = 0;
   std::vector<SegmentEntry> segments{};
 };
@@ -61,21 +63,24 @@ struct DamagedLog {
 struct LogSurvey {
   struct Segment {
     Offset base;
-    Offset offset_end;  // the next one's base
+    // A segment's offsets end at the next segment's base.
+    Offset offset_end;
     bool exists = true;
     std::vector<Gap> gaps{};
     bool has_wrong_checksum = false;
   };
   DamagedLog log;
-  std::vector<Segment> segments{};  // those with damage
+  // Only the damaged segments are listed.
+  std::vector<Segment> segments{};
   // Another replica has no damage in these ranges. If it lacks an offset there, compaction has removed that record.
   std::vector<OffsetRange> complete{};
-  // The mended log begins with this segment, which may lie below the log start.
+  // The repaired log begins with the segment at this base offset, which may lie below the log start.
   Offset first_base{0};
 
-  // The log start may lie inside a batch. If the first segment is missing and this is that batch, the segment begins there.
+  // The log start may lie inside a batch. If the first segment is missing and `batch` holds the log start, the segment
+  // is made to begin with that batch.
   void align_start(const BatchView& batch);
-  // Whether a batch of another replica is one that this log has lost.
+  // Returns whether a batch from another replica is one that this log has lost.
   [[nodiscard]] bool lacks(const BatchView& batch) const;
   [[nodiscard]] bool is_complete_elsewhere(OffsetRange range) const;
 };
@@ -87,9 +92,11 @@ class SegmentChecksum {
   SegmentChecksum() = default;
   SegmentChecksum(const DamagedLog& log, Offset base);
   void add(BytesView batch);
-  // The difference of the two checksums, or 0 if they do not cover the same number of bytes.
+  // Returns the XOR of the computed checksum and the manifest's checksum, or 0 if they do not cover the same number of
+  // bytes.
   [[nodiscard]] uint32_t syndrome() const { return size_left_ == 0 ? crc_ ^ listed_crc_ : 0; }
-  // The bit of the next batch's base offset whose flip causes this difference, or 0.
+  // Returns the bit of the next batch's base offset whose flip would cause this checksum difference, or 0 if there is
+  // no such bit.
   [[nodiscard]] int64_t flipped_offset_bit(uint32_t syndrome) const;
 
  private:
@@ -98,24 +105,25 @@ class SegmentChecksum {
   uint32_t crc_ = 0;
 };
 
-// Returns the batch that these bytes begin with, if one flipped bit explains their damage. Otherwise it returns nothing.
-// The base offset and the leader epoch are outside the checksum, so they may still be wrong.
+// Returns the batch that these bytes begin with, if one flipped bit explains their damage. Otherwise it returns
+// nothing. The base offset and the leader epoch are outside the checksum, so they may still be wrong.
 Bytes correct_flipped_bit(BytesView damaged);
 
 class IntactBatches;
 
-// The common part: a job that reads segments, and ends at the first error.
+// The base class of the salvage jobs, which read segments and stop at the first error.
 class SalvageJob : public Job {
  public:
   ~SalvageJob() override;
   Step step() final;
   [[nodiscard]] bool is_throttled() const final { return true; }
-  [[nodiscard]] const std::string& error() const { return error_; }  // empty: it has succeeded
+  // The error is empty if the job has succeeded.
+  [[nodiscard]] const std::string& error() const { return error_; }
 
  protected:
   SalvageJob(Disk& disk, Marks& marks, std::string directory);
   virtual LoadResult<Step> advance() = 0;
-  // The partition directory's segments, by base.
+  // Returns the partition directory's segments, sorted by base offset.
   static std::vector<LogSurvey::Segment> segments_of(const PartitionFiles& files);
   IoResult<> open(const LogSurvey::Segment& segment, Offset trusted_end, const LeaderEpochs& epochs);
 
@@ -139,38 +147,42 @@ class SurveyJob final : public SalvageJob {
   LoadResult<> list();
 
   LogSurvey survey_;
-  std::optional<size_t> next_;  // segment; none before the listing
+  // This is the index of the next segment to read. It is unset until the directory is listed.
+  std::optional<size_t> next_;
   LeaderEpoch last_epoch_{0};
-  std::vector<size_t> open_gaps_;  // segments whose last gap has no batch after it yet
+  // Lists the segments whose last gap has no batch after it yet.
+  std::vector<size_t> open_gaps_;
 };
 
-// It changes nothing, so the log may be in use.
+// An ExtractJob changes no file, so the log may be in use meanwhile.
 class ExtractJob final : public SalvageJob {
  public:
   static constexpr std::string_view kName = "extract batches";
-  // `directories` are of one partition: its log, and an earlier one that was set aside.
+  // `directories` all belong to one partition. They hold its log, and earlier logs that were set aside.
   ExtractJob(Disk& disk, Marks& marks, std::vector<std::string> directories, OffsetRange wanted);
   [[nodiscard]] std::string_view name() const override { return kName; }
   // Returns the intact batches from the start of the wanted range up to end(). If the range holds too many bytes, end()
   // is below the range's end.
   [[nodiscard]] Bytes batches() const;
   [[nodiscard]] Offset end() const { return wanted_.end; }
-  // Whether one of the directories covers the range up to end(), and has no damage in it.
+  // Returns whether one of the directories covers the wanted range up to end(), and has no damage there.
   [[nodiscard]] bool is_complete() const { return is_complete_; }
 
  private:
   LoadResult<Step> advance() override;
 
-  std::vector<std::string> directories_;      // still to be read, in reverse order
-  std::vector<LogSurvey::Segment> segments_;  // the same
+  // These directories and segments are still to be read. Both lists are in reverse order.
+  std::vector<std::string> directories_;
+  std::vector<LogSurvey::Segment> segments_;
   OffsetRange wanted_;
   std::map<Offset, Bytes> found_;
   size_t found_size_ = 0;
   bool is_complete_ = false;
-  // Of the directory that is being read:
+  // The following fields describe the directory that is being read.
   Offset segment_end_;
   bool is_intact_ = false;
-  int later_count_ = 0;  // batches behind the range
+  // Counts the batches that were found beyond the wanted range.
+  int later_count_ = 0;
 };
 
 class MendJob final : public SalvageJob {
@@ -183,7 +195,8 @@ class MendJob final : public SalvageJob {
   // `donated` are batches that the log lacks, by their base offsets.
   MendJob(Disk& disk, Marks& marks, LogSurvey survey, std::map<Offset, Bytes> donated, Timestamp now);
   [[nodiscard]] std::string_view name() const override { return kName; }
-  [[nodiscard]] const std::vector<Loss>& losses() const { return losses_; }  // also after an error
+  // The losses are also valid after an error.
+  [[nodiscard]] const std::vector<Loss>& losses() const { return losses_; }
 
  private:
   LoadResult<Step> advance() override;
@@ -196,13 +209,16 @@ class MendJob final : public SalvageJob {
 
   LogSurvey survey_;
   std::map<Offset, Bytes> donated_;
-  Timestamp last_timestamp_;    // of the batch that was written last; an empty batch gets it
-  std::optional<size_t> next_;  // segment
+  // An empty batch that fills a gap gets the timestamp of the batch that was written last.
+  Timestamp last_timestamp_;
+  // This is the index of the next segment to rewrite.
+  std::optional<size_t> next_;
   size_t next_gap_ = 0;
   FilePtr out_;
   int64_t out_size_ = 0;
   Offset out_end_;
-  uint32_t syndrome_ = 0;  // not 0: the segment is written a second time, to correct an offset
+  // If the checksum difference is not 0, the segment is being written a second time to correct a flipped offset.
+  uint32_t syndrome_ = 0;
   LeaderEpoch last_epoch_ = kNoLeaderEpoch;
   std::vector<Loss> losses_;
 };

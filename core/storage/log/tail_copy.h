@@ -46,11 +46,13 @@ class TailCopy final : public Job {
   const std::string folder_;
   const std::string report_file_;
   const std::string report_;
-  std::vector<Source> sources_;  // the next one last
+  // The files are copied from the back of the list.
+  std::vector<Source> sources_;
   bool has_folder_ = false;
   FilePtr from_;
   FilePtr to_;
-  int64_t position_ = 0;  // in from_
+  // The copy continues at this position in from_.
+  int64_t position_ = 0;
   int64_t written_size_ = 0;
   std::optional<IoError> error_;
 };

@@ -1,8 +1,10 @@
-// Writes the checkpoints of the journal (journal.h). A checkpoint begins a new file, has the segments synced whose copies
-// are in older files, and appends the manifest of every log. It takes some logs in each turn, and the logs go on
-// meanwhile: each manifest stands for itself, and later records continue it.
+// Writes the checkpoints of the journal (journal.h). A checkpoint begins a new journal file, syncs the segments whose
+// batches have copies in older files, and appends the manifest of every log. It handles a few logs in each turn of the
+// event loop. The logs keep running meanwhile, because each manifest is complete in itself and later records build on
+// it.
 //
-// The checkpoint of a shutdown also says which logs end exactly where their manifests do. Kafka's files follow it.
+// The checkpoint of a shutdown also says which logs end exactly where their manifests do. Kafka's checkpoint files are
+// written after it.
 #pragma once
 
 #include <optional>
@@ -20,12 +22,14 @@ class Checkpointer {
 
   // Asks for a checkpoint, even if the journal does not need one.
   void request() { is_requested_ = true; }
-  // No log may change from here on. The shutdown is not clean if the caller knows of unsynced records.
+  // Begins the final checkpoint. No log may change from here on. The shutdown is not clean if the caller knows of
+  // unsynced records.
   void begin_shutdown(bool has_unsynced_records);
-  // To be called in each turn, and after each job. Returns the work, as in turn_budget.h.
+  // Must be called in each turn of the event loop, and after each job. Returns the work done, in the units of
+  // turn_budget.h.
   int64_t advance(Instant now);
   bool completed(JobId id, const Job& job);
-  // Also true if the shutdown has failed, so that the next start takes it for a crash.
+  // Also returns true if the shutdown has failed. The next start then treats that shutdown as a crash.
   [[nodiscard]] bool has_shut_down() const { return shutdown_ == Shutdown::over; }
 
  private:
@@ -38,10 +42,12 @@ class Checkpointer {
   Jobs& jobs_;
   const size_t logs_per_turn_;
   bool is_requested_ = false;
-  std::optional<TopicPartition> position_;  // of the last log that the checkpoint has, while one is under way
-  FrameNumber last_frame_ = 0;              // of the last checkpoint
+  // While a checkpoint is under way, this is the partition of the last log that it has covered.
+  std::optional<TopicPartition> position_;
+  // The previous checkpoint ended in this frame of the journal.
+  FrameNumber last_frame_ = 0;
   Shutdown shutdown_ = Shutdown::none;
-  bool has_unsynced_records_ = false;  // so the shutdown is not clean
+  bool has_unsynced_records_ = false;
   ExportJob::Offsets offsets_;
   std::optional<JobId> export_job_;
 };

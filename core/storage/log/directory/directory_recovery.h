@@ -1,5 +1,5 @@
-// The start of a data directory: compares the journal with the list of partition directories. It opens only those whose
-// batches the journal has copies of, and writes them there.
+// Recovers a data directory at startup, by comparing the journal with the list of partition directories. It opens a
+// partition directory only if the journal has copies of its batches, and writes those copies into the segments.
 //
 //   the journal         the directory       the log
 //   has its manifest    is there            is loaded by that manifest at its first use
@@ -24,19 +24,22 @@ namespace ottla {
 
 struct RecoveredDirectory {
   std::vector<LogManifest> logs;
-  std::vector<LogManifest> moved;      // whose folders are in other data directories; the journal still has them
-  std::vector<DirectoryEntry> others;  // all entries but the partition directories
+  // The folders of these logs are in other data directories, but this journal still lists them.
+  std::vector<LogManifest> moved;
+  // These are all entries of the data directory except the partition directories.
+  std::vector<DirectoryEntry> others;
 };
 
-// What the node's other data directories have. Recovery asks only when a folder is missing, or the journal has copies for it.
+// Tells what the node's other data directories contain. Recovery asks only if a log's folder is missing, or if the
+// journal has copies of the log's batches.
 struct OtherDirectories {
   std::function<bool(const LogManifest&)> have_folder = nullptr;
   std::function<bool()> have_logs = nullptr;
 };
 
-// Opens the host's journal and sets `started_clean`. From here on a crash counts as an unclean shutdown. With copies for
-// `sync_all_above` logs or more, it syncs the whole disk instead of each file. Fails with `unsupported`, and changes
-// nothing, if the directory has kOldCheckpointFile.
+// Opens the host's journal and sets `started_clean`. From here on a crash counts as an unclean shutdown. If the journal
+// has copies of batches for `sync_all_above` logs or more, recovery syncs the whole disk instead of each file. Fails
+// with `unsupported`, and changes nothing, if the directory has kOldCheckpointFile.
 IoResult<RecoveredDirectory> recover_directory(LogHost& host, size_t sync_all_above, const OtherDirectories& others);
 
 }  // namespace ottla

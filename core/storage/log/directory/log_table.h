@@ -1,8 +1,9 @@
 // The logs of a data directory, by partition and by number, and the jobs that run for them.
 //
-// Jobs know a log's files by their paths. So the name of a log that was removed is not used again while they run. Nor may
-// the same topic use it before the journal knows of the removal: recovery would take the new directory for the old one.
-// If the disk ignores case, both hold for the other spellings of the name, too. Recovery could not make the old directory.
+// Jobs know a log's files by their paths. So the name of a removed log is not used again while its jobs run. The same
+// topic must also not reuse the name before the journal has the removal, because recovery would take the new directory
+// for the old one. If the disk ignores case, both rules also apply to other spellings of the name, because recovery
+// could not create the old directory again.
 #pragma once
 
 #include <iterator>
@@ -29,14 +30,14 @@ class LogTable {
     Log* const* found = by_number_.find(number);
     return found == nullptr ? nullptr : *found;
   }
-  // In order; TopicPartition{}: the first.
+  // Returns the next log in the order of partitions, or null. Pass TopicPartition{} to get the first log.
   [[nodiscard]] Log* next_after(const TopicPartition& partition) const {
     const auto next = logs_.upper_bound(partition);
     return next == logs_.end() ? nullptr : next->second.get();
   }
   [[nodiscard]] size_t size() const { return logs_.size(); }
-  // Calls `visit(log)` for the logs after `position` in order, until it returns false, and moves `position` along. It
-  // may not add or remove a log. Returns true when no log is left.
+  // Calls `visit(log)` for the logs after `position` in order, until it returns false, and moves `position` along.
+  // `visit` must not add or remove a log. Returns true when no log is left.
   template <class Visit>
   bool visit_from(TopicPartition& position, Visit&& visit) const {
     for (auto at = logs_.upper_bound(position); at != logs_.end(); ++at) {
@@ -57,7 +58,7 @@ class LogTable {
     OTTLA_ASSERT(is_new, added.partition().topic, added.partition().partition);
     return *(by_number_[added.number()] = &added);
   }
-  // `frame` has the record of the removal.
+  // Removes a log. `frame` is the frame of the journal that records the removal.
   void erase(const Log& log, FrameNumber frame) {
     removed_.insert_or_assign(
         name_on_disk(log.partition()),
@@ -100,11 +101,12 @@ class LogTable {
   std::map<TopicPartition, std::unique_ptr<Log>> logs_;
   CounterMap<LogNumber, Log*> by_number_;
   CounterMap<LogNumber, size_t> job_counts_;
-  std::map<TopicPartition, Removed> removed_;  // by name_on_disk()
+  // The key is the result of name_on_disk().
+  std::map<TopicPartition, Removed> removed_;
   bool ignores_case_ = false;
 };
 
-// A walk over all logs that takes some of them in each turn.
+// Iterates over all logs, a few of them in each turn of the event loop.
 class LogWalk {
  public:
   void begin() {
@@ -112,7 +114,8 @@ class LogWalk {
   }
   void cancel() { position_.reset(); }
   [[nodiscard]] bool is_running() const { return position_.has_value(); }
-  // Visits at most `count_max` logs, or fewer if `visit(log)` returns false. Returns the work, as in turn_budget.h.
+  // Visits at most `count_max` logs, or fewer if `visit(log)` returns false. Returns the work done, in the units of
+  // turn_budget.h.
   template <class Visit>
   int64_t advance(const LogTable& logs, size_t count_max, Visit&& visit) {
     size_t count = 0;

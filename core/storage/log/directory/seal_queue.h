@@ -1,5 +1,6 @@
-// Decides when the logs of a data directory are sealed (seal_job.h): in a walk over all of them, when files that have
-// left a log are due, or when a log waits for one. A few seals run at a time.
+// Decides when the logs of a data directory are sealed, which writes their indexes and checksums (seal_job.h). A log is
+// sealed during a walk over all logs, when its released files are due for deletion, or when it asks for a seal. Only a
+// few seals run at a time.
 #pragma once
 
 #include <set>
@@ -22,12 +23,12 @@ class SealQueue {
   void on_seal_due(const Log& log) { due_.insert(log.number()); }
   void begin_walk() { walk_.begin(); }
   void cancel();
-  // Starts the seals that are due, and returns the work.
+  // Starts the seals that are due. Returns the work done, in the units of turn_budget.h.
   int64_t start(Instant now);
-  // Counts the jobs of single seals, which the host starts.
+  // The host starts the jobs that seal a single log, and reports them here so that they are counted.
   void job_started() { ++job_count_; }
   void job_ended() { --job_count_; }
-  // Returns false if the job is not one that seals many logs.
+  // Returns false unless the job is one of this queue's jobs that seal many logs at once.
   bool completed(JobId id, Job& job);
 
   [[nodiscard]] bool is_walking() const { return walk_.is_running(); }
@@ -43,8 +44,10 @@ class SealQueue {
   Jobs& jobs_;
   const Options options_;
   LogWalk walk_;
-  std::set<LogNumber> due_;        // these come before the walk
-  std::set<LogNumber> deletions_;  // logs with files to unlink
+  // These logs are sealed before the walk over all logs continues.
+  std::set<LogNumber> due_;
+  // These logs have files to unlink.
+  std::set<LogNumber> deletions_;
   Instant next_unlink_ = Instant::never();
   std::set<JobId> shared_jobs_;
   size_t job_count_ = 0;

@@ -17,7 +17,8 @@ namespace ottla {
 struct AbortedTransaction {
   ProducerId producer_id = kNoProducer;
   Offset first_offset;
-  Offset last_offset;  // of the abort marker
+  // The last offset is that of the abort marker.
+  Offset last_offset;
   Offset last_stable_offset;
 
   friend bool operator==(const AbortedTransaction&, const AbortedTransaction&) = default;
@@ -27,13 +28,15 @@ class AbortedIndex {
  public:
   static constexpr size_t kEntrySize = 34;
 
-  void append(const AbortedTransaction& aborted);  // last offsets rise (asserted)
+  // Each entry must have a higher last offset than the entry before it.
+  void append(const AbortedTransaction& aborted);
 
-  // Adds the transactions that touch [start, end) to `out`. True when no later segment can hold more of them, because
-  // an entry here has a last stable offset at or above `end`.
+  // Adds the transactions that overlap [start, end) to `out`. Returns true if no later segment can hold more of them,
+  // because an entry here has a last stable offset at or above `end`.
   bool collect(Offset start, Offset end, std::vector<AbortedTransaction>& out) const;
 
-  void truncate(Offset end);  // drops entries whose marker is at or above `end`
+  // Drops the entries whose abort marker is at or above `end`.
+  void truncate(Offset end);
 
   [[nodiscard]] size_t count() const { return entries_.size(); }
   [[nodiscard]] const AbortedTransaction& at(size_t index) const { return entries_[index]; }

@@ -1,5 +1,5 @@
-// The names of the files in a data directory, and Kafka's small text files. These are read whole, checked, and written by
-// replacing them (core/foundation/io/whole_file.h). docs/internals/log-format.md has their bytes.
+// The names of the files in a data directory, and Kafka's small text files. These are read whole, checked, and written
+// by replacing them (core/foundation/io/whole_file.h). docs/internals/log-format.md has their bytes.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,8 @@ namespace ottla {
 
 inline constexpr std::string_view kRecoveryPointFile = "recovery-point-offset-checkpoint";
 inline constexpr std::string_view kLogStartFile = "log-start-offset-checkpoint";
-// Apache Kafka's brokers write these two files, the first one whenever they run. Ottla's start removes them.
+// Apache Kafka's brokers write these two files, and always write the first one while they run. Ottla removes both at
+// startup.
 inline constexpr std::string_view kHighWatermarkFile = "replication-offset-checkpoint";
 inline constexpr std::string_view kCleanerFile = "cleaner-offset-checkpoint";
 inline constexpr std::string_view kCleanShutdownFile = ".kafka_cleanshutdown";
@@ -40,31 +41,38 @@ inline constexpr std::string_view kSnapshotSuffix = ".snapshot";
 inline constexpr std::string_view kCleanedSuffix = ".cleaned";
 inline constexpr std::string_view kSwapSuffix = ".swap";
 inline constexpr std::string_view kDeletedSuffix = ".deleted";
-inline constexpr std::string_view kCleanedLogSuffix = ".log.cleaned";  // compaction's segment, while it is written
+// A compacted segment has this suffix while it is being written.
+inline constexpr std::string_view kCleanedLogSuffix = ".log.cleaned";
 inline constexpr std::string_view kDeleteDirectorySuffix = "-delete";
 inline constexpr std::string_view kStrayDirectorySuffix = "-stray";
 
-// "00000000000000000042.log"
+// Returns a file name such as "00000000000000000042.log".
 std::string offset_file_name(Offset base, std::string_view suffix);
 
-// The parts of a file's name: 20 digits, a suffix, and perhaps a state (".log.swap" -> ".log", ".swap").
+// The parts of a segment file's name: 20 digits, a suffix, and an optional state. For example, ".log.swap" is the
+// suffix ".log" with the state ".swap".
 struct OffsetFileName {
   Offset base;
   std::string_view suffix;
-  std::string_view state;  // "", ".cleaned", ".swap", ".deleted" or ".tmp"
+  // The state is "", ".cleaned", ".swap", ".deleted" or ".tmp".
+  std::string_view state;
 };
 std::optional<OffsetFileName> parse_offset_file_name(std::string_view name);
 
-// Parses "topic-7". Nothing when the partition directory is not a partition's, as one that ends in "-delete".
+// Parses a directory name such as "topic-7". Returns nothing for any other name, such as one that ends in "-delete".
 std::optional<TopicPartition> parse_partition_directory(std::string_view name);
-// "topic-7.<32 hex digits>-delete". The topic is truncated where the name would be too long for a file system.
+// Returns a name such as "topic-7.<32 hex digits>-delete". The topic is truncated if the name would be too long for a
+// file system.
 std::string deleted_directory_name(const TopicPartition& partition, const Uuid& unique);
 bool is_deleted_directory(std::string_view name);
-// "topic-7.<32 hex digits>-stray": the partition directory of a partition that does not belong to this broker.
+// Returns a name such as "topic-7.<32 hex digits>-stray", for the directory of a partition that does not belong to this
+// broker.
 std::string stray_directory_name(const TopicPartition& partition, const Uuid& unique);
-// The `unique` part for the folder of the log with this number in the journal. Its second half is that of `random`.
+// Returns the `unique` part of a folder name for the log with this number in the journal. The second half of the result
+// comes from `random`.
 Uuid unique_of_log(uint64_t log, Uuid random);
-// The name of a stray one that keeps truncated batches (tail_copy.h), and the time that it was made at.
+// A stray directory that keeps truncated batches (tail_copy.h) has its creation time in its name. These functions build
+// and parse such a name.
 std::string truncated_directory_name(const TopicPartition& partition, Timestamp time);
 std::optional<Timestamp> truncation_time(std::string_view name);
 

@@ -5,8 +5,8 @@
 // header bytes that a batch's own checksum omits. It is combined from the batches' checksums (crc32c_combine), so an
 // append reads nothing twice. A closed chunk never changes.
 //
-// The side file is a cache. Its entry for a segment counts only if the chunks add up to the checksum in the journal. Any
-// other segment is read and checked in full before its first use.
+// The side file is a cache. Its entry for a segment counts only if the chunks add up to the checksum in the journal.
+// Any other segment is read and checked in full before its first use.
 #pragma once
 
 #include <cstdint>
@@ -24,13 +24,14 @@ namespace ottla {
 inline constexpr int64_t kChunkSize = int64_t{256} * 1024;
 
 struct ChunkChecksum {
-  uint32_t end = 0;  // the position in the file; the chunk starts where the one before ends
+  // A chunk ends at this position in the file, and starts where the previous chunk ends.
+  uint32_t end = 0;
   uint32_t crc = 0;
 
   friend bool operator==(const ChunkChecksum&, const ChunkChecksum&) = default;
 };
 
-// The chunks of one segment, which grow with it.
+// The checksums of one segment's chunks. The list grows with the segment.
 class ChunkChecksums {
  public:
   // Adds a batch of `size` bytes. `head` are its first bytes as they stand in the file, and `crc` is the batch's own
@@ -39,8 +40,8 @@ class ChunkChecksums {
   // Adds the bytes of whole batches that were read.
   void append_bytes(BytesView batch);
 
-  // The chunk that holds `position`. Nothing at or above covered_end(). The last chunk may be open, and then ends at
-  // covered_end().
+  // chunk_at() returns the chunk that holds `position`, or nothing if `position` is at or above covered_end(). The last
+  // chunk may still be open, and then ends at covered_end().
   struct Chunk {
     int64_t start = 0;
     int64_t end = 0;
@@ -50,10 +51,12 @@ class ChunkChecksums {
   };
   [[nodiscard]] std::optional<Chunk> chunk_at(int64_t position) const;
   [[nodiscard]] int64_t covered_end() const { return open_.end; }
-  [[nodiscard]] uint32_t crc() const;  // of all bytes
+  // Returns the checksum of all covered bytes.
+  [[nodiscard]] uint32_t crc() const;
 
-  [[nodiscard]] std::vector<ChunkChecksum> all() const;  // with the open chunk as the last
-  // The last chunk stays open while it is below kChunkSize.
+  // Returns the checksums of all chunks, with the open chunk last.
+  [[nodiscard]] std::vector<ChunkChecksum> all() const;
+  // Rebuilds the object from the result of all(). The last chunk stays open if it is smaller than kChunkSize.
   static ChunkChecksums of(const std::vector<ChunkChecksum>& checksums);
 
   friend bool operator==(const ChunkChecksums&, const ChunkChecksums&) = default;
@@ -64,8 +67,10 @@ class ChunkChecksums {
   [[nodiscard]] int64_t closed_end() const { return closed_.empty() ? 0 : closed_.back().end; }
 
   std::vector<ChunkChecksum> closed_;
-  uint32_t closed_crc_ = 0;  // of the bytes of all closed chunks
-  ChunkChecksum open_;       // begins where the last closed one ends; empty when it ends there too
+  // This checksum covers the bytes of all closed chunks.
+  uint32_t closed_crc_ = 0;
+  // The open chunk begins where the last closed chunk ends, and may be empty.
+  ChunkChecksum open_;
 };
 
 // The checksum of one of a segment's index files.
@@ -78,9 +83,12 @@ struct FileChecksum {
 
 struct SegmentSummary {
   Offset base;
-  Offset end;        // the offset after its last batch (compaction leaves gaps up to the next base)
-  int64_t size = 0;  // bytes that belong to the log; the file may be longer (segment.h)
-  Timestamp first_timestamp = Timestamp::none();  // the largest of its first batch
+  // The end is the offset after the segment's last batch. Compaction may leave a gap up to the next segment's base.
+  Offset end;
+  // Only this many bytes belong to the log. The file may be longer (segment.h).
+  int64_t size = 0;
+  // The first timestamp is the largest timestamp of the segment's first batch.
+  Timestamp first_timestamp = Timestamp::none();
   Timestamp largest_timestamp = Timestamp::none();
   Offset largest_timestamp_offset{-1};
   FileChecksum index;
@@ -93,18 +101,23 @@ struct SegmentSummary {
 
 struct SideFileContent {
   TopicId topic_id;
-  // What was durable in the journal when this was written. A journal that knows less is an older copy.
+  // These three values were durable in the journal when the side file was written. A journal with lower values is an
+  // older copy.
   uint32_t change_count = 0;
   Offset log_start;
   Offset synced_end;
-  std::vector<SegmentSummary> segments;  // by base
-  Offset snapshot_offset{-1};            // of the producer snapshot that `windows` belong to; -1: none
+  // The segments are sorted by base offset.
+  std::vector<SegmentSummary> segments;
+  // `windows` belongs to the producer snapshot at this offset. The value is -1 if there is no snapshot.
+  Offset snapshot_offset{-1};
   uint32_t snapshot_crc = 0;
-  Bytes windows;  // ProducerState::encode_windows
-  // A repair has written this file (core/storage/log/salvage.h).
+  // Holds the result of ProducerState::encode_windows().
+  Bytes windows;
+  // `repair` is set if a repair has written the side file (core/storage/log/salvage.h).
   struct Repair {
     bool is_finished = false;
-    std::string epochs;  // LeaderEpochs::encode
+    // Holds the result of LeaderEpochs::encode().
+    std::string epochs;
 
     friend bool operator==(const Repair&, const Repair&) = default;
   };

@@ -33,7 +33,8 @@ class ByteReader {
     const BytesView from = bytes(sizeof(T));
     return from.empty() ? T{} : load_be<T>(from.data());
   }
-  BytesView bytes(size_t size) {  // empty when there are fewer
+  // Returns the next `size` bytes, or an empty view if fewer are left.
+  BytesView bytes(size_t size) {
     if (size > rest_.size()) {
       failed_ = true;
       rest_ = {};
@@ -43,8 +44,8 @@ class ByteReader {
     rest_ = rest_.from(size);
     return taken;
   }
-  // Reads the count of things that take at least `size_min` bytes each. A count that the bytes left cannot hold is a
-  // failure and reads as 0.
+  // Reads a count of items that take at least `size_min` bytes each. If the remaining bytes cannot hold that many
+  // items, the read fails and returns 0.
   size_t count(size_t size_min) {
     const auto count = number<uint32_t>();
     if (count > rest_.size() / size_min) failed_ = true;
@@ -53,7 +54,7 @@ class ByteReader {
 
   [[nodiscard]] bool failed() const { return failed_; }
   [[nodiscard]] size_t left() const { return rest_.size(); }
-  // Whether everything was there and nothing is left.
+  // Returns whether all reads have succeeded and no bytes are left.
   [[nodiscard]] bool done() const { return !failed_ && rest_.empty(); }
 
  private:

@@ -20,8 +20,8 @@ struct EpochStart {
   friend bool operator==(const EpochStart&, const EpochStart&) = default;
 };
 
-// The result of an OffsetForLeaderEpoch lookup: the largest known epoch at or below the requested one, and
-// where the next one starts. {kNoLeaderEpoch, -1} when there is no such epoch.
+// The result of an OffsetForLeaderEpoch lookup: the largest known epoch at or below the requested one, and the offset
+// at which the next epoch starts. It is {kNoLeaderEpoch, -1} if there is no such epoch.
 struct EpochEnd {
   LeaderEpoch epoch = kNoLeaderEpoch;
   Offset end_offset{-1};
@@ -31,17 +31,20 @@ struct EpochEnd {
 
 class LeaderEpochs {
  public:
-  // Notes that `epoch` starts at `start`, unless it is the latest already. Drops lines that contradict this (same or
-  // higher offset, same or higher epoch), because the newer entry wins. True when something changed.
+  // Notes that `epoch` starts at `start`, unless it is already the latest epoch. The newer entry wins, so entries with
+  // the same or a higher offset or epoch are dropped. Returns true if anything changed.
   bool assign(LeaderEpoch epoch, Offset start);
 
-  [[nodiscard]] LeaderEpoch latest() const;           // kNoLeaderEpoch when empty
-  [[nodiscard]] LeaderEpoch at(Offset offset) const;  // kNoLeaderEpoch below the first line
+  // Returns the latest leader epoch, or kNoLeaderEpoch if there is none.
+  [[nodiscard]] LeaderEpoch latest() const;
+  // Returns the leader epoch of an offset, or kNoLeaderEpoch if the offset is below the first epoch's start.
+  [[nodiscard]] LeaderEpoch at(Offset offset) const;
   [[nodiscard]] EpochEnd end_of(LeaderEpoch epoch, Offset log_end) const;
 
-  // Drops lines that start at or above `end`. True when something changed.
+  // Drops the epochs that start at or above `end`. Returns true if anything changed.
   bool truncate_end(Offset end);
-  // Forgets what was before `start`. The line that covers `start` begins there now. True when something changed.
+  // Drops the epochs that end before `start`, and makes the epoch that covers `start` begin there. Returns true if
+  // anything changed.
   bool truncate_start(Offset start);
 
   [[nodiscard]] const std::vector<EpochStart>& lines() const { return lines_; }

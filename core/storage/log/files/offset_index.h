@@ -30,12 +30,13 @@ class OffsetIndex {
 
   explicit OffsetIndex(Offset base) : base_(base) {}
 
-  // Offset and position rise strictly and both fit int32 (asserted), because the segment rolls before they would not.
+  // Offsets and positions must rise strictly. The relative offset and the position must fit into int32, which holds
+  // because the segment rolls before they overflow.
   void append(Offset last_offset_of_batch, int64_t batch_position);
 
-  // The last entry whose offset is at or below `offset`; {base, 0} when there is none.
+  // Returns the last entry whose offset is at or below `offset`, or {base, 0} if there is none.
   [[nodiscard]] IndexEntry floor(Offset offset) const;
-  // The last entry whose position is at or below `position`; {base, 0} when there is none.
+  // Returns the last entry whose position is at or below `position`, or {base, 0} if there is none.
   [[nodiscard]] IndexEntry floor_position(int64_t position) const;
 
   // Drops entries of batches that start at or after `position`.

@@ -1,5 +1,6 @@
 // Finds offsets by timestamps: Kafka's <base>.timeindex. An entry (timestamp, offset) says that `timestamp` is the
-// largest of all records up to `offset`, and that the batch with the last offset `offset` has it. Both rise strictly.
+// largest timestamp of all records up to `offset`, and occurs in the batch that ends at `offset`. Timestamps and
+// offsets both rise strictly.
 //
 // In the file an entry takes 12 bytes, big-endian: int64 timestamp, int32 offset minus base.
 #pragma once
@@ -27,17 +28,20 @@ class TimeIndex {
 
   explicit TimeIndex(Offset base) : base_(base) {}
 
-  // Does nothing unless both are above the last entry's. A record with a late timestamp is found by scanning on.
+  // Appends an entry only if both its timestamp and its offset are above those of the last entry. A record with an
+  // out-of-order timestamp is found by scanning forward.
   void append_if_later(Timestamp largest, Offset offset);
 
-  // The last entry whose timestamp is below `timestamp`; {none, base} when there is none. The first record at or after
-  // `timestamp` has a higher offset.
+  // Returns the last entry whose timestamp is below `timestamp`, or {none, base} if there is none. The first record at
+  // or after `timestamp` has a higher offset than that entry.
   [[nodiscard]] TimeEntry before(Timestamp timestamp) const;
-  // The last entry whose offset is below `end`; {none, base} when there is none.
+  // Returns the last entry whose offset is below `end`, or {none, base} if there is none.
   [[nodiscard]] TimeEntry below(Offset end) const;
-  [[nodiscard]] TimeEntry last() const;  // {none, base} when empty
+  // Returns the last entry, or {none, base} if the index is empty.
+  [[nodiscard]] TimeEntry last() const;
 
-  void truncate(Offset end);  // drops entries at or above `end`
+  // Drops the entries whose offset is at or above `end`.
+  void truncate(Offset end);
 
   [[nodiscard]] Offset base() const { return base_; }
   [[nodiscard]] size_t count() const { return entries_.size(); }

@@ -17,26 +17,36 @@ class FrameJob final : public Job {
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
-  // Only loads and the start of a node wait for a frame without copies.
+  // A frame without copies of batches does not count as a sync of records, because only loads and the node's startup
+  // wait for it.
   [[nodiscard]] bool syncs_records() const override { return has_copies && Job::syncs_records(); }
 
   JournalFile file_name;
-  FilePtr file;           // null: the job opens it, and takes the spare file if it does not exist
-  bool is_first = false;  // of its file, whose name is not durable yet
+  // If the file is null, the job opens it. If the file does not exist, the job takes the spare file for it.
+  FilePtr file;
+  // For the first frame of a file, the file's name is not durable yet.
+  bool is_first = false;
   int64_t position = 0;
-  FrameHeader header;  // the job adds the checksum
+  // The job adds the checksum to the header.
+  FrameHeader header;
   BytesBuffer body;
-  uint64_t copied_size = 0;  // of this frame and all earlier ones
+  // Counts the bytes of copied batches in this frame and all earlier frames.
+  uint64_t copied_size = 0;
   bool has_copies = false;
-  bool syncs_names = false;  // of the data directory, before the frame is written
-  int64_t size_min = 0;      // a shorter file grows to size_wanted, if the disk has space
+  // If the flag is set, the job syncs the data directory's file names before it writes the frame.
+  bool syncs_names = false;
+  // A file that is shorter than `size_min` grows to `size_wanted`, if the disk has space.
+  int64_t size_min = 0;
   int64_t size_wanted = 0;
   bool ends_checkpoint = false;
-  std::vector<JournalFile> to_free;  // once the frame is durable
-  int64_t spare_size = 0;            // to reserve for the spare file; 0: nothing
+  // These journal files are freed once the frame is durable.
+  std::vector<JournalFile> to_free;
+  // The job reserves this many bytes for the spare file, unless the value is 0.
+  int64_t spare_size = 0;
   std::vector<JournalWaiter> waiters;
 
-  // The results. The job also leaves in `to_free` only what it has freed, and clears `spare_size` if that has failed.
+  // These two fields are the job's results. The job also leaves in `to_free` only the files that it has freed, and
+  // clears `spare_size` if the reservation has failed.
   int64_t file_size = 0;
   std::optional<IoError> error;
 

@@ -1,12 +1,12 @@
-// The journal of a data directory says what each log is (log_manifest.h). It also holds copies of small batches, so that
-// one sync makes the appends to any number of logs durable. docs/internals/journal.md explains the design.
+// The journal of a data directory says what each log is (log_manifest.h). It also holds copies of small batches, so
+// that one sync makes the appends to any number of logs durable. docs/internals/journal.md explains the design.
 //
 // Records gather in memory. The next frame takes all of them, and a job writes and syncs it. A frame that fails is
 // written again in the same place, so the frames on the disk never have a gap.
 //
-// Space. A sync is cheap only if it changes no file size, so frames go into blocks that were written before. A file
-// grows by zeros ahead of the frames, and is used again after the next checkpoint but one. Copies leave a reserve to the
-// other records, and the spare file has space for a checkpoint. So the journal works on a full disk.
+// A sync is cheap only if it changes no file size, so frames go into blocks that were written before. A file is
+// extended with zeros ahead of the frames, and is reused two checkpoints later. Copies of batches leave some space in
+// reserve for the other records, and the spare file has space for a checkpoint. So the journal works on a full disk.
 //
 // Checkpoints. When a file is full, the next one begins. It gets a whole manifest of every log (checkpointer.h). Then
 // the older files are freed, except those with copies that a failed log still needs. While the journal is full it takes
@@ -33,14 +33,17 @@ namespace ottla {
 
 class FrameJob;
 
-// How soon a record has to be written, if no other one starts a frame.
+// Says how soon a record must be written, if no other record starts a frame earlier.
 enum class Urgency : uint8_t {
-  now,    // somebody waits for it
-  soon,   // within 100 ms
-  later,  // within a second
+  // Somebody is waiting for the record.
+  now,
+  // The record is written within 100 ms.
+  soon,
+  // The record is written within a second.
+  later,
 };
 
-// A log that waits for a frame, and what is durable once that frame is.
+// A log that waits for a frame of the journal. Its start and end offsets here are durable once that frame is.
 struct JournalWaiter {
   LogNumber log;
   Offset log_start;
@@ -48,69 +51,77 @@ struct JournalWaiter {
 };
 
 struct JournalMetrics {
-  int64_t size = 0;  // of the frames that a recovery would read
+  // The size covers the frames that a recovery would read.
+  int64_t size = 0;
   uint64_t frame_count = 0;
   uint64_t written_size = 0;
-  uint64_t copied_size = 0;  // of batches
+  // Counts the bytes of batches that were copied into the journal.
+  uint64_t copied_size = 0;
   uint64_t checkpoint_count = 0;
 };
 
 class Journal {
  public:
-  // A checkpoint begins when a file has `file_size_max` bytes beside its manifests.
+  // A checkpoint begins when a journal file has `file_size_max` bytes in addition to its manifests.
   Journal(Disk& disk, Jobs& jobs, LogSink& sink, Entropy& entropy, int64_t file_size_max);
   ~Journal();
-  // To be called once, before the first record.
+  // Must be called once, before the first record is appended.
   void open(JournalEnd end);
   void tick(Instant now) { now_ = now; }
 
   // --- Records
   [[nodiscard]] ManifestId next_id() { return last_id_ = ManifestId(last_id_.value() + 1); }
-  // Returns a record for append(), which is valid until the next call.
+  // Returns a record to fill and pass to append(). The reference is valid until the next call.
   [[nodiscard]] JournalRecord& begin_record(RecordKind kind, ManifestId id, const LogStatus& status);
-  // Also applies the record to the manifest.
+  // Appends a record to the journal, and also applies it to the log's manifest.
   void append(const JournalRecord& record, LogManifest& manifest, Urgency urgency);
   void append_manifest(RecordKind kind, const LogManifest& manifest, Urgency urgency);
-  // The names in the data directory are synced before this record is written.
+  // Records the removal of a log. The file names in the data directory are synced before this record is written.
   void append_removal(const LogManifest& manifest);
-  // The status of this log has changed. take_deferred() returns the log when the next frame is made.
+  // Notes that a log's status has changed, without writing a record yet. take_deferred() returns the log when the next
+  // frame is built.
   void defer(LogNumber log, Urgency urgency);
   [[nodiscard]] std::optional<LogNumber> take_deferred();
-  // Returns the frame that takes the records so far. completed() returns the waiter when that frame is durable.
+  // Returns the number of the frame that will hold the records appended so far. completed() returns the waiter when
+  // that frame is durable.
   FrameNumber await(const JournalWaiter& waiter);
   [[nodiscard]] FrameNumber next_frame() const { return last_frame_ + 1; }
   [[nodiscard]] bool is_durable(FrameNumber frame) const { return frame <= durable_frame_; }
   [[nodiscard]] FrameNumber durable_frame() const { return durable_frame_; }
   [[nodiscard]] const std::vector<JournalFile>& files() const { return files_; }
 
-  // --- The position. It stands still until the broker has registered, so no start can make an older copy look new.
+  // --- The journal's position (journal_position.h). It does not advance until the broker has registered, so a restart
+  // cannot make an older copy of the data directory look new.
   void begin_serving(int64_t broker_epoch) { broker_epoch_ = broker_epoch; }
   [[nodiscard]] JournalPosition position() const { return position_; }
 
-  // --- Copies. They are appended just before write_frame().
-  // The most that one log may copy at a time; 0 while the journal is full or failing.
+  // --- Copies of batches. They are appended just before write_frame().
+  // Returns how many bytes one log may copy at a time, or 0 while the journal is full or failing.
   [[nodiscard]] int64_t copy_size_max() const;
-  [[nodiscard]] bool has_room(int64_t copy_size) const;  // in the next frame
+  // Returns whether the next frame has room for a copy of this size.
+  [[nodiscard]] bool has_room(int64_t copy_size) const;
 
   // --- Frames
   [[nodiscard]] bool is_writing() const { return job_.has_value(); }
   [[nodiscard]] bool is_idle() const { return !is_writing() && failed_ == nullptr; }
   [[nodiscard]] bool has_records() const { return !records_.empty() || !deferred_.empty(); }
   [[nodiscard]] size_t unwritten_size() const { return records_.size(); }
-  // When write_frame() should be called next.
+  // Returns when write_frame() should be called next.
   [[nodiscard]] Instant due() const;
   // Starts the next frame, or the one that has failed. No frame may be in flight.
   void write_frame(JobPriority priority);
-  void retry_now() { retry_at_ = now_; }  // a frame that has failed
-  // As write_frame(), but in the calling thread, for a start.
+  // Makes a failed frame due for another attempt at once.
+  void retry_now() { retry_at_ = now_; }
+  // Writes a frame like write_frame(), but in the calling thread. It is used at startup.
   IoResult<> write_frame_now();
   struct Completion {
     std::optional<IoError> error;
-    std::span<const JournalWaiter> waiters;  // valid until the next call
+    // The waiters are valid until the next call of completed().
+    std::span<const JournalWaiter> waiters;
   };
   // Returns nothing if the job is not the journal's.
   std::optional<Completion> completed(JobId id, JobResult& job);
-  // Says why the journal cannot be written, if the disk has failed. A full disk has not.
+  // Returns why the journal cannot be written, if the disk has failed. A full disk does not count as failed.
   [[nodiscard]] const std::string& failure() const { return failure_; }
 
   // --- Checkpoints
@@ -124,7 +135,8 @@ class Journal {
 
  private:
   void add_file();
-  [[nodiscard]] JournalAddress address() const;  // of the end of the records
+  // Returns the address at which the records appended so far end.
+  [[nodiscard]] JournalAddress address() const;
   void note_record(ManifestId id, Urgency urgency);
   void note_change(const LogManifest& manifest);
   [[nodiscard]] int64_t used_size() const;
@@ -145,22 +157,30 @@ class Journal {
   int64_t broker_epoch_ = -1;
   JournalPosition position_;
 
-  std::vector<JournalFile> files_;  // frames go into the last one
+  // New frames go into the last file.
+  std::vector<JournalFile> files_;
   struct OpenFile {
-    FilePtr file;          // null before its first frame in this process
-    int64_t position = 0;  // of the next frame
+    // The file is null until this process writes its first frame there.
+    FilePtr file;
+    // The next frame is written at this position.
+    int64_t position = 0;
     int64_t size = 0;
-    int64_t manifests_size = 0;  // of its checkpoint
+    // The manifests of the file's checkpoint take this many bytes.
+    int64_t manifests_size = 0;
     int64_t copy_count = 0;
-    int64_t added_size = 0;  // by which the manifests may have grown since
+    // The manifests may have grown by this many bytes since the checkpoint.
+    int64_t added_size = 0;
     bool is_checkpointed = true;
     bool cannot_grow = false;
   } open_;
-  int64_t spare_size_ = 0;           // that is reserved for the spare file
-  int64_t older_size_ = 0;           // of the frames in the file before the open one, until that is freed
-  std::set<uint32_t> needed_files_;  // by the manifests of the checkpoint
+  // This many bytes are reserved for the spare file.
+  int64_t spare_size_ = 0;
+  // Counts the bytes of the frames in older journal files, until those files are freed.
+  int64_t older_size_ = 0;
+  // The checkpoint's manifests refer to copies in these journal files, so the files must not be freed.
+  std::set<uint32_t> needed_files_;
 
-  // The next frame
+  // --- The next frame
   BytesBuffer records_;
   LogFilter logs_;
   std::vector<JournalWaiter> waiters_;
@@ -170,15 +190,18 @@ class Journal {
   bool frees_files_ = false;
   bool changes_partitions_ = false;
 
-  // The last frame
+  // --- The last frame
   FrameNumber last_frame_ = 0;
   FrameNumber durable_frame_ = 0;
   std::optional<JobId> job_;
-  std::unique_ptr<FrameJob> failed_;  // waits to be written again
+  // A frame whose write has failed waits here to be written again.
+  std::unique_ptr<FrameJob> failed_;
   Instant retry_at_;
-  uint32_t failure_count_ = 0;  // in a row
+  // Counts consecutive failed writes.
+  uint32_t failure_count_ = 0;
   std::string failure_;
-  std::unique_ptr<FrameJob> written_;  // its memory serves the next frame
+  // The last written frame is kept so that the next frame can reuse its memory.
+  std::unique_ptr<FrameJob> written_;
   std::vector<JournalWaiter> notified_;
   JournalRecord record_;
 };

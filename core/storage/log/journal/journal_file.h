@@ -1,9 +1,9 @@
-// The files of the journal, and the frames in them. A frame holds records (log_manifest.h), begins at a multiple of
-// 4 KiB, and is written with one write and one sync. Only one frame is in flight at a time. So a bad frame before a good
+// The files of the journal, and the frames in them. A frame holds records (log_manifest.h), begins at a multiple of 4
+// KiB, and is written with one write and one sync. Only one frame is in flight at a time. So a bad frame before a good
 // one is damage, and only the last frame can be torn.
 //
-// A file is used again under a new name. The name has a random salt, and so has each frame. Therefore neither an old
-// frame nor the bytes of a client's record can pass for a frame of this file.
+// A journal file is reused under a new name. The name has a random salt, which each frame repeats. Therefore neither an
+// old frame nor the bytes of a client's record can pass for a frame of this file.
 #pragma once
 
 #include <array>
@@ -24,18 +24,19 @@ using FrameNumber = uint64_t;
 
 inline constexpr int64_t kFrameAlignment = 4096;
 inline constexpr size_t kFrameHeaderSize = 114;
-// The file that the next checkpoint will use. Its content means nothing.
+// The next checkpoint will use this file. Its content is meaningless.
 inline constexpr std::string_view kSpareJournalFile = "ottla.journal.spare";
 
 struct JournalFile {
   uint32_t number = 0;
   uint64_t salt = 0;
 
-  [[nodiscard]] std::string name() const;  // "ottla.journal.0000000007.<16 hex digits>"
+  // Returns a file name such as "ottla.journal.0000000007.<16 hex digits>".
+  [[nodiscard]] std::string name() const;
   static std::optional<JournalFile> parse(std::string_view name);
 };
 
-// A set of logs that may hold too many. It tells recovery which logs a damaged frame may have been about.
+// A set of logs that may have false positives. It tells recovery which logs may have had records in a damaged frame.
 struct LogFilter {
   std::array<uint8_t, 64> bits{};
 
@@ -52,7 +53,8 @@ struct FrameHeader {
   uint32_t body_size = 0;
   uint32_t body_crc = 0;
   LogFilter logs;
-  JournalPosition position{};  // once this frame is durable
+  // The journal has this position once the frame is durable.
+  JournalPosition position{};
 };
 void encode_frame_header(const FrameHeader& header, BytesBuffer& out);
 
@@ -61,17 +63,22 @@ inline int64_t frame_size(size_t body_size) {
   return (static_cast<int64_t>(kFrameHeaderSize + body_size) + kFrameAlignment - 1) / kFrameAlignment * kFrameAlignment;
 }
 
-// Where the journal continues.
+// Describes the end of a recovered journal, where writing continues.
 struct JournalEnd {
-  std::vector<JournalFile> files;  // by number; none: there is no journal
-  int64_t position = 0;            // of the next frame in the last file
-  int64_t last_position = 0;       // of the last frame
+  // The files are sorted by number. The list is empty if there is no journal.
+  std::vector<JournalFile> files;
+  // In the last file, the next frame goes to `position`, and the last frame begins at `last_position`.
+  int64_t position = 0;
+  int64_t last_position = 0;
   int64_t file_size = 0;
   FrameNumber last_frame = 0;
-  JournalPosition last_served;  // as in the last intact frame
+  // This is the journal position in the header of the last intact frame.
+  JournalPosition last_served;
   ManifestId last_id;
-  int64_t checkpoint_size = 0;  // where the checkpoint of the last file ends
-  bool is_checkpointed = true;  // the last file has a whole manifest of every log
+  // The checkpoint in the last file ends at this position.
+  int64_t checkpoint_size = 0;
+  // The last file is checkpointed if it has a whole manifest of every log.
+  bool is_checkpointed = true;
 };
 
 // Finds the frames of a file in order, also those behind damage.
@@ -81,8 +88,10 @@ class FrameReader {
   struct Frame {
     Condition condition = Condition::intact;
     int64_t position = 0;
-    FrameHeader header;  // means nothing with bad_header
-    BytesView body;      // of an intact frame; valid until the next call
+    // The header is meaningless if the condition is bad_header.
+    FrameHeader header;
+    // Only an intact frame has a body. The view is valid until the next call of next().
+    BytesView body;
   };
 
   FrameReader(const File& file, int64_t size, uint64_t salt) : file_(file), size_(size), salt_(salt) {}
@@ -97,7 +106,8 @@ class FrameReader {
   const int64_t size_;
   const uint64_t salt_;
   int64_t position_ = 0;
-  FrameNumber expected_ = 0;  // 0: unknown
+  // The next frame should have this number, or any number if the value is 0.
+  FrameNumber expected_ = 0;
   BytesBuffer window_;
   int64_t window_start_ = 0;
 };

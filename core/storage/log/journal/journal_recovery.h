@@ -1,8 +1,8 @@
 // Reads a journal after a start, and writes its copies of batches into their segments.
 //
-// A frame that is lost costs the logs in its filter their manifests: they are imported, unless a later record has the
-// whole manifest. If the last frame is bad, a crash has probably torn it. Its logs keep their manifests then, and only
-// count as logs that may lack records.
+// If a frame is lost, the logs in its filter lose their manifests. They are imported from their files, unless a later
+// record has the whole manifest. If only the last frame is bad, a crash has probably torn it. Its logs then keep their
+// manifests, and are only marked as logs that may lack records.
 #pragma once
 
 #include <cstdint>
@@ -18,30 +18,35 @@ namespace ottla {
 
 struct RecoveredLog {
   LogManifest manifest;
-  bool is_in_doubt = false;  // it may have had records in a frame that is lost
-  uint32_t file = 0;         // that has its last record
+  // A log is in doubt if it may have had records in a lost frame.
+  bool is_in_doubt = false;
+  // The journal file with this number has the log's last record.
+  uint32_t file = 0;
 };
 
 struct RecoveredJournal {
   JournalEnd end;
-  std::vector<RecoveredLog> logs;  // by id
+  // The logs are sorted by manifest id.
+  std::vector<RecoveredLog> logs;
   bool ends_with_shutdown = false;
 };
 
 // Returns the journal's files among the entries of a data directory.
 std::vector<JournalFile> find_journal_files(const std::vector<DirectoryEntry>& entries);
-// Changes nothing. `was_stopped`: the clean shutdown file is there.
+// Reads the journal without changing anything. `was_stopped` says that the clean shutdown file exists.
 IoResult<RecoveredJournal> read_journal(Disk& disk, Marks& marks, std::vector<JournalFile> files, bool was_stopped);
-// A killed process may have left its last frame in the page cache alone, even after a failed sync.
+// Writes and syncs the journal's last frame again. A killed process may have left that frame only in the page cache,
+// even after a failed sync.
 IoResult<> rewrite_last_frame(Disk& disk, const JournalEnd& end);
 
-// Writes the copies of a manifest into their segments, over whatever is there: after a failed write-back the page cache
-// may show bytes that the disk lacks. Does nothing if the partition directory is newer than the manifest.
+// Writes the journal's copies of a log's batches into their segments. It overwrites whatever is there, because after a
+// failed write-back the page cache may show bytes that the disk lacks. It does nothing if the partition directory is
+// newer than the manifest.
 class RedoJob final : public Job {
  public:
   static constexpr std::string_view kName = "redo log";
 
-  // Without `syncs` the caller syncs the whole disk afterwards.
+  // If `syncs` is false, the caller must sync the whole disk afterwards.
   RedoJob(Disk& disk, Marks& marks, std::vector<JournalFile> files, const LogManifest& manifest, bool syncs);
 
   Step step() override;
@@ -62,7 +67,8 @@ class RedoJob final : public Job {
   const bool is_new_;
   const bool is_import_;
   const bool syncs_;
-  size_t next_ = 0;  // of the copies
+  // This is the index of the next copy to write.
+  size_t next_ = 0;
   FilePtr journal_;
   uint32_t journal_number_ = 0;
   std::optional<IoError> error_;

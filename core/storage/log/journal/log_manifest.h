@@ -22,20 +22,22 @@ using ManifestId = StrongId<struct ManifestIdTag, uint64_t>;
 
 // A place in the journal. A later place compares greater.
 struct JournalAddress {
-  uint32_t file = 0;  // its number
+  uint32_t file = 0;
   uint32_t position = 0;
 
   friend auto operator<=>(const JournalAddress&, const JournalAddress&) = default;
 };
 
-// The first `size` bytes of a segment's file.
+// Describes the first `size` bytes of a segment's file.
 struct SegmentEntry {
   Offset base;
   Offset end;
   int64_t size = 0;
   Timestamp largest_timestamp = Timestamp::none();
-  uint32_t crc = 0;           // the CRC32C of these bytes
-  uint32_t snapshot_crc = 0;  // of the producer snapshot at the base; 0: there is none
+  // The CRC32C covers the first `size` bytes of the file.
+  uint32_t crc = 0;
+  // This is the checksum of the producer snapshot at the segment's base offset, or 0 if there is no snapshot.
+  uint32_t snapshot_crc = 0;
 
   static SegmentEntry empty(Offset base, uint32_t snapshot_crc = 0) {
     return {.base = base, .end = base, .snapshot_crc = snapshot_crc};
@@ -48,7 +50,8 @@ inline constexpr size_t kEncodedEntrySize = 36;
 // Bytes of a segment that may be durable only in the journal.
 struct JournalCopy {
   Offset base;
-  uint32_t position = 0;  // in the segment
+  // The copied bytes belong at this position in the segment.
+  uint32_t position = 0;
   uint32_t size = 0;
   uint32_t crc = 0;
   JournalAddress address;
@@ -63,14 +66,21 @@ enum class Intent : uint8_t { none, truncate, replace };
 struct LogStatus {
   Offset log_start;
   Offset high_watermark;
-  uint32_t change_count = 0;  // of all intents so far
+  // Counts all truncations and replacements that the journal has announced for this log.
+  uint32_t change_count = 0;
   Intent intent = Intent::none;
-  Offset replaced;                // with Intent::replace: the base of the segment that compaction has written
-  Offset compacted_end{};         // see LogCompaction::compacted_end()
-  Offset retries_start{};         // no producer repeats a batch below this any more (producer_limit.h)
-  bool is_new = false;            // the name of the partition directory may not be durable
-  bool may_lack_records = false;  // see Log::may_lack_records()
-  bool is_closed = false;         // a clean shutdown wrote this, and the files end where the manifest does
+  // With Intent::replace, this is the base offset of the segment that compaction has written.
+  Offset replaced;
+  // Compaction has left no duplicate keys below this offset (LogCompaction::compacted_end()).
+  Offset compacted_end{};
+  // No producer retries a batch below this offset any more (producer_limit.h).
+  Offset retries_start{};
+  // While a log is new, the name of its partition directory may not be durable.
+  bool is_new = false;
+  // Log::may_lack_records() explains this flag.
+  bool may_lack_records = false;
+  // A log is closed if a clean shutdown wrote this status. Its files then end where the manifest does.
+  bool is_closed = false;
 
   friend bool operator==(const LogStatus&, const LogStatus&) = default;
 };
@@ -78,35 +88,48 @@ struct LogStatus {
 struct LogManifest {
   ManifestId id;
   TopicPartition partition;
-  TopicId topic_id;  // zero: the import will tell
+  // A zero topic id means that the id is unknown until the log is imported from its files.
+  TopicId topic_id;
   LogStatus status;
-  // By base. Only the last one may be a part of its segment. None: the log is to be imported from its files.
+  // The segments are sorted by base offset. Only the last entry may describe just a part of its segment. If the list is
+  // empty, the log must be imported from its files.
   std::vector<SegmentEntry> segments;
-  Offset import_end;  // for the import: the log is known to have reached this offset
+  // A log that must be imported is known to have reached this offset.
+  Offset import_end;
   LeaderEpochs epochs;
-  std::vector<JournalCopy> copies;  // in the order of the log
+  // The copies are in the order of the log.
+  std::vector<JournalCopy> copies;
 
   [[nodiscard]] bool needs_import() const { return segments.empty(); }
   [[nodiscard]] Offset end() const { return segments.empty() ? import_end : segments.back().end; }
-  // Forgets what the files should hold. The copies stay, because they may be all that is left of some batches.
+  // Makes the manifest forget what the files should hold, so that the log is imported. The journal's copies stay,
+  // because they may be all that is left of some batches.
   void begin_import(Offset known_end);
 
   friend bool operator==(const LogManifest&, const LogManifest&) = default;
 };
 
 enum class RecordKind : uint8_t {
-  // These hold a whole manifest.
+  // The first three kinds hold a whole manifest.
   create = 1,
-  manifest,  // the result of a load, or a part of a checkpoint
-  truncate,  // an intent: the files are to be as this manifest says
-  // These hold a status, and perhaps more.
-  status,   // a higher log start, high watermark or compacted end, or the end of an intent
-  synced,   // more bytes are synced, and older copies are needed no more
-  batches,  // a copy of a segment's next bytes
-  release,  // the segments below the given one have left the log
-  replace,  // an intent: the first given segment takes the place of all below the second
-  remove,   // the partition directory has lost its name
-  // These belong to no log. Their file has a whole manifest of every log.
+  // A `manifest` record is the result of a load, or a part of a checkpoint.
+  manifest,
+  // A `truncate` record announces that the files will be cut to match its manifest.
+  truncate,
+  // The kinds from `status` to `remove` hold a log's status, and some of them hold more.
+  // A `status` record raises the log start, high watermark or compacted end, or completes an announced change.
+  status,
+  // A `synced` record says that more bytes are synced, so older copies are no longer needed.
+  synced,
+  // A `batches` record has a copy of a segment's next bytes.
+  batches,
+  // A `release` record says that the segments below the given one have left the log.
+  release,
+  // A `replace` record announces that its first segment replaces all segments from there up to its second.
+  replace,
+  // A `remove` record says that the partition directory was renamed away.
+  remove,
+  // The last two kinds belong to no log. They say that their journal file has a whole manifest of every log.
   checkpoint,
   shutdown,
 };
@@ -119,23 +142,27 @@ struct JournalRecord {
   ManifestId id;
   LogStatus status;
   std::vector<SegmentEntry> segments;
-  std::vector<EpochStart> epochs;  // of `synced` and `batches`: those from the manifest's end on
-  // Of `synced`: the files are synced up to this size of this segment.
+  // A `synced` or `batches` record has the leader epochs from the manifest's end on.
+  std::vector<EpochStart> epochs;
+  // A `synced` record says that the log's files are synced up to `synced_size` bytes of the segment at `synced_base`.
   Offset synced_base;
   int64_t synced_size = 0;
-  std::vector<BytesView> batches;  // the parts of a copy; they end the record
-  LogManifest manifest;            // only decode_record() fills it
+  // The parts of a copy of batches are encoded at the end of the record.
+  std::vector<BytesView> batches;
+  // Only decode_record() fills the manifest.
+  LogManifest manifest;
 
-  // Keeps the memory of the lists.
+  // Prepares the record for reuse. The lists keep their memory.
   void reset(RecordKind new_kind, ManifestId log, const LogStatus& new_status);
 };
 
 void encode_record(const JournalRecord& record, BytesBuffer& out);
 void encode_record(RecordKind kind, const LogManifest& manifest, BytesBuffer& out);
-// Reads the next record, which then points into the reader's bytes. False if it is malformed.
+// Reads the next record, which then points into the reader's bytes. Returns false if the record is malformed.
 [[nodiscard]] bool decode_record(ByteReader& in, JournalRecord& record);
 
-// Applies a record without a whole manifest, which ends at `end` in the journal. False if it contradicts the manifest.
+// Applies a record that has no whole manifest. `end` is the address at which the record ends in the journal. Returns
+// false if the record contradicts the manifest.
 [[nodiscard]] bool apply(const JournalRecord& record, JournalAddress end, LogManifest& manifest);
 
 }  // namespace ottla

@@ -1,5 +1,6 @@
-// Carries out the intent of a manifest. It is the only code that takes bytes of a log away, apart from retention. The
-// intent is durable before it begins, and a crash at any point lets the next start run the same job again.
+// Carries out a truncation or replacement that a log's manifest has announced (its intent). Apart from retention, it is
+// the only code that removes bytes from a log. The intent is durable before the job begins, so after a crash at any
+// point the next start can run the same job again.
 //
 //   truncate   All segments that the manifest does not list are deleted. The last one is cut to its size. If it is
 //              empty, it becomes a new file, and readers keep the old one.
@@ -21,10 +22,11 @@ class ChangeJob final : public Job {
  public:
   static constexpr std::string_view kName = "change log";
 
-  // `is_repeated`: an earlier process has announced the change.
+  // `is_repeated` says that an earlier process announced the change.
   ChangeJob(Disk& disk, Marks& marks, LogManifest manifest, bool is_repeated);
-  // For a replacement in a running log, which has renamed compaction's file. `originals` are the segments to delete.
-  // `overwritten` is the original that has lost its name to that file, or null. The job closes it.
+  // Makes the job for a replacement in a running log, which has already renamed the compacted file. `originals` are the
+  // segments to delete. `overwritten` is the original whose name the compacted file took, or null. The job closes that
+  // file.
   ChangeJob(Disk& disk, Marks& marks, LogManifest manifest, std::vector<Offset> originals, FilePtr overwritten);
 
   Step step() override;

@@ -1,12 +1,13 @@
-// Reads a log from its files: at the first use after a start, and to prepare a truncation. It takes no bytes of the log
-// away. If it finds that some have to go, its result becomes an intent (change_job.h).
+// Reads a log from its files, at its first use after a start or to prepare a truncation. The job removes no bytes from
+// the log. If some bytes have to go, its result is announced in the journal, and a ChangeJob removes them
+// (change_job.h).
 //
 // The manifest says which bytes must be there. A segment that the side file describes with the manifest's checksum is
 // not read, and its bytes are checked at their first use. Any other one is read and compared now. So every file beside
 // the segments may be lost or old: the load takes longer, but has the same result.
 //
-// A recovery also adopts the valid batches that follow the manifest's end, and syncs them. An import has no manifest and
-// reads everything. recovery_cases.h decides where the log ends, and what is damage.
+// A recovery also adopts the valid batches that follow the manifest's end, and syncs them. An import has no manifest
+// and reads everything. recovery_cases.h decides where the log ends, and what is damage.
 #pragma once
 
 #include <memory>
@@ -29,20 +30,25 @@ namespace ottla {
 // A log as a load found it. Everything in its manifest is durable.
 struct LoadedLog {
   LogManifest manifest;
-  std::vector<LoadedSegment> segments;  // one for each of the manifest
-  std::vector<bool> unread;             // for each segment: it was taken as it is recorded
+  // There is one segment for each entry of the manifest.
+  std::vector<LoadedSegment> segments;
+  // A segment's flag is set if the load trusted its recorded summary and did not read it.
+  std::vector<bool> unread;
   ProducerState producers;
-  std::optional<PendingSeal::Snapshot> snapshot;  // the newest one that is known
-  bool needs_truncation = false;                  // the files hold more than the manifest
+  // This is the newest producer snapshot that is known.
+  std::optional<PendingSeal::Snapshot> snapshot;
+  // A truncation is needed if the files hold more than the manifest lists.
+  bool needs_truncation = false;
   bool has_auxiliary_files = false;
   bool is_side_file_current = false;
 
-  // For the log lines of a recovery.
+  // The following fields are only for the log messages of a recovery.
   std::string_view truncation_reason;
   int64_t truncated_size = 0;
   size_t truncated_segment_count = 0;
   bool is_journal_older = false;
-  std::vector<Offset> unknown_segments;  // lie between those of the manifest, and are ignored
+  // These segment files lie between the manifest's segments, and are ignored.
+  std::vector<Offset> unknown_segments;
 };
 
 class LoadJob final : public Job, private SegmentScan::Visitor {
@@ -53,17 +59,22 @@ class LoadJob final : public Job, private SegmentScan::Visitor {
     Disk* disk = nullptr;
     Marks* marks = nullptr;
     LogSettingsPtr settings;
-    LogManifest manifest;               // without an intent; its copies are in the files
-    bool is_synced = false;             // nothing in the partition directory has changed since it was synced
-    bool started_clean = false;         // an import then cannot lack records
-    Timestamp now = Timestamp::none();  // the producers of the batches that it reads count as active at this time
-    // A truncation removes the batches that reach this offset. It has the summaries of the loaded log, and first syncs
-    // these files.
+    // The manifest has no pending intent, and the journal's copies of its batches are already in the files.
+    LogManifest manifest;
+    // The flag says that nothing in the partition directory has changed since it was synced.
+    bool is_synced = false;
+    // After a clean shutdown, an imported log cannot lack records.
+    bool started_clean = false;
+    // The producers of the batches that the job reads count as active at this time.
+    Timestamp now = Timestamp::none();
+    // A truncation removes the batches that reach `truncate_to`. It also passes the summaries of the loaded log's
+    // segments, and the unsynced files, which the job syncs first.
     std::optional<Offset> truncate_to;
     std::vector<SegmentSummary> summaries;
     std::vector<FilePtr> unsynced;
     ClosedFiles closed;
-    std::optional<PendingSeal::Snapshot> earlier_producers;  // after LogLoader::restart_at()
+    // After LogLoader::restart_at(), this snapshot has the producers from before the new log start.
+    std::optional<PendingSeal::Snapshot> earlier_producers;
   };
 
   explicit LoadJob(Input input);
@@ -71,7 +82,8 @@ class LoadJob final : public Job, private SegmentScan::Visitor {
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
 
-  // The disk has failed, or the partition is to be quarantined. Without an error the log is valid.
+  // An error means that the disk has failed, or that the partition must be quarantined. Without an error the loaded log
+  // is valid.
   [[nodiscard]] const std::optional<LoadError>& error() const { return error_; }
   [[nodiscard]] LoadedLog take_log() { return std::move(log_); }
 
@@ -79,14 +91,16 @@ class LoadJob final : public Job, private SegmentScan::Visitor {
   struct PlannedSegment {
     Offset base;
     int64_t file_size = 0;
-    const SegmentEntry* listed = nullptr;     // by the manifest
-    const SegmentSummary* summary = nullptr;  // of the bytes that are listed
+    // `listed` is the segment's entry in the manifest, and `summary` describes the bytes that this entry lists.
+    const SegmentEntry* listed = nullptr;
+    const SegmentSummary* summary = nullptr;
     uint32_t snapshot_crc = 0;
     bool reads = true;
   };
 
   enum class Phase : uint8_t { prepare, plan, read, sync, finish, over };
-  using Next = LoadResult<Phase>;  // the phase that the next step is in
+  // Each step returns the phase of the next step.
+  using Next = LoadResult<Phase>;
   Next advance();
   Next prepare();
   void compare_with_side_file();
@@ -120,17 +134,22 @@ class LoadJob final : public Job, private SegmentScan::Visitor {
   PartitionFiles files_;
   std::optional<SideFileContent> side_file_;
   std::vector<PlannedSegment> plan_;
-  std::unique_ptr<SegmentIndexes> active_indexes_;  // if the last segment is not read
+  // The active segment's indexes are loaded from their files if that segment is not read.
+  std::unique_ptr<SegmentIndexes> active_indexes_;
   std::optional<Offset> loaded_snapshot_;
 
   LoadedLog log_;
   ProducerReplay replay_{log_.producers, input_.now};
-  FilePtr file_;                     // of the segment after the last one in log_
-  std::optional<SegmentScan> scan_;  // of that file
-  bool has_matched_ = false;         // the scan has passed the bytes that the manifest lists, and they are right
-  int64_t rewritten_end_ = 0;        // in that file
+  // The file and its scan belong to the segment after the last one in log_.
+  FilePtr file_;
+  std::optional<SegmentScan> scan_;
+  // The flag is set once the scan has passed the bytes that the manifest lists, and found them correct.
+  bool has_matched_ = false;
+  // The job writes the tail of file_ again before it syncs it, and has reached this position.
+  int64_t rewritten_end_ = 0;
   bool has_ended_ = false;
-  bool has_wrong_batch_ = false;  // at that end
+  // The flag is set if the log ends at a batch with a wrong checksum or header.
+  bool has_wrong_batch_ = false;
   LeaderEpoch last_epoch_ = kNoLeaderEpoch;
   std::optional<LoadError> error_;
 };

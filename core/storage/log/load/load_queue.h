@@ -18,7 +18,8 @@ class LoadQueue {
   // `running_max` loads of each of the two priorities may run.
   LoadQueue(LogHost& host, size_t running_max) : host_(host), running_max_(running_max) {}
 
-  // As LogHost::admit_load(). begun() follows if it returns true.
+  // Returns whether a log may start its load now, and queues the log otherwise. If it returns true, the caller must
+  // call begun().
   [[nodiscard]] bool admit(LogNumber log, JobPriority priority) {
     if (has_room(priority)) return true;
     of(priority).waiting.push_back(log);
@@ -30,7 +31,7 @@ class LoadQueue {
     --of(priority).running;
   }
 
-  // No background load begins while this is set.
+  // No background load begins while background loads are paused.
   void pause_background(bool paused) { background_paused_ = paused; }
   // Starts the loads for which there is room.
   void resume() {

@@ -7,15 +7,21 @@ namespace ottla {
 
 struct LoadFacts {
   bool is_loading = false;
-  bool has_failed = false;      // the log is quarantined or offline
-  bool has_job = false;         // the job of an earlier step is running, or waiting for admission
-  bool awaits_journal = false;  // a record that the log waits for is not durable yet
+  // A log has failed if it is quarantined or offline.
+  bool has_failed = false;
+  // The job of an earlier step is running, or is waiting for admission.
+  bool has_job = false;
+  // The log waits for a journal record that is not durable yet.
+  bool awaits_journal = false;
   bool is_sealing = false;
   bool is_syncing = false;
   bool is_compacting = false;
-  bool is_replacing = false;  // a replacement is queued
-  bool is_replaced = false;   // its files are already changed
-  bool has_intent = false;    // the manifest announces a change of files
+  // A compacted segment is queued to replace its originals.
+  bool is_replacing = false;
+  // The files of the queued replacement are already changed.
+  bool is_replaced = false;
+  // The manifest announces a change of the log's files.
+  bool has_intent = false;
   bool needs_restart = false;
   bool needs_redo = false;
   bool needs_read = false;
@@ -23,27 +29,37 @@ struct LoadFacts {
 
 enum class LoadStep : uint8_t {
   wait,
-  announce_replacement,  // write its intent to the journal
-  finish_replacement,    // remove it from the queue
-  announce_restart,      // write the intent of a full truncation
-  finish_load,           // install the result, and become ready
-  // These start a job.
-  apply_replacement,  // rename compaction's file, and delete the originals
-  redo,               // write the journal's copies into the segments
-  apply_intent,       // make the files match the manifest
-  read,               // read the log from its files
+  // Writes the intent of a replacement to the journal.
+  announce_replacement,
+  // Removes a completed replacement from the queue.
+  finish_replacement,
+  // Writes the intent of a full truncation to the journal.
+  announce_restart,
+  // Installs the result of the load, and makes the log ready.
+  finish_load,
+
+  // --- Steps that start a job
+  // Renames the compacted file, and deletes the original segments.
+  apply_replacement,
+  // Writes the journal's copies of batches into the segments.
+  redo,
+  // Makes the log's files match its manifest.
+  apply_intent,
+  // Reads the log from its files.
+  read,
 };
 
 constexpr bool starts_job(LoadStep step) { return step >= LoadStep::apply_replacement; }
 
-// The first row that applies decides.
+// Returns the log's next step. The first condition that holds decides.
 constexpr LoadStep next_load_step(const LoadFacts& log) {
   using enum LoadStep;
   // clang-format off
   if (log.has_job)                          return wait;
-  // An intent must be durable before a file changes, and its end must be durable before the next append.
+  // A change must be announced durably in the journal before a file changes, and its completion must be durable before
+  // the next append.
   if (log.awaits_journal)                   return wait;
-  // A seal also writes the side file, and unlinks files by their names.
+  // A running seal must finish first, because it also writes the side file and unlinks files by their names.
   if (log.is_sealing)                       return wait;
 
   if (log.is_replaced)                      return finish_replacement;
@@ -52,7 +68,8 @@ constexpr LoadStep next_load_step(const LoadFacts& log) {
 
   if (log.has_failed && log.needs_redo)     return redo;
   if (!log.is_loading)                      return wait;
-  // LogDurability::on_stale_sync() explains the first wait. A compaction pass opens the segments by their names.
+  // A running sync must finish first, as LogDurability::on_stale_sync() explains. So must a compaction pass, because it
+  // opens the segments by their names.
   if (log.is_syncing || log.is_compacting)  return wait;
   if (log.needs_restart && !log.has_intent) return announce_restart;
   if (log.needs_redo)                       return redo;

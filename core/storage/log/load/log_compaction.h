@@ -1,5 +1,6 @@
-// A Log's side of compaction (core/storage/cleanup): it takes the segments that a pass has written, and puts them in the
-// place of their originals, one at a time. The log keeps serving and appending, because only closed segments change.
+// A Log's side of compaction (core/storage/cleanup): it takes the segments that a pass has written, and puts them in
+// the place of their originals, one at a time. The log keeps serving and appending, because only closed segments
+// change.
 #pragma once
 
 #include <algorithm>
@@ -24,20 +25,23 @@ class LogCompaction {
   // "<base>.log.cleaned". The host is notified when the replacement is done. Fails with not_ready if `generation` is
   // stale or the first segment is gone; the next pass or startup then removes the file.
   LogResult<> replace_segments(uint64_t generation, Offset end, LoadedSegment compacted, Offset removed_tombstones_end);
-  [[nodiscard]] size_t replacement_count() const { return replacements_.size(); }  // that are not done yet
+  // Returns the number of replacements that are not done yet.
+  [[nodiscard]] size_t replacement_count() const { return replacements_.size(); }
   [[nodiscard]] bool is_replacing() const { return !replacements_.empty(); }
 
-  // Below this offset no key has two records. It must never be too high: later passes do not put these keys into their
-  // map, so they would remove a tombstone before the value that it hides. So it rises only after the queued
-  // replacements, and it becomes 0 when the log is imported or truncated below it. The journal keeps it.
+  // Returns the offset below which no key has two records. It must never be too high. Later passes do not put the keys
+  // below it into their map, so they would remove a tombstone before the value that it hides. So the offset rises only
+  // after the queued replacements, and becomes 0 when the log is imported or truncated below it. The journal stores it.
   [[nodiscard]] Offset compacted_end() const;
   void set_compacted_end(Offset end);
   // Compaction may have dropped tombstones and transaction markers below this offset. A replica that ends lower may
-  // lack them, and keep what they would have removed. After a restart it is unknown, so it covers all closed segments.
-  // It rises at the moment of each removal, so a reader that remembers it notices a removal during its read.
+  // lack them, and keep what they would have removed. After a restart the exact offset is unknown, so it covers all
+  // closed segments. It rises at the moment of each removal, so a reader that remembers it notices a removal during its
+  // read.
   [[nodiscard]] Offset removed_tombstones_end() const { return removed_tombstones_end_; }
-  // Like the function above, for readers outside the cluster. It also covers what the log may have copied from a compacted one,
-  // which is all below the offset `copied_end`, and it still rises with each removal there.
+  // Like removed_tombstones_end(), but for readers outside the cluster. The log may have copied the records below
+  // `copied_end` from a compacted log, so the result covers those too. It still rises with each removal below that
+  // offset.
   [[nodiscard]] Offset removed_tombstones_end(Offset copied_end) const {
     return std::max(removed_tombstones_end_, copied_end + removal_count_);
   }
@@ -55,26 +59,31 @@ class LogCompaction {
   void drop_replacements() { replacements_.clear(); }
   void reset_removed_tombstones_end();
 
-  // The steps of the first queued replacement, in order. The loader decides when each is due (load_steps.h).
+  // The following functions are the steps of the first queued replacement, in order. The loader decides when each step
+  // is due (load_steps.h).
   void announce_replacement();
   // Renames the new file, and returns the job that deletes the originals. Returns null if the log went offline.
   std::unique_ptr<Job> apply_replacement();
-  [[nodiscard]] Offset on_replaced();  // that job has ended; returns the compacted end for the journal
+  // Called when the job that deletes the originals has ended. Returns the compacted end for the journal.
+  [[nodiscard]] Offset on_replaced();
   [[nodiscard]] bool is_replaced() const { return is_replacing() && replacements_.front().is_done; }
   void finish_replacement();
 
  private:
   struct Replacement {
-    std::unique_ptr<Segment> segment;  // null once it is in the log
+    // The segment is null once the log has taken it over.
+    std::unique_ptr<Segment> segment;
     Offset end;
     Offset removed_tombstones_end;
-    Offset compacted_end{};  // set in the last replacement of a finished pass
+    // Only the last replacement of a finished pass has a compacted end.
+    Offset compacted_end{};
     bool is_done = false;
   };
 
   Log& log_;
   LogHost& host_;
-  std::shared_ptr<std::atomic<bool>> is_cancelled_;  // of the running pass; null if none runs
+  // Points to the cancellation flag of the running pass, and is null if no pass runs.
+  std::shared_ptr<std::atomic<bool>> is_cancelled_;
   std::vector<Replacement> replacements_;
   Offset removed_tombstones_end_;
   int64_t removal_count_ = 0;

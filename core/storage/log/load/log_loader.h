@@ -28,8 +28,8 @@ class LogLoader {
   void load(JobPriority priority = JobPriority::request);
   // The host calls this when it has room for a load that it did not admit before.
   void resume_load();
-  // Removes everything at and above `end`. A batch that contains `end` is removed entirely, and the log then ends at its
-  // base. The log is loading until the truncation is done, and is then durable up to its end.
+  // Removes everything at and above `end`. A batch that contains `end` is removed entirely, and the log then ends at
+  // its base. The log is loading until the truncation is done, and is then durable up to its end.
   LogResult<> truncate_to(Offset end);
   // Drops everything and starts empty at `start`, for a follower whose log ends below its leader's log start.
   // `producers` are those of the batches below `start`. When the log is ready again it has all of them durably. It has
@@ -40,10 +40,11 @@ class LogLoader {
 
   // --- For the other parts of the log
 
-  // Takes the next step. A part calls this whenever something ends that a step may be waiting for.
+  // Takes the next step of a load or replacement. A part of the log calls this whenever something ends that a step may
+  // be waiting for.
   void advance();
   bool completed(JobId id, Job& job);
-  // After a failed sync: truncates the log to its manifest, and appends the unsynced batches to a new file.
+  // Recovers from a failed sync. It truncates the log to its manifest, and appends the unsynced batches to a new file.
   void begin_rewrite();
   void on_failed();
   void cancel_redo() { plan_.needs_redo = false; }
@@ -54,17 +55,24 @@ class LogLoader {
   [[nodiscard]] bool is_exact() const { return is_exact_; }
 
  private:
-  // What remains to be done before the log is ready.
+  // The work that remains before the log is ready.
   struct Plan {
-    bool needs_redo = false;      // the journal's copies must be written into the segments
-    bool repeats_intent = false;  // the manifest's intent is from an earlier process
-    bool reads = false;           // a LoadJob must run
-    bool rewrites = false;        // see begin_rewrite()
+    // The journal's copies of batches must be written into the segments.
+    bool needs_redo = false;
+    // An earlier process announced the change that is pending in the manifest.
+    bool repeats_intent = false;
+    // A LoadJob must run.
+    bool reads = false;
+    // The load recovers from a failed sync (begin_rewrite()).
+    bool rewrites = false;
     std::optional<Offset> restart_at;
-    std::unique_ptr<PendingSeal::Snapshot> earlier_producers;  // with which the log restarts
+    // A log that restarts at `restart_at` begins with these producers.
+    std::unique_ptr<PendingSeal::Snapshot> earlier_producers;
     std::optional<Offset> truncate_to;
-    std::optional<Offset> then_truncate_to;  // after this load
-    std::unique_ptr<LoadedLog> result;       // the log takes it when the files and the journal agree with it
+    // Another truncation to this offset follows the current load.
+    std::optional<Offset> then_truncate_to;
+    // The log takes the result of the load once the files and the journal agree with it.
+    std::unique_ptr<LoadedLog> result;
   };
 
   void begin_load(std::optional<Offset> truncate_to);
@@ -85,10 +93,14 @@ class LogLoader {
   Plan plan_;
   std::optional<JobId> job_;
   JobPriority priority_ = JobPriority::request;
-  bool is_queued_ = false;   // the host has not admitted the next job yet
-  bool is_first_ = true;     // no LoadJob of this log has started yet
-  bool is_exact_;            // the files of the dormant log end where its manifest does
-  bool was_served_ = false;  // readers may still hold slices from before an unload
+  // The flag is set while the next job waits for the host to admit it.
+  bool is_queued_ = false;
+  // The flag is set until the log's first LoadJob starts.
+  bool is_first_ = true;
+  // A dormant log is exact if its files end where its manifest does.
+  bool is_exact_;
+  // If the log was served before an unload, readers may still hold slices of its files.
+  bool was_served_ = false;
 };
 
 }  // namespace ottla

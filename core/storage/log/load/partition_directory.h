@@ -16,7 +16,7 @@
 
 namespace ottla {
 
-// Something that was durable is missing or wrong. It is reported, and never repaired by truncation.
+// Damage means that durable data is missing or wrong. It is reported, and never repaired by truncation.
 struct Damage {
   std::string what;
 };
@@ -45,30 +45,33 @@ struct Leftover {
 };
 
 struct PartitionFiles {
-  std::vector<Offset> segments;   // in order
-  std::vector<Offset> snapshots;  // in order
+  // Segments and snapshots are listed by their offsets, in ascending order.
+  std::vector<Offset> segments;
+  std::vector<Offset> snapshots;
   std::vector<Leftover> leftovers;
-  bool has_auxiliary_files = false;  // any but segments and partition.metadata
+  // Auxiliary files are all files except segments and partition.metadata.
+  bool has_auxiliary_files = false;
 };
 
 IoResult<PartitionFiles> list_partition_directory(const PartitionDirectory& directory);
-// Removes the leftovers and corrects `files`. Without a journal that says what the segments are (`is_import`), it first
-// finishes a compaction that Kafka has begun.
+// Removes the leftover files and corrects `files`. In an import, no journal says what the segments are, so the function
+// first finishes any compaction that Kafka had begun.
 IoResult<> resolve_leftovers(const PartitionDirectory& directory, bool is_import, PartitionFiles& files);
 
-// Reads partition.metadata and returns the topic's id. `wanted` is the expected one; zero: any. A file that is missing
-// or damaged is written again where the topic is known, and any other is synced unless `is_synced`.
+// Reads partition.metadata and returns the topic id. `wanted` is the expected id, or zero to accept any id. A missing
+// or damaged file is written again if the topic is known. An intact file is synced, unless `is_synced` is set.
 LoadResult<TopicId> identify_topic(const PartitionDirectory& directory, const TopicId& wanted, bool is_synced);
 
-// Returns nothing if the file is missing or damaged, or belongs to another topic than a `topic_id` that is not zero.
+// Returns nothing if the side file is missing or damaged, or belongs to another topic. A zero `topic_id` accepts any
+// topic.
 IoResult<std::optional<SideFileContent>> read_side_file(const PartitionDirectory& directory, const TopicId& topic_id);
 IoResult<> write_side_file(const PartitionDirectory& directory, const SideFileContent& content);
 
-// Whether the partition directory belongs to another topic, or its side file has seen `change_count` changes. A journal
-// that knows fewer is older than the directory, and must change nothing in it.
+// Returns whether the partition directory belongs to another topic, or its side file has counted `change_count`
+// changes. A journal that knows fewer changes is older than the directory, and must change nothing in it.
 IoResult<bool> has_changed_since(const PartitionDirectory& directory, const TopicId& topic_id, uint32_t change_count);
 
-// Returns nothing if the file is missing, shorter than it says, or too large.
+// Reads a whole file. Returns nothing if the file is missing, is shorter than its reported size, or is too large.
 IoResult<std::optional<Bytes>> read_if_readable(Disk& disk, std::string_view path, size_t size_max);
 
 }  // namespace ottla

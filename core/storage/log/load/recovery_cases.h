@@ -1,4 +1,4 @@
-// What it means that the valid batches of a segment end where they do. The first case that applies decides.
+// Decides what recovery does at the point where a segment's valid batches end. The first case that applies decides.
 // docs/internals/log-format.md has the same table.
 #pragma once
 
@@ -11,23 +11,31 @@
 
 namespace ottla {
 
-// The facts after the scan of a segment.
+// The facts that the scan of a segment has established.
 struct SegmentEnding {
   SegmentScan::Stop stop = SegmentScan::Stop::end;
   bool is_import = false;
-  bool differs = false;       // the journal lists other bytes for this segment
-  bool was_durable = false;   // the offset after its last valid batch is one that the log is known to have passed
-  bool is_last = false;       // of the files that may belong to the log
-  bool reaches_next = false;  // the next segment begins where this one ends, or the journal lists both
-  bool may_skip = false;      // compaction or a jump of the offsets explains a gap before the next segment
+  // The segment differs if the journal lists other bytes for it.
+  bool differs = false;
+  // The log is known to have been durable beyond the segment's last valid batch.
+  bool was_durable = false;
+  // No later segment file may belong to the log.
+  bool is_last = false;
+  // The next segment begins where this one ends, or the journal lists both segments.
+  bool reaches_next = false;
+  // Compaction or a jump of the offsets explains a gap before the next segment.
+  bool may_skip = false;
 
   [[nodiscard]] bool is_whole() const { return stop == SegmentScan::Stop::end; }
 };
 
 enum class RecoveryAction : uint8_t {
-  go_on,       // with the next segment, if there is one
-  end_log,     // here; an intent truncates what follows
-  quarantine,  // nothing changes
+  // Recovery continues with the next segment, if there is one.
+  go_on,
+  // The log ends here, and whatever follows is truncated.
+  end_log,
+  // The log is quarantined, and its files stay unchanged.
+  quarantine,
 };
 
 struct RecoveryCase {
@@ -35,26 +43,28 @@ struct RecoveryCase {
   bool (*applies)(const SegmentEnding& segment);
   RecoveryAction action;
   std::string_view text;
-  bool may_lack_records = false;  // damage can look like this, and a crash seldom does
+  // The flag marks cases that damage causes more often than a crash does.
+  bool may_lack_records = false;
 };
 
 // clang-format off
 inline constexpr RecoveryCase kRecoveryCases[] = {
   {Mark::differs_from_journal, [](const SegmentEnding& s) { return s.differs; },
    RecoveryAction::quarantine, "the batches are not those that were written"},
-  // The rest of the file was left to a reader by a truncation, or by a write that failed.
+  // Any further bytes in the file are left over from a failed write, or from a truncation that kept them for a reader.
   {Mark::reaches_next_segment, [](const SegmentEnding& s) { return s.reaches_next; },
    RecoveryAction::go_on, ""},
   {Mark::gap_explained, [](const SegmentEnding& s) { return s.is_whole() && !s.is_last && s.may_skip; },
    RecoveryAction::go_on, ""},
   {Mark::durable_batches_missing, [](const SegmentEnding& s) { return s.was_durable; },
    RecoveryAction::quarantine, "batches that were durable are damaged or missing"},
-  // No checksum covers the offsets of an imported segment, so the batch before may be the wrong one.
+  // No checksum covers the offsets of an imported segment, so the damaged batch may be the one before the decrease.
   {Mark::import_out_of_order, [](const SegmentEnding& s) { return s.is_import && s.stop == SegmentScan::Stop::out_of_order; },
    RecoveryAction::quarantine, "the offset or the leader epoch of a batch decreases"},
   {Mark::whole_tail, [](const SegmentEnding& s) { return s.is_whole() && s.is_last; },
    RecoveryAction::go_on, ""},
-  // The cases below are what a crash makes of bytes that were never synced. A log has no holes, so later ones go too.
+  // The cases below are what a crash makes of bytes that were never synced. A log has no holes, so all later bytes are
+  // dropped too.
   {Mark::tail_lost_before_next, [](const SegmentEnding& s) { return s.is_whole() || s.stop == SegmentScan::Stop::bound; },
    RecoveryAction::end_log, "batches are missing before the next segment"},
   {Mark::zero_tail, [](const SegmentEnding& s) { return s.stop == SegmentScan::Stop::zeros; },

@@ -16,7 +16,7 @@ class BatchHeaderIterator {
  public:
   struct Header {
     int64_t position = 0;
-    int64_t size = 0;  // of the batch
+    int64_t size = 0;
     Offset base;
     Offset last;
     BatchAttributes attributes{0};
@@ -24,12 +24,12 @@ class BatchHeaderIterator {
     int32_t record_count = 0;
   };
 
-  // Walks [position, end). It waits for the device only if `may_block`.
+  // Iterates over the batches in [position, end). The iterator waits for the disk only if `may_block` is set.
   BatchHeaderIterator(const File& file, int64_t position, int64_t end, bool may_block)
       : file_(file), position_(position), end_(end), may_block_(may_block) {}
 
-  // Puts the next batch's header into `out`; false at the end. Fails with would_block when the bytes are not in memory,
-  // and with short_read when the header is damaged.
+  // Puts the next batch's header into `out`, or returns false at the end. Fails with would_block if the bytes are not
+  // in memory, and with short_read if the header is damaged.
   IoResult<bool> next(Header& out);
 
  private:
@@ -41,7 +41,8 @@ class BatchHeaderIterator {
   bool may_block_;
   int64_t window_start_ = 0;
   size_t window_size_ = 0;
-  std::array<uint8_t, kWindow> window_;  // not initialised, because it is filled before it is used
+  // The buffer is not initialised, because it is filled before it is used.
+  std::array<uint8_t, kWindow> window_;
 };
 
 }  // namespace ottla

@@ -28,17 +28,23 @@ class ColdRead final : public Job {
     Disk* disk = nullptr;
     Marks* marks = nullptr;
     std::string directory;
-    FilePtr file;  // null: the job opens it
+    // If the file is null, the job opens it.
+    FilePtr file;
     uint64_t generation = 0;
     SegmentSummary summary;
-    ChunkChecksums checksums;  // to make them from the summary would cost more than a read
+    // The checksums are passed in, because rebuilding them from the summary would cost more than the read.
+    ChunkChecksums checksums;
     bool has_indexes = false;
-    int64_t floor = 0;  // with indexes: where the search for the offset begins
+    // If the indexes are in memory, the search for the offset begins at this file position.
+    int64_t floor = 0;
     Offset offset;
-    int64_t size_max = 0;                // about what the reader will take
-    std::optional<int64_t> scrub_start;  // of a scrub, which checks size_max bytes from this position on
+    // The reader will take about this many bytes.
+    int64_t size_max = 0;
+    // If this position is set, the job is a scrub, which checks size_max bytes from there on.
+    std::optional<int64_t> scrub_start;
     int64_t index_interval = 4096;
-    uint32_t snapshot_crc = 0;  // as in SegmentEntry
+    // This is the checksum of the producer snapshot at the segment's base offset, or 0 if there is no snapshot.
+    uint32_t snapshot_crc = 0;
   };
   explicit ColdRead(Input input) : input_(std::move(input)), position_(input_.floor) {}
 
@@ -78,7 +84,8 @@ class ColdRead final : public Job {
   std::optional<ProducerReplay> replay_;
   std::optional<SegmentScan> scan_;
   std::unique_ptr<SegmentIndexes> indexes_;
-  std::optional<AbortedIndex> aborted_;  // kept when it is valid and another index is not
+  // A valid aborted index is kept here while the other indexes are rebuilt.
+  std::optional<AbortedIndex> aborted_;
   bool rebuilt_ = false;
   int64_t position_;
   int64_t end_ = 0;

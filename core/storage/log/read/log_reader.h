@@ -37,7 +37,8 @@ class LogReader {
 
   [[nodiscard]] bool has_jobs() const { return !jobs_.empty(); }
   bool completed(JobId id, Job& job);
-  void on_synced(Offset end);  // the log's own files are synced up to `end`
+  // Called when the log's own files are synced up to `end`.
+  void on_synced(Offset end);
 
  private:
   // Opens a segment's file for a job, so that it stays readable even if it is unlinked. Returns null if no more files

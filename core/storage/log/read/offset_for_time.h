@@ -16,19 +16,23 @@
 namespace ottla {
 
 enum class TimestampSearch : uint8_t {
-  first,   // at or after the timestamp
-  latest,  // the first with the largest timestamp; the given timestamp is a lower bound for that
+  // Finds the first record at or after the given timestamp.
+  first,
+  // Finds the first record that has the largest timestamp. The given timestamp is a lower bound for the result.
+  latest,
 };
 
 class OffsetForTime final : public Job {
  public:
   static constexpr std::string_view kName = "offset for time";
   static constexpr size_t kPartsMax = 2;
-  // A segment that may hold the record. No earlier one does.
+  // A segment that may hold the wanted record. Segments before the first part cannot hold it.
   struct Part {
-    FilePtr file;  // null: the job opens it
+    // If the file is null, the job opens it.
+    FilePtr file;
     SegmentSummary summary;
-    std::optional<int64_t> start;  // where to begin, if its indexes are in memory
+    // The search begins at this file position, which is known if the segment's indexes are in memory.
+    std::optional<int64_t> start;
   };
   struct Found {
     Offset offset;
@@ -38,8 +42,8 @@ class OffsetForTime final : public Job {
     friend bool operator==(const Found&, const Found&) = default;
   };
 
-  // Within [start, end). A codec may take `codec_size_max` bytes of memory. The search fails at a compressed
-  // record above `record_size_max`.
+  // Searches the offsets [start, end). A codec may take `codec_size_max` bytes of memory. The search fails at a
+  // compressed record above `record_size_max`.
   OffsetForTime(Disk& disk, Marks& marks, std::string directory, std::vector<Part> parts, TimestampSearch wanted,
                 Timestamp timestamp, Offset start, Offset end, uint64_t generation, size_t codec_size_max,
                 int32_t record_size_max)
@@ -64,18 +68,18 @@ class OffsetForTime final : public Job {
   [[nodiscard]] std::string_view name() const override { return kName; }
   [[nodiscard]] bool is_throttled() const override { return true; }
 
-  // None when no record is that late. Meaningless if the search has failed.
+  // Returns nothing if no record is at or after the timestamp. The result is meaningless if the search has failed.
   [[nodiscard]] const std::optional<Found>& found() const { return found_; }
   [[nodiscard]] bool has_failed() const {
     return error_.has_value() || damage_.has_value() || exceeds_memory_ || exceeds_record_size_;
   }
-  // A batch needs more memory than the job has. It was stored under a larger budget.
+  // Returns whether a batch needs more memory than the job has. Such a batch was stored under a larger memory budget.
   [[nodiscard]] bool exceeds_memory() const { return exceeds_memory_; }
-  // A record was stored under a higher max.decompressed.message.bytes.
+  // Returns whether a record is too large, because it was stored under a higher max.decompressed.message.bytes.
   [[nodiscard]] bool exceeds_record_size() const { return exceeds_record_size_; }
   [[nodiscard]] const std::optional<IoError>& error() const { return error_; }
   [[nodiscard]] const std::optional<std::string>& damage() const { return damage_; }
-  // The segment in which the search ended.
+  // Returns the segment in which the search ended.
   [[nodiscard]] const SegmentSummary& damaged_segment() const { return parts_[part_].summary; }
   [[nodiscard]] uint64_t generation() const { return generation_; }
 
@@ -89,7 +93,8 @@ class OffsetForTime final : public Job {
   std::string directory_;
   std::vector<Part> parts_;
   TimestampSearch wanted_;
-  Timestamp timestamp_;  // records below it are skipped; rises as later ones are found
+  // Records below this timestamp are skipped. A search for the largest timestamp raises it with each later record.
+  Timestamp timestamp_;
   Offset start_;
   Offset end_;
   uint64_t generation_;

@@ -1,5 +1,5 @@
-// Reads a log's batches for a state machine: bytes that are in memory at once, others after a cold read. For
-// implementers of ReplicatedLog::read().
+// Helps to implement ReplicatedLog::read(), which reads a log's batches for a state machine. Bytes that are in memory
+// are returned at once, and others after a cold read.
 #pragma once
 
 #include <optional>
@@ -12,18 +12,19 @@ namespace ottla {
 
 class RecordsReader {
  public:
-  // As ReplicatedLog::read, below `end`. Fails with io after some cold reads that did not help: a caller that tried
-  // again at once would never stop.
+  // Reads batches below `end`, as ReplicatedLog::read() describes. Fails with io after several cold reads that did not
+  // help, because a caller that retries at once would otherwise never stop.
   LogResult<std::optional<ReplicatedLog::Records>> read(Log& log, Offset offset, Offset end, size_t size_max);
-  // To be called when a job of the log ended, after the log has applied its result.
+  // Must be called when a job of the log has ended, after the log has applied its result.
   void job_ended(JobId id);
-  // Offsets where a read that had to wait may be tried again. Each is returned once.
+  // Returns the offsets at which a read that had to wait may be tried again. Each offset is returned once.
   std::vector<Offset> take_readable();
 
  private:
   struct PendingRead {
     Offset offset;
-    std::optional<JobId> job;  // none once it has ended
+    // The job id is cleared when the job has ended.
+    std::optional<JobId> job;
     int attempts = 1;
     bool reported = false;
   };

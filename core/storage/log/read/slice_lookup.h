@@ -12,18 +12,20 @@ namespace ottla {
 
 enum class Lookup : uint8_t {
   found,
-  nothing,  // no batch there below the end, or it is larger than what was asked for
-  cold,     // the bytes must be fetched or checked first: a ColdRead does that
+  // The segment has no such batch below the end offset, or the batch is larger than the request allows.
+  nothing,
+  // A ColdRead must first fetch or check the bytes.
+  cold,
 };
 
 struct SegmentSlice {
   int64_t position = 0;
   int64_t size = 0;
-  Offset first_base;  // of the first batch
+  Offset first_base;
 };
 
-// The segment has its indexes. `end` is the request's, and at most the log end. Fails with short_read where headers are
-// damaged.
+// The segment's indexes must be in memory. `end` is the request's end offset, capped at the log end. Fails with
+// short_read if batch headers are damaged.
 IoResult<Lookup> find_slice(Segment& segment, const File& file, const ReadRequest& request, Offset end,
                             SegmentSlice& out);
 

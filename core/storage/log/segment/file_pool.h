@@ -39,7 +39,8 @@ class PooledFile {
  private:
   friend class FilePool;
 
-  FilePool* pool_ = nullptr;  // while open
+  // The pool is set only while the file is open.
+  FilePool* pool_ = nullptr;
   PooledFile* newer_ = nullptr;
   PooledFile* older_ = nullptr;
   FilePtr file_;
@@ -51,7 +52,7 @@ class PooledFile {
 
 class FilePool {
  public:
-  // More than `open_max` files are open only if they were pinned or kept without asking.
+  // More than `open_max` files are open only if callers pin or keep files without asking can_pin() or can_lend().
   FilePool(Disk& disk, size_t open_max) : disk_(disk), open_max_(open_max) {}
   FilePool(const FilePool&) = delete;
   FilePool& operator=(const FilePool&) = delete;
@@ -68,26 +69,30 @@ class FilePool {
     }
     return open(file, access, path());
   }
-  // Creates a file, for adopt(). Closes others when the system has no descriptor left.
+  // Creates a file that the caller then passes to adopt(). If the system has no descriptor left, the pool closes other
+  // files.
   IoResult<FilePtr> create(const std::string& path);
   // Puts a file that was just created into the pool.
   void adopt(PooledFile& file, FilePtr opened);
-  // Closes the file used longest ago, for a job that failed with too_many_files. False when there is none to close.
+  // Closes the least recently used file, for a job that failed with too_many_files. Returns false if no file can be
+  // closed.
   bool close_one();
 
-  // A pinned file is not closed by the pool.
+  // Returns whether another file may be pinned. The pool never closes a pinned file.
   [[nodiscard]] bool can_pin() const { return pinned_count_ + std::max(lingering_count_, lent_max()) + 1 < open_max_; }
   void pin(PooledFile& file);
   void unpin(PooledFile& file);
 
-  // Whether somebody may keep this file beyond the present call. Then lend() must follow, once the file is open.
+  // Returns whether a caller may keep this file beyond the present call. If so, the caller must call lend() once the
+  // file is open.
   [[nodiscard]] bool can_lend(const PooledFile& file);
   void lend(PooledFile& file);
   // Checks a few lent files, and takes back those that their holders have released. Call it once in each turn.
   void tick();
 
   [[nodiscard]] size_t open_max() const { return open_max_; }
-  [[nodiscard]] size_t open_count() const { return open_count_ + lingering_count_; }  // at most so many are open
+  // Returns an upper bound on the number of open files.
+  [[nodiscard]] size_t open_count() const { return open_count_ + lingering_count_; }
   [[nodiscard]] size_t pinned_count() const { return pinned_count_; }
 
  private:
@@ -104,7 +109,8 @@ class FilePool {
 
   struct Lent {
     std::weak_ptr<File> file;
-    PooledFile* owner = nullptr;  // null: the pool has closed it
+    // The owner is null once the pool has closed the file.
+    PooledFile* owner = nullptr;
   };
 
   Disk& disk_;
@@ -112,10 +118,14 @@ class FilePool {
   size_t open_count_ = 0;
   size_t pinned_count_ = 0;
   std::vector<Lent> lent_;
-  size_t lingering_count_ = 0;    // lent files that the pool has closed
-  size_t next_lent_ = 0;          // where tick() continues
-  bool all_lent_ = false;         // a search in this turn has found no released file
-  PooledFile* newest_ = nullptr;  // of the files that are open and not pinned
+  // Counts the lent files that the pool has closed, but that their holders may keep open.
+  size_t lingering_count_ = 0;
+  // tick() continues at this index of lent_.
+  size_t next_lent_ = 0;
+  // The flag is set if a search in this turn of the event loop has found no released file.
+  bool all_lent_ = false;
+  // The open files that are not pinned form a list, in the order of their last use.
+  PooledFile* newest_ = nullptr;
   PooledFile* oldest_ = nullptr;
 };
 

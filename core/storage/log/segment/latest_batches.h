@@ -1,5 +1,5 @@
-// Where the latest batches of a segment begin. Followers and most consumers read at the end of the log, and need not
-// walk over many batch headers for that.
+// Remembers the file positions of a segment's latest batches. Followers and most consumers read at the end of the log,
+// and so need not walk over many batch headers.
 #pragma once
 
 #include <cstddef>
@@ -38,7 +38,7 @@ class LatestBatches {
         return found == nullptr ? std::nullopt : std::optional<int64_t>(found->position);
       found = &entry;
     }
-    // What comes before the oldest one is unknown.
+    // The batches before the oldest entry are unknown, so the offset may lie in one of them.
     if (found == nullptr || segment + found->base > offset) return std::nullopt;
     return found->position;
   }
@@ -50,7 +50,8 @@ class LatestBatches {
     uint32_t position;
   };
 
-  std::vector<Entry> entries_;  // a ring once it is full
+  // The entries are used as a ring buffer once there are kCount of them.
+  std::vector<Entry> entries_;
   size_t oldest_ = 0;
 };
 

@@ -24,7 +24,8 @@ class LogAppender {
   // Appends a prefix of these batches with one write, and returns its length. It stops before a batch that is refused,
   // is a duplicate or needs a new segment, and appends none if the write fails. append_as_leader() handles those cases.
   size_t append_together(std::span<const LeaderAppend> appends, std::span<AppendedBatch> appended);
-  // Whether batches of `size` bytes in total fit into the active segment without a roll. `last` is the last of them.
+  // Returns whether batches of `size` bytes in total fit into the active segment without a roll. `last` is the last of
+  // those batches.
   [[nodiscard]] bool has_room(int64_t size, const LeaderAppend& last) const;
   // Returns the header with which a leader stores a well-formed batch at offset `first`.
   [[nodiscard]] static BatchHeader stored_header(const LeaderAppend& append, Offset first);
@@ -46,7 +47,8 @@ class LogAppender {
   void expire_producers(Timestamp now);
   // Notes which batches are older than the retry window, and forgets their producers if there are too many.
   void limit_producers(Instant now);
-  // Takes that offset from the leader. A follower that catches up receives old batches, and cannot know their age.
+  // Takes over the leader's offset below which no producer retries a batch. A follower that is catching up receives old
+  // batches, and cannot know their age.
   void adopt_retries_start(Offset of_leader);
 
   // --- For the other parts of the log
@@ -69,7 +71,8 @@ class LogAppender {
   void rewrite_unsynced();
 
   LogResult<> begin_segment(Offset base);
-  // Whether a test has advanced time between the last record and this batch. If so, they must not share a segment.
+  // Returns whether a test has advanced time between the last record and this batch. If so, the two must not share a
+  // segment.
   [[nodiscard]] bool follows_time_advance(RecordPosition batch) const;
   // Returns why the log must roll before it appends `size` bytes, if it must. The active segment must not be empty.
   [[nodiscard]] std::optional<Mark> roll_reason(int64_t size, Timestamp largest, Timestamp now) const;
@@ -80,14 +83,17 @@ class LogAppender {
   [[nodiscard]] bool has_room_for(ProducerId producer);
   void raise_retries_start(Offset start);
   void forget_excess_producers();
-  void count_producers();  // updates the host's total
+  // Updates the host's total number of producers.
+  void count_producers();
 
   Log& log_;
   LogHost& host_;
   ProducerState producers_;
-  size_t counted_producers_ = 0;  // this log's share of the host's total
+  // This log has contributed this many producers to the host's total.
+  size_t counted_producers_ = 0;
   RecentEnds recent_ends_;
-  bool append_failing_ = false;  // the last write failed
+  // The flag is set if the last write has failed.
+  bool append_failing_ = false;
 };
 
 }  // namespace ottla

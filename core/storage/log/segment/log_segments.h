@@ -33,7 +33,8 @@ class LogSegments {
   // next frame, and the host is then notified.
   LogResult<> raise_log_start(Offset start);
   // Drops the segments that are entirely below the log start, and returns how many. A seal unlinks their files
-  // file.delete.delay.ms after `now`. Segments whose producers no snapshot has yet follow when a seal has written one.
+  // file.delete.delay.ms after `now`. If no snapshot has a segment's producers yet, the segment is dropped later, when
+  // a seal has written that snapshot.
   size_t release_below_log_start(Instant now);
 
   [[nodiscard]] const LeaderEpochs& epochs() const { return epochs_; }
@@ -41,7 +42,8 @@ class LogSegments {
   // Records that `epoch` starts at the log end. Leaders and followers do so even if nothing is appended in the epoch.
   LogResult<> begin_epoch(LeaderEpoch epoch);
 
-  [[nodiscard]] const TimeAdvances* time_advances() const { return host_.time_advances; }  // null outside test clusters
+  // Returns null outside test clusters.
+  [[nodiscard]] const TimeAdvances* time_advances() const { return host_.time_advances; }
   // Returns the time that tests have added to the ages of the records (time_advances.h), or null if there is none.
   [[nodiscard]] const RecordAges* record_ages() const;
   // Returns the time that tests have added to the age of one record. The result may be too high while the log is
@@ -65,7 +67,7 @@ class LogSegments {
   void remove_active() { segments_.pop_back(); }
   // Accounts for a batch that was written to the end of the active segment.
   void add_batch(const StoredBatchHeader& batch, LeaderEpoch epoch);
-  // Like release_below_log_start(), but it asks for no snapshot.
+  // Drops segments like release_below_log_start(), but does not ask for a producer snapshot.
   size_t release_saved(Instant now);
   void truncate_epochs(Offset end);
   // Replaces the segments from the base of `compacted` up to `end`. Returns their bases, except for the first.

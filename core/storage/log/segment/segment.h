@@ -8,8 +8,8 @@
 //
 // Bytes that this process wrote or checked are "verified". The others were written by an earlier process and may be
 // corrupt, so a ColdRead job checks them first. Verified bytes can leave the page cache, and come back damaged with the
-// pages that the kernel reads ahead for a job. So they are served at once only while they are "resident" as well: no job
-// has read near them since.
+// pages that the kernel reads ahead for a job. So they are served at once only while they are "resident" as well: no
+// job has read near them since.
 //
 // The active segment's indexes are always in memory; a closed segment's from when they are read until they are dropped.
 // The index files are written when a segment closes, and at a clean shutdown. They may be missing or wrong: the batches
@@ -36,14 +36,16 @@ namespace ottla {
 // A segment that a job found or made, on its way to the loop.
 struct LoadedSegment {
   SegmentContent content;
-  bool verified = false;  // every byte was checked by this process
-  bool sealed = false;    // the files beside it are written, and the side file lists them
+  // A segment is verified if this process has checked every byte of it.
+  bool verified = false;
+  // A segment is sealed if its index files are written, and the side file lists them.
+  bool sealed = false;
   uint32_t snapshot_crc = 0;
 };
 
 class Segment {
  public:
-  // A new segment, whose empty file was just created.
+  // Makes a new segment, whose empty file was just created.
   explicit Segment(Offset base) : content_(base) {}
   explicit Segment(LoadedSegment loaded)
       : snapshot_crc(loaded.snapshot_crc), content_(std::move(loaded.content)), sealed_(loaded.sealed) {
@@ -58,7 +60,7 @@ class Segment {
   [[nodiscard]] bool empty() const { return content_.empty(); }
   [[nodiscard]] SegmentEntry entry() const { return content_.entry(snapshot_crc); }
 
-  // To be called when a batch was written at size().
+  // Must be called when a batch was written at the end of the segment.
   void append(const StoredBatchHeader& batch, int64_t index_interval) {
     const int64_t start = content_.size();
     content_.append(batch, index_interval);
@@ -77,7 +79,7 @@ class Segment {
     verified_.add(start, end);
     resident_.add(start, end);
   }
-  // To be called before a job reads these bytes of the file.
+  // Must be called before a job reads these bytes of the file.
   void expect_disk_read(int64_t start = 0, int64_t size = INT32_MAX) {
     constexpr int64_t kPageSizeMax = 64 * limits::kKiB;
     constexpr int64_t kReadAheadMax = 16 * limits::kMiB;
@@ -88,7 +90,7 @@ class Segment {
     verified_.remove(chunk_start(position), size());
     resident_.remove(chunk_start(position), size());
   }
-  // The end of the highest slice that a reader got.
+  // Returns the highest file position that any slice given to a reader reaches.
   [[nodiscard]] int64_t served_end() const { return served_end_; }
   void served(int64_t end) {
     if (end > served_end_) served_end_ = end;
@@ -96,15 +98,17 @@ class Segment {
 
   [[nodiscard]] bool sealed() const { return sealed_; }
   void set_sealed(bool sealed) { sealed_ = sealed; }
-  // The file has bytes that no successful sync has covered: `dirty`, written since the last round began; `syncing`, in
-  // the round that runs.
+  // Both flags mean that the file has bytes that no successful sync has covered. `dirty` bytes were written since the
+  // last sync round began, and `syncing` bytes are in the running round.
   bool dirty = false;
   bool syncing = false;
   [[nodiscard]] bool is_unsynced() const { return dirty || syncing; }
   // The file may have space reserved up to here (LogAppender::preallocate_ahead). 0 means that none was requested.
   int64_t reserved_end = 0;
-  uint32_t snapshot_crc = 0;  // as in SegmentEntry
-  // The segments before this one may be released: a seal has written the snapshot at its base, or the disk has refused it.
+  // This is the checksum of the producer snapshot at the segment's base offset, or 0 if there is no snapshot.
+  uint32_t snapshot_crc = 0;
+  // The flag allows the segments before this one to be released. It is set when a seal has written the producer
+  // snapshot at this segment's base, or the disk has refused that snapshot.
   bool may_be_first = false;
 
   [[nodiscard]] std::string file_name() const { return offset_file_name(base(), kLogSuffix); }

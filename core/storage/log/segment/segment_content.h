@@ -26,26 +26,28 @@ struct SegmentIndexes {
 
 // The fields of a batch's header, as it is stored in the file.
 struct StoredBatchHeader {
-  // The size of the part that the batch's own checksum leaves out.
+  // A batch's own checksum leaves out this many bytes at the start of the batch.
   static constexpr size_t kUncheckedSize = batch_format::kAttributes;
 
   Offset base_offset;
   Offset last_offset;
   Timestamp largest = Timestamp::none();
-  BytesView unchecked;  // the first kUncheckedSize bytes
+  // These are the first kUncheckedSize bytes of the batch.
+  BytesView unchecked;
   uint32_t crc = 0;
   int64_t size = 0;
-  bool has_records = true;  // false where compaction took all of them
+  // A batch has no records if compaction has removed all of them.
+  bool has_records = true;
 
-  // `header` has at least a header's bytes.
+  // `header` must hold at least a whole batch header.
   static StoredBatchHeader of(BytesView header);
 };
 
 class SegmentContent {
  public:
-  // An empty segment, with indexes to fill.
+  // Describes an empty segment, whose indexes grow with each append.
   explicit SegmentContent(Offset base);
-  // A segment as it was recorded, without indexes.
+  // Describes a segment from its recorded summary, without loading its indexes.
   explicit SegmentContent(const SegmentSummary& summary);
 
   // Adds the next batch, and an index entry if more than `index_interval` bytes came since the last one.
@@ -55,16 +57,17 @@ class SegmentContent {
   void complete_time_index();
 
   [[nodiscard]] Offset base() const { return base_; }
-  [[nodiscard]] Offset end() const { return end_; }  // the offset after the last batch
+  // Returns the offset after the segment's last batch.
+  [[nodiscard]] Offset end() const { return end_; }
   [[nodiscard]] int64_t size() const { return size_; }
   [[nodiscard]] bool empty() const { return size_ == 0; }
   [[nodiscard]] Timestamp first_timestamp() const { return first_timestamp_; }
   [[nodiscard]] Timestamp largest_timestamp() const { return largest_timestamp_; }
-  // The last offset of the first batch that has the largest timestamp. -1 when no record is left: the timestamp is then
-  // that of emptied batches, which retention needs and a search does not.
+  // Returns the last offset of the first batch that has the largest timestamp. Returns -1 if no record is left. The
+  // largest timestamp then comes from emptied batches, which retention needs and a search does not.
   [[nodiscard]] Offset largest_timestamp_offset() const { return largest_timestamp_offset_; }
 
-  // Null while the indexes are not in memory.
+  // Returns null while the indexes are not in memory.
   [[nodiscard]] const SegmentIndexes* indexes() const { return indexes_.get(); }
   void set_indexes(std::unique_ptr<SegmentIndexes> indexes) { indexes_ = std::move(indexes); }
   [[nodiscard]] std::unique_ptr<SegmentIndexes> take_indexes() { return std::move(indexes_); }
@@ -90,13 +93,15 @@ class SegmentContent {
   Offset base_;
   Offset end_;
   int64_t size_ = 0;
-  int64_t unindexed_size_ = 0;  // since the last entry of the offset index
+  // Counts the bytes since the last entry of the offset index.
+  int64_t unindexed_size_ = 0;
   Timestamp first_timestamp_ = Timestamp::none();
   Timestamp largest_timestamp_ = Timestamp::none();
   Offset largest_timestamp_offset_{-1};
   std::unique_ptr<SegmentIndexes> indexes_;
   ChunkChecksums checksums_;
-  FileChecksum index_checksum_;  // the checksums of the index files as they were written last
+  // These are the checksums of the index files as they were last written.
+  FileChecksum index_checksum_;
   FileChecksum time_index_checksum_;
   FileChecksum aborted_index_checksum_;
 };

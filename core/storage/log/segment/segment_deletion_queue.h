@@ -13,12 +13,13 @@ namespace ottla {
 
 class SegmentDeletionQueue {
  public:
-  // `frame` has the record of the release.
+  // Queues a segment for deletion. `frame` is the frame of the journal that records the segment's release.
   void add(Offset base, Instant due, FrameNumber frame) {
     OTTLA_ASSERT(segments_.empty() || (segments_.back().base < base && segments_.back().frame <= frame), base, frame);
     segments_.push_back({.base = base, .due = due, .frame = frame});
   }
-  // The frames up to this one are durable. Returns whether that matters to a segment.
+  // Notes that the journal's frames up to `durable` are durable. Returns whether that confirms the release of another
+  // segment.
   bool confirm(FrameNumber durable) {
     const size_t before = confirmed_count_;
     while (confirmed_count_ < segments_.size() && segments_[confirmed_count_].frame <= durable) ++confirmed_count_;
@@ -35,7 +36,7 @@ class SegmentDeletionQueue {
       bases.push_back(segments_[bases.size()].base);
     return bases;
   }
-  // The first `count` segments are gone.
+  // Removes the first `count` segments from the queue, after their files were unlinked.
   void unlinked(size_t count) {
     OTTLA_ASSERT(count <= confirmed_count_, count, confirmed_count_);
     segments_.erase(segments_.begin(), segments_.begin() + static_cast<ptrdiff_t>(count));

@@ -20,37 +20,46 @@ namespace ottla {
 class SegmentScan {
  public:
   enum class Stop : uint8_t {
-    end,               // the file's end, after a whole batch
-    bound,             // the next batch would reach offset_max
-    zeros,             // only zeros from here on: the file's size reached the disk and its bytes did not
-    incomplete_batch,  // the file ends inside a batch
-    damaged,           // a batch whose checksum or header is wrong
-    out_of_order,      // a whole batch whose offset or leader epoch decreases
+    // The file ends after a whole batch.
+    end,
+    // The next batch would reach offset_max.
+    bound,
+    // The rest of the file is zeros, because the file's size reached the disk and its bytes did not.
+    zeros,
+    // The file ends inside a batch.
+    incomplete_batch,
+    // A batch has a wrong checksum or header.
+    damaged,
+    // A whole batch has a lower offset or leader epoch than the batch before it allows.
+    out_of_order,
   };
 
   struct Bounds {
-    Offset offset_max = Offset(std::numeric_limits<int64_t>::max());  // the scan takes no batch that reaches it
-    int64_t size_max = std::numeric_limits<int64_t>::max();           // the scan reads no further in the file
-    LeaderEpoch epoch_min = kNoLeaderEpoch;                           // of the batch before the segment
+    // The scan takes no batch that reaches this offset.
+    Offset offset_max = Offset(std::numeric_limits<int64_t>::max());
+    // The scan reads at most this many bytes of the file.
+    int64_t size_max = std::numeric_limits<int64_t>::max();
+    // This is the leader epoch of the last batch before the segment.
+    LeaderEpoch epoch_min = kNoLeaderEpoch;
     int64_t index_interval = 4096;
   };
 
-  // Sees each batch before it is added to the content.
+  // A visitor sees each batch before the batch is added to the segment's content.
   class Visitor {
    public:
     virtual ~Visitor() = default;
     virtual void visit(const BatchView& batch, SegmentContent& content) = 0;
-    // False for a batch that the caller knows to be wrong. The scan then stops as damaged.
+    // Returns false for a batch that the visitor knows to be wrong. The scan then stops with Stop::damaged.
     virtual bool accept(const BatchView&) { return true; }
   };
 
   SegmentScan(std::shared_ptr<const File> file, Offset base, const Bounds& bounds, Visitor* visitor);
 
-  // Reads the next MiB or so. False when the scan has stopped.
+  // Reads about one more MiB. Returns false when the scan has stopped.
   IoResult<bool> step();
 
   [[nodiscard]] Stop stop() const { return stop_; }
-  // The content of the whole, valid batches before the stop.
+  // Describes the whole, valid batches before the point at which the scan stopped.
   [[nodiscard]] const SegmentContent& content() const { return content_; }
   [[nodiscard]] SegmentContent take_content() { return std::move(content_); }
   [[nodiscard]] LeaderEpoch last_epoch() const { return epoch_; }
@@ -70,7 +79,8 @@ class SegmentScan {
   LeaderEpoch epoch_;
   int64_t file_size_ = -1;
   BytesBuffer window_;
-  size_t window_at_ = 0;  // where the next batch begins in the window
+  // The next batch begins at this position in the window.
+  size_t window_at_ = 0;
   Stop stop_ = Stop::end;
   bool stopped_ = false;
 };

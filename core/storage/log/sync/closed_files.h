@@ -15,7 +15,8 @@ namespace ottla {
 
 struct ClosedFiles {
   std::vector<std::string> paths;
-  uint64_t sync_all_failures = 0;  // Disk::sync_all_failure_count() before their first unsynced write
+  // Disk::sync_all_failure_count() had this value before the first unsynced write to these files.
+  uint64_t sync_all_failures = 0;
 
   // Makes the files durable with a sync_all() of their own.
   [[nodiscard]] IoResult<> sync(Disk& disk) const {
@@ -25,7 +26,8 @@ struct ClosedFiles {
     return Failure(IoError(IoError::io, IoOperation::sync));
   }
 
-  // For a system without sync_all(). It reports a failed write-back as long as it has the file in its cache.
+  // Opens and syncs each file, on a system without sync_all(). Such a system reports a failed write-back as long as it
+  // has the file in its cache.
   [[nodiscard]] IoResult<> sync_each(Disk& disk) const {
     for (const std::string& path : paths) {
       OTTLA_TRY(const FilePtr file, disk.open(path, Access::read));

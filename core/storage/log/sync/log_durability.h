@@ -1,13 +1,14 @@
 // Makes a Log durable. It owns the manifest, which is what the log has told the journal (log_manifest.h), and it tracks
-// what is still unsynced. Appends and rolls destroy nothing, so the manifest follows them. Any change that removes bytes
-// is durable in the journal before a file changes.
+// what is still unsynced. Appends and rolls destroy nothing, so the manifest follows them. Any change that removes
+// bytes is durable in the journal before a file changes.
 //
 // A batch becomes durable in one of two ways: the journal takes a copy, or a round syncs the log's files
 // (sync_rounds.h). After a copy the files stay dirty until the next checkpoint. Only one sync of a log runs at a time,
 // and copies continue while it runs.
 //
-// The page cache is not trusted after a failed sync. The log writes the journal's copies again, continues in a new file,
-// and appends the rest from memory (unsynced_batches.h), unnoticed by readers. If memory lacks a batch, it goes offline.
+// The page cache is not trusted after a failed sync. The log writes the journal's copies again, continues in a new
+// file, and appends the rest from memory (unsynced_batches.h), unnoticed by readers. If memory lacks a batch, it goes
+// offline.
 #pragma once
 
 #include <atomic>
@@ -33,8 +34,9 @@ class LogDurability {
   [[nodiscard]] Offset synced_end() const { return synced_end_; }
   // The closed segments below this offset are synced themselves, and need no copy in the journal.
   [[nodiscard]] Offset flushed_end() const;
-  [[nodiscard]] Offset durable_log_start() const { return durable_log_start_; }  // no crash lowers it
-  // Whether the log has failed with acknowledged records that may be only in the page cache.
+  // Returns the durable log start, which no crash can lower.
+  [[nodiscard]] Offset durable_log_start() const { return durable_log_start_; }
+  // Returns whether the log has failed with acknowledged records that may be only in the page cache.
   [[nodiscard]] bool has_failed_unsynced() const;
   // Asks for a sync of the files in the background.
   void request_flush();
@@ -43,18 +45,21 @@ class LogDurability {
 
   // --- For the sync rounds and the checkpoints
 
-  // Whether producers are waiting for batches that neither the journal nor a finished sync has covered.
+  // Returns whether producers are waiting for batches that neither the journal nor a finished sync has covered.
   [[nodiscard]] bool needs_round() const;
-  [[nodiscard]] int64_t unlisted_size() const;                         // of those batches
-  [[nodiscard]] bool can_copy() const { return batches_.complete(); }  // memory has all of them
-  // Whether a sync of the log's files would have to cover the whole disk, or to wait for one that is running.
+  // Returns the size of the batches that the manifest does not list yet.
+  [[nodiscard]] int64_t unlisted_size() const;
+  // The journal can copy the unsynced batches only if all of them are in memory.
+  [[nodiscard]] bool can_copy() const { return batches_.complete(); }
+  // Returns whether a sync of the log's files would have to cover the whole disk, or wait for a running sync.
   [[nodiscard]] bool would_sync_slowly() const;
   void copy_to_journal();
   void append_deferred_status();
   void append_to_checkpoint(bool is_shutdown);
   void on_frame_durable(const JournalWaiter& durable);
 
-  // Whether there are bytes or file names that no sync has started on. The journal may have copies of the bytes.
+  // Returns whether the log has bytes or file names that no sync has started on. The journal may have copies of the
+  // bytes.
   [[nodiscard]] bool dirty() const { return are_bytes_dirty_ || are_names_dirty_; }
   [[nodiscard]] bool has_unsynced(SyncScope what) const;
   [[nodiscard]] bool syncing() const { return has_sync_failed_ != nullptr; }
@@ -75,12 +80,13 @@ class LogDurability {
   [[nodiscard]] JournalRecord& begin_record(RecordKind kind);
   void append_record(const JournalRecord& record, Urgency urgency);
   void append_manifest(RecordKind kind, LogManifest manifest, Urgency urgency);
-  // Whether all records that the log waits for are durable.
+  // Returns whether all journal records that the log waits for are durable.
   [[nodiscard]] bool is_journaled() const { return host_.journal.is_durable(awaited_frame_); }
-  [[nodiscard]] LogManifest live_manifest() const;  // what the manifest will be when everything is synced
+  // Returns the manifest as it will be when everything is synced.
+  [[nodiscard]] LogManifest live_manifest() const;
   [[nodiscard]] Offset high_watermark() const { return high_watermark_; }
   void set_high_watermark(Offset high_watermark);
-  // These two write no record. The load that follows them does.
+  // set_topic_id() and discard_manifest() write no journal record. The load that follows them does.
   void set_topic_id(const TopicId& topic_id) { manifest_.topic_id = topic_id; }
   void discard_manifest();
 
@@ -96,7 +102,8 @@ class LogDurability {
   void unload();
   void request_round();
   [[nodiscard]] std::vector<UnsyncedBatch> take_unsynced() { return batches_.take(); }
-  [[nodiscard]] bool has_sync_failed() const { return *has_sync_failed_; }  // only while syncing()
+  // Must be called only while syncing() is true.
+  [[nodiscard]] bool has_sync_failed() const { return *has_sync_failed_; }
   [[nodiscard]] uint64_t sync_all_failures() const { return sync_all_failures_; }
 
  private:
@@ -112,16 +119,21 @@ class LogDurability {
   Log& log_;
   LogHost& host_;
   LogManifest manifest_;
-  FrameNumber awaited_frame_ = 0;  // holds the last record that the log waits for
+  // This frame of the journal holds the last record that the log waits for.
+  FrameNumber awaited_frame_ = 0;
   Offset high_watermark_;
   Offset synced_end_;
   Offset durable_log_start_;
   UnsyncedBatches batches_;
 
-  std::shared_ptr<const std::atomic<bool>> has_sync_failed_;  // set by the running sync; null if none runs
-  uint64_t sync_all_failures_ = 0;                            // as in ClosedFiles, before the first dirty byte
-  uint32_t failure_count_ = 0;                                // of consecutive syncs
-  bool is_background_sync_ = false;                           // no producer waits for the running sync
+  // The running sync sets this flag if it fails. The pointer is null if no sync runs.
+  std::shared_ptr<const std::atomic<bool>> has_sync_failed_;
+  // Disk::sync_all_failure_count() had this value before the log's first unsynced write (closed_files.h).
+  uint64_t sync_all_failures_ = 0;
+  // Counts consecutive failed syncs.
+  uint32_t failure_count_ = 0;
+  // No producer waits for a background sync.
+  bool is_background_sync_ = false;
   bool are_bytes_dirty_ = false;
   bool are_names_dirty_ = false;
 

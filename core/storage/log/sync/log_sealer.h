@@ -22,7 +22,7 @@ class LogSealer {
   // also covers the active segment, with a snapshot at the log end. Starts no job if there is nothing to do, or if the
   // log cannot be sealed now.
   std::optional<JobId> seal(Instant now, bool all);
-  // The same for a caller that starts the job itself, and reports it with on_seal_started().
+  // Prepares a seal like seal(), for a caller that starts the job itself and reports it with on_seal_started().
   std::unique_ptr<SealJob> make_seal(Instant now, bool all);
   void on_seal_started(JobId id) { job_ = id; }
   [[nodiscard]] const SegmentDeletionQueue& deletions() const { return deletions_; }
@@ -31,11 +31,12 @@ class LogSealer {
 
   [[nodiscard]] bool has_job() const { return job_.has_value(); }
   bool completed(JobId id, Job& job);
-  void mark_dirty() { pending_.set_dirty(true); }  // the epochs or the list of segments have changed
+  // Notes that the leader epochs or the list of segments have changed.
+  void mark_dirty() { pending_.set_dirty(true); }
   // Takes a producer snapshot for the end of the active segment. Returns its checksum, or 0 if none was taken.
   uint32_t on_segment_closed();
-  // Asks for a seal that writes a snapshot at this segment, and then releases the segments before it. Returns false if no
-  // producer needs one.
+  // Asks for a seal that writes a snapshot at this segment, and then releases the segments before it. Returns false if
+  // no producer needs one.
   bool save_producers_below(Offset base, Instant now);
   void reset(PendingSeal pending);
   void set_has_auxiliary_files(bool has) { has_auxiliary_files_ = has; }
@@ -57,10 +58,12 @@ class LogSealer {
   Log& log_;
   LogHost& host_;
   PendingSeal pending_;
-  std::unique_ptr<Release> release_;  // until its snapshot is written
+  // A release of segments waits here until its producer snapshot is written.
+  std::unique_ptr<Release> release_;
   SegmentDeletionQueue deletions_;
   std::optional<JobId> job_;
-  bool has_auxiliary_files_ = false;  // the directory may have more than segments and partition.metadata
+  // The flag is set if the directory may have files other than segments and partition.metadata.
+  bool has_auxiliary_files_ = false;
 };
 
 }  // namespace ottla

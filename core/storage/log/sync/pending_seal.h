@@ -1,8 +1,9 @@
-// Collects what the next SealJob has to write beside a log's batches: a snapshot of its producers, the leader epochs and
-// the side file. (Each Segment knows itself whether its index files are missing.)
+// Collects what the next SealJob has to write beside a log's batches: a snapshot of its producers, the leader epochs
+// and the side file. (Each Segment knows itself whether its index files are missing.)
 //
 // These files are caches and exports. If one is missing or old, the next load takes longer, but no record is lost. Only
-// the snapshot at the first segment and its windows have something that the batches lack: the producers of deleted ones.
+// the producer snapshot at the first segment, with its windows, has something that the batches lack: the producers of
+// deleted batches.
 #pragma once
 
 #include <cstdint>
@@ -20,8 +21,10 @@ class PendingSeal {
   // until the next snapshot.
   struct Snapshot {
     Offset offset;
-    uint32_t crc = 0;  // of the file
-    Bytes bytes{};     // until it is written
+    // The checksum covers the snapshot's file.
+    uint32_t crc = 0;
+    // The bytes are kept only until the file is written.
+    Bytes bytes{};
     Bytes windows;
     bool written = false;
 
@@ -29,28 +32,30 @@ class PendingSeal {
   };
 
   PendingSeal() = default;
-  // After a load.
+  // Starts with the state that a load has found.
   PendingSeal(std::optional<Snapshot> snapshot, bool is_dirty) : snapshot_(std::move(snapshot)), is_dirty_(is_dirty) {}
 
-  // Both return the snapshot's checksum.
+  // Takes a producer snapshot at `end`, and returns its checksum.
   uint32_t take_snapshot(const ProducerState& producers, Offset end);
-  // A segment of this size was closed at `end`. Takes no snapshot and returns 0 if there are many producers and few new
-  // bytes.
+  // Takes a producer snapshot for a segment of `size` bytes that was closed at `end`, and returns its checksum. If
+  // there are many producers and few new bytes, it takes no snapshot and returns 0.
   uint32_t segment_closed(int64_t size, const ProducerState& producers, Offset end);
   [[nodiscard]] const std::optional<Snapshot>& snapshot() const { return snapshot_; }
   void set_snapshot(Snapshot snapshot) { snapshot_ = std::move(snapshot); }
   void snapshot_written(Offset offset);
 
-  // Whether one of the files is out of date.
+  // Returns whether the snapshot, the leader epoch file or the side file is out of date.
   [[nodiscard]] bool is_dirty() const { return is_dirty_ || (snapshot_.has_value() && !snapshot_->written); }
   void set_dirty(bool is_dirty) { is_dirty_ = is_dirty; }
 
  private:
   static constexpr int64_t kSnapshotThrottleProducerCount = 1024;
-  static constexpr int64_t kSnapshotSpacing = 1024;  // bytes of log for each producer
+  // With many producers, a snapshot is taken only after this many bytes of log per producer.
+  static constexpr int64_t kSnapshotSpacing = 1024;
 
   std::optional<Snapshot> snapshot_;
-  int64_t bytes_since_snapshot_ = 0;  // of the segments that were closed since
+  // Counts the bytes of the segments that were closed since the last snapshot.
+  int64_t bytes_since_snapshot_ = 0;
   bool is_dirty_ = false;
 };
 

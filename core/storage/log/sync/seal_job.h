@@ -5,10 +5,10 @@
 // one of them torn, it does not match its checksum, and is written again. The snapshot follows the side file, which has
 // its windows. Otherwise a load could start from it, and know only the last batch of each producer.
 //
-// Sealing one log takes a handful of syncs, each a wait for the device. So many logs, or many
-// segments at a shutdown, are sealed in one job (SealAllJob). It writes every file under a temporary name, makes all of them durable with one
-// sync_all(), and then renames the side files and the others, with a sync_all() after each kind. If that fails, it does the
-// seals one by one.
+// Sealing one log takes a handful of syncs, each a wait for the device. So many logs, or many segments at a shutdown,
+// are sealed in one job (SealAllJob). It writes every file under a temporary name, makes all of them durable with one
+// sync_all(), and then renames the side files and the others, with a sync_all() after each kind. If that fails, it does
+// the seals one by one.
 #pragma once
 
 #include <memory>
@@ -34,13 +34,17 @@ class SealJob final : public Job {
     Disk* disk = nullptr;
     std::string directory;
     uint64_t generation = 0;
-    std::vector<std::pair<Offset, EncodedIndexes>> indexes;  // of the segments in `segments`
+    // Each segment that the job seals has its encoded indexes here.
+    std::vector<std::pair<Offset, EncodedIndexes>> indexes;
     std::vector<PendingSeal::Snapshot> snapshots;
     Bytes epochs;
-    SideFileContent side;           // the new content
-    bool durable = false;           // sync the index files too: at a shutdown
-    std::vector<Offset> segments;   // that this seals
-    std::vector<Offset> to_unlink;  // segments that the journal has released
+    SideFileContent side;
+    // At a shutdown the index files are synced too.
+    bool durable = false;
+    // The job seals the segments with these base offsets.
+    std::vector<Offset> segments;
+    // The journal has recorded the release of these segments, so their files may be unlinked.
+    std::vector<Offset> to_unlink;
   };
   explicit SealJob(Input input) : Job(JobPriority::background), input_(std::move(input)) {}
 
@@ -50,12 +54,14 @@ class SealJob final : public Job {
   [[nodiscard]] const Input& input() const { return input_; }
   [[nodiscard]] const std::optional<IoError>& error() const { return error_; }
 
-  [[nodiscard]] size_t unlinked_count() const { return unlinked_; }  // also after an error
+  // The count is also valid after an error.
+  [[nodiscard]] size_t unlinked_count() const { return unlinked_; }
 
-  // About how many syncs it takes: two for each of three files, and at a shutdown one for each index.
+  // Estimates the number of syncs in this seal. Each of three files takes two, and at a shutdown so does each segment's
+  // pair of indexes.
   [[nodiscard]] size_t sync_count() const { return 6 + 2 * (input_.durable ? input_.indexes.size() : 1); }
 
-  // --- For SealAllJob: the same in parts, without syncs
+  // --- The steps of a seal without their syncs, for SealAllJob
   IoResult<> write_all();
   IoResult<> rename_side_file();
   IoResult<> rename_auxiliary_files();
@@ -77,7 +83,7 @@ class SealJob final : public Job {
   std::optional<IoError> error_;
 };
 
-// The seals of many logs in one job.
+// Seals many logs in one job.
 class SealAllJob final : public Job {
  public:
   static constexpr std::string_view kName = "seal logs";

@@ -32,46 +32,53 @@ class SyncRounds {
  public:
   struct Options {
     size_t logs_max = 0;
-    size_t jobs_max = 0;        // of a `persisted` round
-    size_t sync_all_above = 0;  // with so many files in a round, sync_all() is cheaper than one sync each
+    // A `persisted` round is split into at most this many jobs.
+    size_t jobs_max = 0;
+    // A background round with at least this many files calls sync_all(), which is cheaper than syncing each file.
+    size_t sync_all_above = 0;
     Duration closed_delay;
-    int64_t copy_size_max = 0;  // a log with more new bytes syncs its own files
+    // A log with more new bytes than this syncs its own files, and the journal takes no copy.
+    int64_t copy_size_max = 0;
   };
 
   SyncRounds(LogHost& host, Jobs& jobs, const Options& options) : host_(host), jobs_(jobs), options_(options) {}
 
-  // --- As in LogHost
+  // --- The notifications of LogHost (log_host.h)
   void on_dirty(Log& log, Instant now);
   void on_appended(const Log& log) { appended_.push_back(log.number()); }
   void on_segment_closed(const Log& log, Instant now);
   void on_flush_due(const Log& log) { (log.is_metadata_log() ? metadata_ : background_).push_back(log.number()); }
 
-  // The dirty files become due: those of logs that are not persisted, or those that the journal has copies of.
+  // make_lazy_due() schedules a sync of the dirty logs that are not persisted. make_copied_due() does so for the
+  // persisted logs, whose batches the journal has copied.
   void make_lazy_due();
   void make_copied_due();
-  // The next frame is written as soon as possible, if there is a record for it.
+  // Asks for the journal's next frame to be written as soon as possible, if there is a record for it.
   void request_frame(JobPriority priority) { frame_priority_ = std::min(priority, frame_priority_.value_or(priority)); }
   [[nodiscard]] bool is_frame_requested() const { return frame_priority_.has_value(); }
-  // Begins the rounds that are due, unless one of their kind runs. Both return how many logs they took.
+  // start() begins each round that is due, unless a round of the same kind is running. start_frame() does so for the
+  // journal's round. Both return the number of logs that they took.
   size_t start(Instant now);
   size_t start_frame(Instant now);
-  // Returns how many logs the job had; none if it is not of a round.
+  // Returns the number of logs that the finished job covered, or nothing if the job is not part of a sync round.
   std::optional<size_t> completed(JobId id, JobResult& job, Instant now);
 
   [[nodiscard]] bool running() const;
-  // Of the rounds that run and that somebody waits for; never() if there is none.
+  // Returns the start time of the oldest running round that somebody waits for, or never() if there is none.
   [[nodiscard]] Instant oldest_began() const;
   [[nodiscard]] Instant next_deadline(Instant now) const;
-  // Returns the duration of the last round that somebody has waited for, once.
+  // Returns the duration of the last round that somebody waited for. Each duration is returned once.
   std::optional<Duration> take_round_time() { return std::exchange(round_time_, std::nullopt); }
 
  private:
   enum Kind : uint8_t { metadata, persisted, background, kind_count };
   struct Round {
-    std::vector<JobId> jobs;  // empty: none runs
+    // The list is empty while no round of this kind runs.
+    std::vector<JobId> jobs;
     Instant began;
   };
-  using Queue = std::deque<LogNumber>;  // may name a log several times
+  // A queue may name a log several times.
+  using Queue = std::deque<LogNumber>;
 
   [[nodiscard]] bool should_copy(const LogDurability& log, int64_t size) const;
   size_t start(Kind kind, Queue& queue, SyncScope scope, Instant now);
@@ -82,15 +89,20 @@ class SyncRounds {
   std::array<Round, kind_count> rounds_;
   std::optional<JobPriority> frame_priority_;
   Instant frame_began_;
-  Queue appended_;  // wait for the next frame, which copies their batches or passes them on
+  // These logs wait for the journal's next frame, which copies their batches or passes the logs on to a file sync.
+  Queue appended_;
   Queue persisted_;
   Queue metadata_;
   Queue background_;
-  Queue lazy_;          // wait for the next checkpoint
-  Queue copied_;        // the same, and are persisted
-  Queue closed_;        // lazy logs that closed a segment
-  Instant closed_due_;  // when the first of closed_ is to be synced
-  // Lazy logs with flush.ms, by when they are due. A log is listed once.
+  // These dirty logs wait for the next checkpoint. `copied_` has the persisted logs, and `lazy_` has the others.
+  Queue lazy_;
+  Queue copied_;
+  // These logs are not persisted, and have closed a segment.
+  Queue closed_;
+  // The first log in closed_ is due for its sync at this time.
+  Instant closed_due_;
+  // Orders the logs that have flush.ms and are not persisted by the time at which their sync is due. Each log is listed
+  // once.
   std::set<std::pair<Instant, LogNumber>> flushes_;
   CounterMap<LogNumber, Instant> flush_times_;
   std::optional<Duration> round_time_;

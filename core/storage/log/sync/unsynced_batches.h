@@ -1,6 +1,6 @@
-// The batches of a persisted log that are not durable yet. The journal's copies are made from these. If a sync fails, the
-// page cache is not trusted, and they are written again to a new file. They refer to the clients' bytes, and have a copy
-// of the patched header. Nothing is allocated once the ring has grown to what gathers during a sync round.
+// The batches of a persisted log that are not durable yet. The journal's copies are made from these. If a sync fails,
+// the page cache is not trusted, and they are written again to a new file. They refer to the clients' bytes, and have a
+// copy of the patched header. Nothing is allocated once the ring has grown to what gathers during a sync round.
 #pragma once
 
 #include <array>
@@ -16,20 +16,21 @@
 namespace ottla {
 
 struct UnsyncedBatch {
-  std::array<uint8_t, batch_format::kHeaderSize> header{};  // as it is in the file
-  Bytes body;                                               // what follows it
+  // The header is as it was written to the file, and the body is the rest of the batch.
+  std::array<uint8_t, batch_format::kHeaderSize> header{};
+  Bytes body;
   Offset base_offset;
 };
 
 class UnsyncedBatches {
  public:
-  // The account outlives this object.
+  // The memory account must outlive this object.
   void charge_to(MemoryAccount& account) { memory_.set_parent(&account); }
   void push(const std::array<uint8_t, batch_format::kHeaderSize>& header, Bytes body, Offset base_offset);
   // Drops the batches below `durable_end`.
   void release(Offset durable_end);
   void clear();
-  // Drops all. Batches below `end` count as missing until they are durable. Later ones are kept again.
+  // Drops all batches. Those below `end` count as missing until they are durable. Later batches are kept again.
   void forget(Offset end) {
     clear();
     missing_end_ = end;
@@ -43,8 +44,8 @@ class UnsyncedBatches {
   // Takes out all batches, in order.
   std::vector<UnsyncedBatch> take();
 
-  // False when a batch between the durable end and the log end is missing here: there was more than
-  // limits::kUnsyncedRetainedMax, or than LogHost::unsynced_size_max in all logs.
+  // Returns false if a batch between the durable end and the log end is not in memory. That happens when this log
+  // exceeds limits::kUnsyncedRetainedMax, or all logs together exceed LogHost::unsynced_size_max.
   [[nodiscard]] bool complete() const { return !missing_end_.has_value(); }
   [[nodiscard]] size_t count() const { return count_; }
   [[nodiscard]] const UnsyncedBatch& operator[](size_t index) const { return ring_[(first_ + index) % ring_.size()]; }
