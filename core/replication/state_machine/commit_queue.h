@@ -1,7 +1,8 @@
 // Requests that wait until the log is committed up to some offset. They are released in the order in which they came,
 // and none waits for longer than its deadline.
 //
-// The offsets never fall from one request to the next: each request has seen everything that was written before.
+// The offsets never decrease from one request to the next, because each request has seen everything that was written
+// before it.
 #pragma once
 
 #include <algorithm>
@@ -26,16 +27,17 @@ class CommitQueue {
   }
 
   [[nodiscard]] size_t size() const { return waiting_.size(); }
-  // No later than the first deadline. It may be earlier: the deadline of a request that has left the queue.
+  // Returns a time no later than the first deadline. It may be the earlier deadline of a request that has left the
+  // queue.
   [[nodiscard]] Instant next_deadline() const { return waiting_.empty() ? Instant::never() : earliest_; }
 
-  // Everything below `end` is committed. `done` may lead to the client's next request, which may join the queue: so the
-  // queue is checked again each time.
+  // Calls `done` for each request whose offset is committed, now that everything below `end` is. `done` may add the
+  // client's next request to the queue, so the queue is checked again after each call.
   template <class Done>
   void release(Offset end, Done&& done) {
     release(end, [](const Request&) { return true; }, done);
   }
-  // The same, up to the first request that must wait for something else.
+  // Like the overload above, but stops at the first request that `is_ready` rejects.
   template <class IsReady, class Done>
   void release(Offset end, const IsReady& is_ready, Done&& done) {
     while (!waiting_.empty() && waiting_.front().until <= end && is_ready(waiting_.front().request)) {
@@ -45,7 +47,7 @@ class CommitQueue {
     }
   }
 
-  // The first request, if all that it has seen lies below `end`.
+  // Returns the first request if everything that it has seen lies below `end`, and null otherwise.
   [[nodiscard]] const Request* first_committed(Offset end) const {
     return !waiting_.empty() && waiting_.front().until <= end ? &waiting_.front().request : nullptr;
   }
@@ -64,7 +66,8 @@ class CommitQueue {
     take([&](const Waiting& waiting) { return waiting.deadline <= now; }, late);
   }
 
-  // Everything from `end` on is lost. A request that waits for `end` itself has seen nothing of that, and stays.
+  // Refuses the requests that depend on the lost records from `end` on. A request that waits for exactly `end` has seen
+  // none of them, and stays.
   template <class Lost>
   void refuse_above(Offset end, Lost&& lost) {
     take([&](const Waiting& waiting) { return waiting.until > end; }, lost);

@@ -1,7 +1,8 @@
-// The memory of all group and transaction coordinators of a node: MemoryShare::coordinators.
+// Accounts for the memory of all group and transaction coordinators of a node (MemoryShare::coordinators).
 //
-// Hard state is charged by its TimelineMaps, to the user who has made it. The runtime measures by how much a write makes
-// it grow, and undoes the write at the limit. Soft state holds a CoordinatorMemory::Charge. A load is never refused.
+// TimelineMaps charge hard state to the user who created it. The runtime measures how much a write makes that state
+// grow, and undoes a write that exceeds the limit. Soft state holds a CoordinatorMemory::Charge. Loading a partition is
+// never refused.
 //
 // There is one rule: a user may hold only a multiple of what is still free. So the user who holds most is refused first,
 // and some memory stays free for the others.
@@ -21,25 +22,31 @@
 namespace ottla {
 
 enum class StateGrowth : uint8_t {
-  creation,  // a new group or transactional id
-  progress,  // members, commits and transactions of those that exist
-  deletion,  // a record that a deletion needs
+  // The write creates a group or a transactional id.
+  creation,
+  // The write adds members, commits or transactions to an existing group or transactional id.
+  progress,
+  // The write is part of a deletion, and is never refused.
+  deletion,
 };
 
 // A user's groups and transactional ids count separately, because all anonymous clients are one user.
 enum class StateKind : uint8_t { groups, transactions };
 
-// What the users hold in one coordinator, by their names. That of anonymous clients is empty.
-inline constexpr size_t kOwnerSizeMax = 100;  // a longer name is cut
+// Holdings maps each user's name to the memory that the user holds in one coordinator. Anonymous clients have the empty
+// name.
+// A name that is longer than kOwnerSizeMax is truncated.
+inline constexpr size_t kOwnerSizeMax = 100;
 struct Holding {
   size_t size = 0;
-  size_t loaded_size = 0;  // when the coordinator began to serve
+  // The size at the time when the coordinator finished loading.
+  size_t loaded_size = 0;
 };
 using Holdings = std::map<std::string, Holding, std::less<>>;
 
 class CoordinatorMemory {
  public:
-  // It is released when it is destroyed. The memory outlives it.
+  // A charge is released when it is destroyed. The CoordinatorMemory must outlive it.
   class Charge {
    public:
     Charge() = default;
@@ -66,24 +73,27 @@ class CoordinatorMemory {
     size_t size = 0;
   };
 
-  // The holdings count until they are removed.
+  // Registers a coordinator's holdings, which count against the limit until remove() is called.
   void add(const Holdings& holdings, StateKind kind) { coordinators_.emplace_back(&holdings, kind); }
   void remove(const Holdings& holdings);
 
-  // `user` is empty for what a coordinator does by itself. `size` has not been charged yet, and will be soft state.
+  // `user` is unset for what a coordinator does by itself. `size` is additional soft state that has not been charged
+  // yet.
   [[nodiscard]] bool has_room(StateGrowth growth, StateKind kind, std::optional<std::string_view> user,
                               size_t size = 0) const;
   // A write that replaces a value needs memory too, until it is committed.
   [[nodiscard]] bool has_room_for_uncommitted() const {
     return uncommitted.size() <= size_max / 8 || all.size() <= size_max;
   }
-  // A node may take over more than its limit. Those groups still get room for their progress.
+  // After a failover, a node may load more state than its limit allows. This call raises the limit, so that the loaded
+  // groups can still make progress.
   void on_loaded() { loaded_size_ = all.size(); }
   [[nodiscard]] Holder largest_holder() const;
 
   size_t size_max = SIZE_MAX;
   MemoryAccount all;
-  MemoryAccount uncommitted{&all};  // previous values, which a rollback would restore
+  // This account holds the previous values that a rollback would restore.
+  MemoryAccount uncommitted{&all};
 
  private:
   MemoryAccount soft_{&all};

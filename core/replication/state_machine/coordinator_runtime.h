@@ -11,10 +11,11 @@
 // shard rebuilds its soft state. That is not safe in the middle of an operation. So if a full batch is refused there,
 // further writes of that operation are refused too, and the batch is rolled back afterwards.
 //
-// Only this runtime writes to the log while we lead. An administrator's tool may do so nevertheless. Then the shard is
-// loaded again, because its state is no longer what the log says.
+// Normally only this runtime writes to the log while this node leads. If an administrator's tool writes to it anyway,
+// the shard is loaded again, because its state no longer matches the log.
 //
-// Turn: tick(); requests; flush(); then the owner runs the log's turn, which notifies this object.
+// In each turn the owner calls tick(), handles requests and calls flush(). Then it runs the log's turn, which notifies
+// the runtime.
 #pragma once
 
 #include <functional>
@@ -37,24 +38,31 @@ namespace ottla {
 class CoordinatorRuntime final : private ReplicatedLog::Observer, private CoordinatorWriter {
  public:
   struct Options {
-    std::string name;                            // for log lines: "__consumer_offsets-7"
-    CoordinatorShardFactory* factory = nullptr;  // these three outlive the runtime
+    // The name appears in log lines, such as "__consumer_offsets-7".
+    std::string name;
+    // `factory`, `log` and `sink` must outlive the runtime.
+    CoordinatorShardFactory* factory = nullptr;
     ReplicatedLog* log = nullptr;
     LogSink* sink = nullptr;
-    size_t batch_size_max = 0;  // max.message.bytes of the topic
+    // The topic's max.message.bytes.
+    size_t batch_size_max = 0;
     CompressionType compression = CompressionType::none;
     Duration commit_timeout = Duration::from_s(5);
-    size_t load_step = size_t{256} << 10;  // bytes to read at a time
-    TurnBudget* budget = nullptr;  // shared with other runtimes, and renewed by their owner; null: one of its own
-    CoordinatorMemory* memory = nullptr;  // shared too, and outlives them; null: there is no limit
+    // The number of bytes that a load reads at a time.
+    size_t load_step = size_t{256} << 10;
+    // The budget is shared with other runtimes, and their owner renews it. If it is null, the runtime has its own.
+    TurnBudget* budget = nullptr;
+    // The memory is shared with other runtimes, and must outlive them. If it is null, there is no limit.
+    CoordinatorMemory* memory = nullptr;
     StateKind kind = StateKind::groups;
-    const TimeAdvances* time_advances = nullptr;  // only in a test cluster; outlives the runtime
+    // Only a test cluster has time advances. They must outlive the runtime.
+    const TimeAdvances* time_advances = nullptr;
     // Called before the runtime gains or loses its leadership, or fails. The owner calls set_time() then.
     std::function<void()> on_activity = {};
   };
   enum class State : uint8_t { idle, loading, active, failed };
 
-  // Observes the log from now on.
+  // The runtime registers itself as the observer of the log.
   CoordinatorRuntime(Options options, Instant now, Timestamp wall);
   ~CoordinatorRuntime() override;
   CoordinatorRuntime(const CoordinatorRuntime&) = delete;
@@ -68,33 +76,36 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
     now_ = now;
     wall_ = wall;
   }
-  // Appends what was written. True: there was something to append.
+  // Appends the open batch to the log. Returns true if there was something to append.
   bool flush();
   // Appends a transaction's marker and notifies the shard that the transaction has ended. The reply goes out when the
   // marker is committed. The marker is appended at once, because only the log knows whether it comes too late
-  // (transaction_coordinator_fenced, invalid_producer_epoch). After an error nothing has happened. To be called while
-  // active, and never from within the shard.
+  // (transaction_coordinator_fenced, invalid_producer_epoch). After an error nothing has happened. Call this only while
+  // the runtime is active, and never from within the shard.
   ErrorCode end_transaction(TransactionEnd end, int16_t transaction_version, ReplyPtr& reply);
-  // Calls the shard's expire_now() once for this round. True when what that has written is committed. Only while active.
+  // Calls the shard's expire_now() once per round. Returns true when the resulting records are committed. The runtime
+  // must be active.
   bool catch_up(uint64_t round);
-  // The log has gone, or will go before the next call. Refuses everything that waits, and never touches the log again.
+  // Call this when the log is destroyed, or is about to be. The runtime refuses all waiting requests, and never touches
+  // the log again.
   void abandon();
-  // Refuses everything that waits, and serves nothing from now on.
+  // Refuses all waiting requests, and serves no more from now on.
   void stop(ErrorCode reason);
 
   [[nodiscard]] State state() const { return state_; }
-  // To be called before each operation. An error is the response to the request: the operation cannot begin.
+  // Call this before each operation. If it returns an error, the operation must not begin, and the error is the
+  // response.
   [[nodiscard]] ErrorCode check();
-  // Only while active.
+  // The shard exists only while the runtime is active.
   [[nodiscard]] CoordinatorShard& shard() {
     OTTLA_ASSERT(state_ == State::active);
     return *shard_;
   }
   [[nodiscard]] CoordinatorWriter& writer() { return *this; }
-  // Also set while the reads of a load keep failing.
+  // Returns why the runtime has failed. The reason is also set while the reads of a load keep failing.
   [[nodiscard]] const std::string& failure() const { return failure_; }
   [[nodiscard]] size_t waiting_count() const { return deferred_replies_.size(); }
-  // Includes those of the shard.
+  // Checks the invariants of the runtime and of its shard.
   void check_invariants(const InvariantCheck& check) const;
 
  private:
@@ -141,27 +152,36 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
   const Options options_;
   TurnBudget own_budget_;
   CoordinatorMemory own_memory_;
-  ReplicatedLog* log_;  // null: abandoned
+  // The log is null after abandon().
+  ReplicatedLog* log_;
   Instant now_;
   Timestamp wall_;
 
   State state_ = State::idle;
   std::string failure_;
-  LeaderEpoch epoch_ = kNoLeaderEpoch;    // of our leadership, unless idle
-  Offset load_end_{0};                    // where the log ended when we became its leader
-  Offset position_{0};                    // how far the load has come
-  Instant next_read_ = Instant::never();  // never: the load waits for a call of the log
-  int failed_read_count_ = 0;             // in a row
+  // The epoch in which this node leads the partition, unless the runtime is idle.
+  LeaderEpoch epoch_ = kNoLeaderEpoch;
+  // Where the log ended when this node became its leader.
+  Offset load_end_{0};
+  // The offset up to which the load has read the log.
+  Offset position_{0};
+  // The time of the load's next read. It is never() while the load waits for a notification from the log.
+  Instant next_read_ = Instant::never();
+  // The number of consecutive reads that have failed.
+  int failed_read_count_ = 0;
   size_t unknown_count_ = 0;
 
   std::unique_ptr<Timeline> timeline_;
   std::unique_ptr<CoordinatorShard> shard_;
 
-  Offset written_end_{0};  // after everything that was written, appended or not
+  // The offset after the last record that was written, including those in the open batch.
+  Offset written_end_{0};
   Offset committed_end_{0};
   CommitQueue<ReplyPtr> deferred_replies_;
-  uint64_t catch_up_round_ = 0;         // 0 after a load or a rollback
-  std::optional<Offset> catch_up_end_;  // written_end_, when the shard had finished that round
+  // The round is reset to 0 by a load or a rollback.
+  uint64_t catch_up_round_ = 0;
+  // The value of written_end_ when the shard finished expiring for catch_up_round_.
+  std::optional<Offset> catch_up_end_;
 
   // Records that the log refused, and that have yet to be rolled back.
   struct FailedAppend {

@@ -1,7 +1,7 @@
 // A CoordinatorShard is the replicated state machine of one partition of __consumer_offsets or __transaction_state. It
-// runs in the runtime (coordinator_runtime.h). It decides by its hard state, but never changes that directly. It writes
-// records, and only their replay changes hard state, both now and after every load. So a coordinator knows exactly what
-// its log says, after every prefix.
+// runs in the runtime (coordinator_runtime.h). It makes decisions based on its hard state, but never changes that state
+// directly. It writes records, and only their replay changes hard state, both now and after every load. So a
+// coordinator knows exactly what its log says, at every offset.
 //
 //   hard state   lies in TimelineMaps; only replay() and replay_end_transaction_marker() change it
 //   soft state   sessions and waiting requests; on_loaded() and on_rolled_back() make it from the hard state
@@ -11,7 +11,7 @@
 // to the writer. The reply goes out when everything that was written so far is committed, because the operation may
 // have looked at all of it. An operation that reads only committed state may respond at once.
 //
-// A shard is made for one leadership and ends with it.
+// A shard is created for one leader epoch, and is destroyed when that ends.
 #pragma once
 
 #include <memory>
@@ -37,9 +37,9 @@ class Reply {
   virtual ~Reply() = default;
   virtual void send() = 0;
   virtual void refuse(ErrorCode error) = 0;
-  // The client, for log lines. Empty if it is not known.
+  // Returns the client's user for log lines, or an empty string if it is not known.
   [[nodiscard]] virtual std::string user() const { return {}; }
-  // The user who owns the state that the operation makes. Empty for an anonymous client.
+  // Returns the user who owns the state that the operation creates. The name is empty for an anonymous client.
   [[nodiscard]] virtual std::string_view owner() const { return {}; }
 };
 using ReplyPtr = std::unique_ptr<Reply>;
@@ -48,7 +48,8 @@ using ReplyPtr = std::unique_ptr<Reply>;
 struct StateAdmission {
   StateGrowth growth = StateGrowth::progress;
   const Reply* client = nullptr;
-  ErrorCode refusal = ErrorCode::group_max_size_reached;  // progress gets coordinator_not_available, and is retried
+  // The error for a refused creation. Refused progress gets coordinator_not_available instead, which clients retry.
+  ErrorCode refusal = ErrorCode::group_max_size_reached;
 };
 
 // The records of one operation, which are written together or not at all. Adding a record copies its key and value.
@@ -56,7 +57,8 @@ class CoordinatorRecords {
  public:
   struct View {
     BytesView key;
-    std::optional<BytesView> value;  // nothing: a tombstone
+    // A record without a value is a tombstone.
+    std::optional<BytesView> value;
   };
 
   // `write_key` and `write_value` each get a buffer, and append their bytes to it.
@@ -78,9 +80,9 @@ class CoordinatorRecords {
   [[nodiscard]] View operator[](size_t index) const;
   // An upper bound for the space that the records take in a batch.
   [[nodiscard]] size_t size_in_batch() const;
-  // No batch can hold them, so there is no point in adding more.
+  // Whether the records are too large for any batch, so that there is no point in adding more.
   [[nodiscard]] bool is_oversized() const { return bytes_.size() > limits::kMaxMessageBytesDefault; }
-  // Records that need not be written together should be written now.
+  // Whether the records are so large that the caller should write them now, unless more must be written with them.
   [[nodiscard]] bool is_large() const { return bytes_.size() > limits::kMaxMessageBytesDefault / 2; }
   void clear();
 
@@ -106,25 +108,26 @@ struct ProducerIdAndEpoch {
 class CoordinatorWriter {
  public:
   virtual ~CoordinatorWriter() = default;
-  // Writes all the records, or none of them. Without an error they have been replayed. They may still be lost; then
-  // on_rolled_back() is called. message_too_large: they are more than one batch can hold, and nothing has happened.
-  // Records that make the state grow may be refused as by admit().
+  // Writes all the records, or none of them. On success they have been replayed, but may still be lost, in which case
+  // on_rolled_back() is called. Fails with message_too_large if they do not fit in one batch. Records that make the
+  // state grow may be refused as in admit().
   virtual ErrorCode write(const CoordinatorRecords& records, const ProducerIdAndEpoch& transaction = {}) = 0;
-  // Sends the reply when everything written so far is committed. Refuses it when that is lost or takes too long.
+  // Sends the reply when everything written so far is committed. Refuses the reply if those records are lost, or if
+  // their commit times out.
   virtual void respond(ReplyPtr reply) = 0;
   // The epoch in which this node leads the partition.
   [[nodiscard]] virtual LeaderEpoch epoch() const = 0;
   // Returns the age of a timestamp that a broker has set. In a test cluster, it includes the time that was advanced.
   [[nodiscard]] virtual Duration age_of(Timestamp stamped, Timestamp wall) const = 0;
-  // For work that nobody waits for, such as expiration. What does not fit continues in the next tick.
+  // Returns the budget for background work, such as expiration. Work that exceeds it continues in the next tick.
   virtual TurnBudget& budget() = 0;
   virtual CoordinatorMemory& memory() = 0;
   // Checks that there is room for `size` more bytes. Otherwise reports the limit, and returns the error for the client.
   virtual ErrorCode admit(const StateAdmission& admission, size_t size) = 0;
 };
 
-// The error for the client when CoordinatorWriter::write refused its operation. message_too_large would speak of a
-// batch that the client sent, but this batch is ours; `too_large` is what the operation returns instead.
+// Returns the error for the client after CoordinatorWriter::write() has failed. message_too_large is replaced by
+// `too_large`, because the client would take it to be about a batch of its own.
 [[nodiscard]] constexpr ErrorCode client_error_of_write(ErrorCode error,
                                                         ErrorCode too_large = ErrorCode::unknown_server_error) {
   return error == ErrorCode::message_too_large ? too_large : error;
@@ -143,7 +146,7 @@ class CoordinatorShard {
   virtual ~CoordinatorShard() = default;
 
   // --- Hard state
-  // False: the record is of an unknown kind, probably written by a newer version. It is ignored.
+  // Returns false, and ignores the record, if it is of an unknown kind. A newer version has probably written it.
   virtual bool replay(const ReplayedRecord& record) = 0;
   virtual void replay_end_transaction_marker(const ProducerIdAndEpoch& transaction, bool committed) {
     (void)transaction;
@@ -151,33 +154,33 @@ class CoordinatorShard {
   }
 
   // --- Soft state
-  // The hard state is complete. Operations may follow.
+  // The runtime calls this when the hard state is completely loaded. Operations may follow.
   virtual void on_loaded(Instant now, Timestamp wall) = 0;
-  // Records that could not be appended are gone from the hard state again. The shard refuses the requests that wait in
-  // its soft state and rebuilds that state, because it may rest on those records.
+  // The runtime calls this after it has undone records that could not be appended. The shard refuses the requests that
+  // wait in its soft state, and rebuilds that state, because it may depend on those records.
   virtual void on_rolled_back(ErrorCode reason) = 0;
-  // The shard ends, and refuses the requests that wait in its soft state.
+  // The runtime calls this before it destroys the shard. The shard refuses the requests that wait in its soft state.
   virtual void on_unloaded(ErrorCode reason) = 0;
 
   virtual void tick(Instant now, Timestamp wall) = 0;
   [[nodiscard]] virtual Instant next_deadline() const = 0;
-  // Whether it has asked another module for something, and gets the result directly. It is ticked in every turn then.
-  // Otherwise it is ticked only at its deadline, and before an operation.
+  // Whether the shard is waiting for a result from another module. If so, it is ticked in every turn. Otherwise it is
+  // ticked only at its deadline, and before an operation.
   [[nodiscard]] virtual bool awaits_results() const { return false; }
 
   // A test has advanced time (core/foundation/model/time_advances.h). The next ticks expire what is old enough now.
   virtual void expire_now() {}
-  // Whether some of the records for that have yet to be written.
+  // Whether the shard still has records to write for the last expire_now().
   [[nodiscard]] virtual bool is_expiring() const { return false; }
 
-  // States what holds between two operations.
+  // Checks the conditions that must hold between two operations.
   virtual void check_invariants(const InvariantCheck& /*check*/) const {}
 };
 
 class CoordinatorShardFactory {
  public:
   virtual ~CoordinatorShardFactory() = default;
-  // Both outlive the shard.
+  // The timeline and the writer outlive the shard.
   virtual std::unique_ptr<CoordinatorShard> make(Timeline& timeline, CoordinatorWriter& writer) = 0;
 };
 

@@ -1,5 +1,5 @@
-// The heap memory that a value owns. A struct lists its members that own some in owned_parts(), as std::tie() of them.
-// A struct without that counts as 0.
+// Estimates the heap memory that a value owns. A struct lists its members that own memory in owned_parts(), which
+// returns a std::tie() of them. A struct without that method counts as 0.
 #pragma once
 
 #include <cstddef>
@@ -9,7 +9,8 @@
 
 namespace ottla {
 
-inline constexpr size_t kAllocationOverhead = 16;  // the allocator's header and rounding
+// The overhead covers the allocator's header and its rounding.
+inline constexpr size_t kAllocationOverhead = 16;
 inline constexpr size_t kTreeNodeOverhead = 4 * sizeof(void*) + kAllocationOverhead;
 
 template <class T>

@@ -1,5 +1,6 @@
-// Maps that know two of their states: the newest one, and the one up to the committed end of the log. Records are
-// replayed when they are written, so the newest state may rest on records that get lost. Then it is rolled back.
+// Maps that keep two versions of their state: the newest one, and the one at the committed end of the log. Records are
+// replayed when they are written, so the newest state may depend on records that are later lost. It is then rolled
+// back.
 //
 //   Timeline timeline;
 //   TimelineMap<std::string, Value> values(timeline);
@@ -10,7 +11,8 @@
 //   timeline.commit(Offset(8));
 //
 // Each change keeps the previous value until its record is committed. Changes by records that are committed already
-// keep nothing, so loading costs no more than with a plain map. Offsets rise. A record may change any number of keys.
+// keep nothing, so loading costs no more than with a plain map. Offsets must not decrease. A record may change any
+// number of keys.
 #pragma once
 
 #include <algorithm>
@@ -41,22 +43,25 @@ class Timeline {
   Timeline(const Timeline&) = delete;
   Timeline& operator=(const Timeline&) = delete;
 
-  // The following changes come from the record at this offset.
+  // Attributes the following changes to the record at this offset.
   void advance(Offset at) {
     OTTLA_ASSERT(at >= current_offset_, at, current_offset_);
     current_offset_ = at;
   }
-  // The following changes come from this user. An entry belongs to the first named user who sets it. Without a name, they
-  // come from the owner of the first entry that they change: a transaction's marker acts for the user of its offsets.
+  // Attributes the following changes to this user. An entry belongs to the first named user who sets it. If the name is
+  // empty, the changes are attributed to the owner of the first entry that they change. So a transaction marker acts
+  // for the user who committed its offsets.
   void act_for(std::string_view user) {
     user_ = user;
     user_size_max_ = std::max(user_size_max_, user.size());
   }
   [[nodiscard]] const std::string& user() const { return user_; }
-  [[nodiscard]] size_t user_size_max() const { return user_size_max_; }  // so far
-  // Notes how much each user holds now.
+  // Returns the length of the longest user name so far.
+  [[nodiscard]] size_t user_size_max() const { return user_size_max_; }
+  // Records how much memory each user holds at the end of a load.
   void on_loaded();
-  // Records below `end` can no longer be rolled back. Before a load, `end` is the end of what will be read.
+  // Commits the records below `end`, which can then no longer be rolled back. Before a load, `end` is the end of what
+  // will be read.
   void commit(Offset end);
   // Undoes the changes by records at `end` and above. `end` is not below the committed end.
   void roll_back(Offset end);
@@ -99,10 +104,10 @@ class Timeline {
     newest_.charge(size);
     owner.second.size += size;
   }
-  // The owner is gone if it holds nothing any more.
+  // Releases memory that an owner holds, and erases the owner if it has none left.
   void release(Owner& owner, size_t size);
 
-  // Records a change. True: the previous value has to be kept.
+  // Records a change. Returns true if the previous value has to be kept for a rollback.
   bool record_change(Store* store, void* entry) {
     if (current_offset_ < committed_end_) return false;
     changes_.push_back({current_offset_, store, entry});
@@ -112,7 +117,8 @@ class Timeline {
   std::vector<const Store*> stores_;
   Offset current_offset_{0};
   Offset committed_end_{0};
-  std::deque<Change> changes_;  // those that are not committed, in their order
+  // The uncommitted changes, oldest first.
+  std::deque<Change> changes_;
   CoordinatorMemory* memory_ = nullptr;
   Holdings holdings_;
   std::string user_;
@@ -132,7 +138,7 @@ class TimelineMap final : private Timeline::Store {
   TimelineMap(const TimelineMap&) = delete;
   TimelineMap& operator=(const TimelineMap&) = delete;
 
-  // Pointers are valid until the key is changed, committed or rolled back.
+  // The returned pointers are valid until the key is changed, committed or rolled back.
   template <class Key>
   [[nodiscard]] const V* find(const Key& key) const {
     const auto found = entries_.find(key);
@@ -144,7 +150,7 @@ class TimelineMap final : private Timeline::Store {
     return found == entries_.end() ? nullptr : committed(found->second);
   }
 
-  // Only replay changes values.
+  // Only the replay of a record may change a value.
   template <class Key>
   void set(const Key& key, V value) {
     auto found = entries_.find(key);
@@ -164,8 +170,8 @@ class TimelineMap final : private Timeline::Store {
     if (found != entries_.end() && found->second.value.has_value()) put(*found, std::nullopt);
   }
 
-  // In the order of keys, from the first at or after `from`; stops when `visit` (of key and value) says false. The map
-  // must not change meanwhile.
+  // Calls visit(key, value) in key order, beginning with the first key at or after `from`, until it returns false. The
+  // map must not change meanwhile.
   template <class Key, class Visit>
   void for_each_from(const Key& from, Visit&& visit) const {
     walk(entries_.lower_bound(from), &newest, visit);
@@ -183,7 +189,8 @@ class TimelineMap final : private Timeline::Store {
     walk(entries_.begin(), &committed, visit);
   }
 
-  [[nodiscard]] size_t size() const { return size_; }  // newest
+  // Returns the number of keys in the newest state.
+  [[nodiscard]] size_t size() const { return size_; }
   [[nodiscard]] bool empty() const { return size_ == 0; }
 
  private:
@@ -224,7 +231,8 @@ class TimelineMap final : private Timeline::Store {
     size_ += value.has_value() ? 1 : 0;
     size_ -= entry.value.has_value() ? 1 : 0;
     std::swap(entry.value, value);
-    timeline_.charge(*entry.owner, owned_size(entry.value) - owned_size(value));  // it wraps around if that is less
+    // If the new value is smaller, the unsigned difference wraps around, which lowers the charge.
+    timeline_.charge(*entry.owner, owned_size(entry.value) - owned_size(value));
   }
 
   void put(Node& node, std::optional<V> value) {
@@ -262,7 +270,8 @@ class TimelineMap final : private Timeline::Store {
     undo_log.values[undo_log.first].reset();
     if (++undo_log.first == undo_log.values.size()) {
       node.second.undo_log.reset();
-    } else if (2 * undo_log.first >= undo_log.values.size()) {  // a busy key always has an uncommitted change
+    } else if (2 * undo_log.first >= undo_log.values.size()) {
+      // A busy key always has an uncommitted change, so its undo log never empties and must be trimmed.
       const auto unneeded = static_cast<ptrdiff_t>(std::exchange(undo_log.first, 0));
       undo_log.values.erase(undo_log.values.begin(), undo_log.values.begin() + unneeded);
     }
