@@ -1,13 +1,14 @@
-// The moves that the active controller makes by itself, with ottla.balance.auto. The planner (core/replication/balance) chooses them.
+// Decides which replicas the active controller moves by itself when ottla.balance.auto is on. The planner
+// (core/replication/balance) chooses the moves.
 //
 //   a dead node   has been down for ottla.balance.dead.node.ms. Its replicas are rebuilt on the others, unless a third
 //                 of the nodes or a whole rack is down: then the cause is a network or a power supply, and copies would
 //                 only add to the load
 //   a balance     evens out replicas and leaders, when no node has come or gone for ottla.balance.delay.ms
 //
-// It starts some moves at a time, and only while no reassignment makes progress. It changes no pinned partition. Its moves are
-// ordinary reassignments, so they are in the metadata and survive this controller. All else is lost with the leadership:
-// the next controller waits its own delays, and plans again.
+// The balancer starts a few moves at a time, and only while no reassignment is making progress. It changes no pinned
+// partition. Its moves are ordinary reassignments, so they are in the metadata and survive a controller failover. The
+// rest of its state is lost then: the next controller starts its delays again, and makes a new plan.
 #pragma once
 
 #include <deque>
@@ -33,26 +34,27 @@ class AutoBalancer {
       : node_(node), jobs_(jobs), sink_(sink), changed_at_(now) {}
 
   void on_usage(BrokerId broker, const DiskUsage& usage) { usage_[broker] = usage; }
-  // It needs no deadline, because heartbeats cause turns.
+  // The balancer needs no deadline, because heartbeats cause regular turns.
   [[nodiscard]] bool is_due(Instant now) const { return now >= next_step_; }
-  // The moves to start now. They are valid in the image.
+  // Returns the moves to start now. They are valid for `image`.
   std::vector<PlannedMove> step(const ImagePtr& image, const BrokerSessions& sessions, Instant now);
-  // None of them could be started.
+  // Call this if none of the moves from step() could be started.
   void on_refused(Instant now);
   void completed(JobId id, Job& result, Instant now);
 
-  // A sentence for operators; empty if there is nothing to say.
+  // Returns a sentence for operators about what the balancer is doing. It is empty if there is nothing to report.
   [[nodiscard]] const std::string& status() const { return status_; }
   [[nodiscard]] uint64_t started_count() const { return started_count_; }
   [[nodiscard]] size_t dead_count() const;
 
  private:
   void observe_nodes(const MetadataImage& image, const BrokerSessions& sessions, Instant now);
-  // Why no dead node's replicas are rebuilt; empty if they may be.
+  // Returns the reason why the replicas of dead nodes must not be rebuilt now, or an empty string if they may be.
   [[nodiscard]] std::string find_outage(const MetadataImage& image) const;
   // Reassignments that cannot complete.
   struct StuckMoves {
-    std::vector<PlannedMove> changed;  // those that the controller may cancel, or give another target
+    // The stuck moves that the controller may cancel or give another target.
+    std::vector<PlannedMove> changed;
     size_t other_count = 0;
   };
   [[nodiscard]] StuckMoves find_stuck_moves(const MetadataImage& image) const;
@@ -67,12 +69,14 @@ class AutoBalancer {
   Nodes nodes_;
   std::map<BrokerId, Instant> down_since_;
   std::map<BrokerId, DiskUsage> usage_;
-  Instant changed_at_;  // of nodes_
+  // The time at which nodes_ last changed.
+  Instant changed_at_;
   Instant next_step_;
   Instant next_plan_;
   std::optional<JobId> job_;
   std::deque<PlannedMove> planned_;
-  bool is_moving_ = false;  // the reassignments that run are its own
+  // True if the balancer itself started the running reassignments.
+  bool is_moving_ = false;
   std::string status_;
   uint64_t started_count_ = 0;
 };

@@ -6,8 +6,9 @@
 // Time in which this node was paused does not count: a process that was stopped for a minute must not fence the others
 // when it resumes. So the sessions have a clock of their own, and a long gap between two ticks moves it only a little.
 //
-// A session has expired when its timeout has passed and then a whole turn, in which all pending input was read. It does
-// not expire while the broker waits for a response from here, because the next heartbeat comes only after that.
+// A session expires when its timeout has passed, followed by a whole turn in which all pending input was read. It does
+// not expire while the broker waits for a response from the controller, because the broker sends its next heartbeat
+// only after that response.
 #pragma once
 
 #include <functional>
@@ -23,7 +24,7 @@
 
 namespace ottla {
 
-// Whether these positions differ from those that the image has for the broker.
+// Whether the journal positions that a broker reports differ from those that the image has for it.
 [[nodiscard]] bool are_new_positions(const MetadataImage& image, BrokerId broker,
                                      const std::vector<DirectoryPosition>& positions);
 
@@ -31,40 +32,41 @@ class BrokerSessions {
  public:
   BrokerSessions(Duration timeout, Instant now) : timeout_(timeout), tick_max_(timeout / 3), last_tick_(now) {}
 
-  // This node is the active controller now. Unfenced brokers have one timeout to send a heartbeat, the former leader
-  // what is left of its own.
+  // Starts the sessions when this node becomes the active controller. Unfenced brokers get one full timeout to send a
+  // heartbeat. The former leader gets only the rest of its own timeout.
   void begin(const MetadataImage& image, const FormerLeader& former);
   void end();
   void tick(Instant now);
   [[nodiscard]] Instant next_deadline() const;
   [[nodiscard]] Instant clock() const { return clock_; }
 
-  // The broker has sent a request, registered in `epoch`, with an image that ends at `metadata_end`.
+  // Renews a broker's session. `epoch` is its broker epoch, and `metadata_end` is the end of its metadata image.
   void on_request(BrokerId broker, int64_t epoch, Offset metadata_end);
   void on_response(BrokerId broker);
-  // Notes the clock and the positions in a heartbeat that on_request() was called for.
+  // Records the wall clock and the journal positions of a heartbeat. Call on_request() for the heartbeat first.
   void on_heartbeat(const BrokerHeartbeat& heartbeat);
   [[nodiscard]] ClockComparison compare_clock(BrokerId broker) const;
-  // The reported positions that the image lacks.
+  // Returns the journal positions that brokers have reported and that the image does not have yet.
   [[nodiscard]] JournalPositions new_positions(const MetadataImage& image) const;
-  // What brokers have reported of partitions that need unclean recovery.
+  // Returns the brokers' reports about partitions that need unclean recovery.
   [[nodiscard]] UncleanRecovery& recovery() { return recovery_; }
   [[nodiscard]] const UncleanRecovery& recovery() const { return recovery_; }
   // The broker's process is gone, so there is no need to wait until its session expires.
   void on_process_exit(BrokerId broker);
-  // Its leaderships went to others by records that end at `end`.
+  // Records that the broker's leaderships were moved to other brokers, by metadata records that end at `end`.
   void on_leadership_transfer(BrokerId broker, Offset end);
 
   // Whether the broker has an unexpired session with this controller in that epoch.
   [[nodiscard]] bool has_session(BrokerId broker, int64_t epoch) const;
-  // Whether the broker has not contacted this controller yet, and still has time to.
+  // Whether the broker has not contacted this controller yet, but its session has not expired either.
   [[nodiscard]] bool awaits_first_heartbeat(BrokerId broker) const;
-  // Whether all active brokers except `but` have read the log up to `end`.
+  // Whether all active brokers except `but` have read the metadata log up to `end`.
   [[nodiscard]] bool all_caught_up_to(const MetadataImage& image, Offset end, BrokerId but) const;
   // Whether all other active brokers know of the leaderships that they got from this broker.
   [[nodiscard]] bool is_leadership_transferred(const MetadataImage& image, BrokerId broker) const;
 
-  // A broker whose session has expired, as of the last tick. Then forget() it, or postpone() the decision.
+  // Returns a broker whose session had expired at the last tick. The caller must then call forget() or postpone() for
+  // it.
   [[nodiscard]] std::optional<BrokerId> expired();
   void forget(BrokerId broker) { sessions_.erase(broker); }
   void postpone(BrokerId broker);
@@ -76,12 +78,17 @@ class BrokerSessions {
 
  private:
   struct Session {
-    Instant end;                              // by clock_
-    int64_t epoch = -1;                       // -1: it has not contacted this controller
-    Offset metadata_end{0};                   // of its image
-    Offset transfer_end{0};                   // the others must have read the log up to here before it may stop
-    int pending_requests = 0;                 // that wait for a response
-    std::optional<Timestamp> clock_origin{};  // what its wall clock showed when this node's monotonic clock began
+    // The time on clock_ at which the session expires.
+    Instant end;
+    // The broker epoch is -1 until the broker has contacted this controller.
+    int64_t epoch = -1;
+    Offset metadata_end{0};
+    // The other brokers must have read the metadata log up to this offset before this broker may shut down.
+    Offset transfer_end{0};
+    // The number of the broker's requests that are waiting for a response.
+    int pending_requests = 0;
+    // What the broker's wall clock showed when the controller's monotonic clock was zero.
+    std::optional<Timestamp> clock_origin{};
     std::vector<DirectoryPosition> positions{};
   };
 
@@ -89,7 +96,8 @@ class BrokerSessions {
   Duration tick_max_;
   Instant last_tick_;
   Instant clock_;
-  Instant next_expiry_ = Instant::never();  // no session ends earlier
+  // No session expires before this time.
+  Instant next_expiry_ = Instant::never();
   std::map<BrokerId, Session> sessions_;
   UncleanRecovery recovery_;
 };

@@ -32,52 +32,64 @@ struct ForwardedRequest {
   int16_t api_key = 0;
   int16_t api_version = 0;
   Bytes body;
-  bool is_internal = false;  // a node's own request, which needs no authorization
+  // A node's own requests are internal, and need no authorization.
+  bool is_internal = false;
   Principal principal = Principal::anonymous();
   std::string client_id;
-  std::string client_host;  // "127.0.0.1"
+  // The client's IP address, such as "127.0.0.1".
+  std::string client_host;
   int64_t timeout_ms = 0;
 };
 
-// A broker that has started registers its new incarnation. It stays fenced until a heartbeat says that its image has
-// this registration. The same incarnation registers again when a directory becomes full, stalls, recovers or fails.
+// A broker registers its new incarnation when it starts. It stays fenced until a heartbeat shows that its image
+// includes the registration. A running broker registers again when a directory becomes full, stalls, recovers or fails.
 struct RegisterBroker {
-  BrokerId id = kNoBroker;  // kNoBroker: the node is new, and gets a free one (core/broker/peers/quorum_requests.cc)
+  // A new node sends kNoBroker, and is given a free id (core/broker/peers/quorum_requests.cc).
+  BrokerId id = kNoBroker;
   Incarnation incarnation;
   std::optional<std::string> rack;
   std::vector<ListenerImage> listeners;
-  std::vector<Uuid> directories;  // for partitions; none: the node is only a controller, and stays fenced
-  std::vector<FeatureRange> features = registered_features();  // empty: a release from before ottla.version
-  // How the broker's previous incarnation ended, which decides in which ELRs it stays.
+  // The data directories that can hold partitions. A node without any is only a controller, and stays fenced.
+  std::vector<Uuid> directories;
+  // The list of features is empty if the broker runs a release from before ottla.version.
+  std::vector<FeatureRange> features = registered_features();
+  // How the broker's previous incarnation ended. This decides whether its replicas stay in their ELRs.
   ShutdownKind last_shutdown = ShutdownKind::power_lost;
-  bool is_invited = false;   // the controller's own node has checked its invitation; never sent to another node
-  std::string machine{};     // as in BrokerImage
-  std::vector<Uuid> full{};  // the same
+  // True if the controller's own node has checked the broker's invitation. The flag is never sent to another node.
+  bool is_invited = false;
+  // `machine`, `full` and `stalled` mean the same as in BrokerImage.
+  std::string machine{};
+  std::vector<Uuid> full{};
   std::vector<Uuid> stalled{};
-  std::vector<DirectoryPosition> positions{};  // as its start has found them
+  // The journal positions that the broker found in its data directories at startup.
+  std::vector<DirectoryPosition> positions{};
 };
 struct BrokerHeartbeat {
   BrokerId id = kNoBroker;
   int64_t epoch = -1;
-  Offset metadata_end;  // the end of its image
+  // The offset up to which the broker has applied the metadata log.
+  Offset metadata_end;
   bool wants_fence = false;
   bool wants_shutdown = false;
-  std::vector<ReplicaLogInfo> log_infos{};  // of partitions that need unclean recovery
-  std::optional<DiskUsage> usage{};         // if it is new to this controller
+  // The broker's logs of the partitions that need unclean recovery.
+  std::vector<ReplicaLogInfo> log_infos{};
+  // The disk usage is sent only if it is new to this controller.
+  std::optional<DiskUsage> usage{};
   std::vector<DirectoryPosition> positions{};
-  Timestamp wall{};  // its clock; none: an earlier release
+  // The broker's wall clock. Earlier releases do not send it.
+  Timestamp wall{};
 };
 struct AllocateProducerIds {
   BrokerId id = kNoBroker;
   int64_t epoch = -1;
 };
 
-// A leader changes the ISRs of its partitions. An ISR without the leader means that its log has failed. A follower
-// whose log has failed reports that itself, and so does one that has committed records which the leader lacks. Any
-// replica reports that its folder is in another data directory than the metadata say.
+// A leader sends this request to change the ISRs of its partitions. An ISR without the leader means that the leader's
+// log has failed. A follower sends it to report that its own log has failed, or that it has committed records which the
+// leader lacks. Any replica sends it to report that its folder is in a different data directory than the metadata says.
 struct AlterPartition {
-  // A replica, with the broker epoch that the leader knows. If the broker has restarted since, it may have lost its
-  // tail. -1: the replica is in the ISR already.
+  // A replica, with the broker epoch that the leader knows for it. If the broker has restarted since, it may have lost
+  // the end of its log. The epoch is -1 if the replica is already in the ISR.
   struct Replica {
     BrokerId id = kNoBroker;
     int64_t epoch = -1;
@@ -88,9 +100,12 @@ struct AlterPartition {
     LeaderEpoch leader_epoch;
     int32_t partition_epoch = -1;
     std::vector<Replica> isr;
-    bool on_disk = false;                           // all of them have what was acknowledged on their disks
-    ReplicaFailure failure = ReplicaFailure::none;  // of the sender, which follows
-    Uuid directory{};                               // not zero: the sender's replica was moved there
+    // True if all members of the ISR have the acknowledged records on disk.
+    bool on_disk = false;
+    // A follower sets this field to report its own failure.
+    ReplicaFailure failure = ReplicaFailure::none;
+    // If this id is not zero, the sender's replica was moved to that data directory.
+    Uuid directory{};
   };
   BrokerId id = kNoBroker;
   int64_t epoch = -1;
@@ -107,9 +122,13 @@ struct BrokerRegistered {
 };
 // A broker's clock, compared with those of the others.
 struct ClockComparison {
-  bool is_decided = false;   // enough brokers have reported theirs
-  Duration skew{};           // by how much it is ahead of those that it differs from; 0: a majority agrees with it
-  bool is_outvoted = false;  // a majority agrees with each other, and `skew` is the difference from them
+  // True if enough brokers have reported their clocks to judge this one.
+  bool is_decided = false;
+  // How far the broker's clock is ahead of the clocks that disagree with it. The skew is 0 if a majority agrees with
+  // it.
+  Duration skew{};
+  // True if a majority of the brokers agree with each other, and `skew` is the difference from their clocks.
+  bool is_outvoted = false;
 };
 inline bool exceeds_clock_tolerance(Duration difference) {
   constexpr Duration kTolerance = Duration::from_s(60);
@@ -127,48 +146,55 @@ struct ProducerIdBlock {
   int32_t count = 0;
 };
 
-// The result for each partition of an AlterPartition, in the same order. With invalid_update_version, or an older
-// leader epoch, it was changed before, perhaps by an earlier attempt of the same request.
+// The result for each partition of an AlterPartition request, in the same order. invalid_update_version, or an error
+// about an old leader epoch, means that the partition has changed in the meantime, perhaps by an earlier attempt of the
+// same request.
 struct AlterPartitionResult {
   std::vector<ErrorCode> errors;
 };
 
-// The request is refused if that many wait. Clients get half of the places, so they cannot keep heartbeats out.
+// The controller refuses a request if this many are already waiting. Clients may fill only half of the queue, so they
+// cannot crowd out heartbeats.
 inline size_t waiting_max(const ControllerRequest& request) {
   return limits::kControllerRequestsMax / (std::holds_alternative<ForwardedRequest>(request.what) ? 2 : 1);
 }
 
 struct ControllerResponse {
-  ErrorCode error =
-      ErrorCode::none;  // for the whole request: not_controller, request_timed_out, stale_broker_epoch, ...
+  // The error of the request as a whole, such as not_controller, request_timed_out or stale_broker_epoch.
+  ErrorCode error = ErrorCode::none;
   std::string message;
-  Bytes body;  // the response to a forwarded request, in the client's version; set when error is none
+  // The response to a forwarded request, encoded in the client's version. It is set only if there is no error.
+  Bytes body;
   std::variant<std::monostate, BrokerRegistered, HeartbeatResult, ProducerIdBlock, AlterPartitionResult> what;
-  Offset applied_end{0};     // see above; 0: no need to wait
-  bool has_written = false;  // the request has changed the metadata
+  // The broker responds to the client only when its image has reached this offset. It need not wait if this is 0.
+  Offset applied_end{0};
+  // True if the request has changed the metadata.
+  bool has_written = false;
 };
 
 inline ControllerResponse error_response(ErrorCode error, std::string_view why) {
   return {.error = error, .message = std::string(why), .body = {}, .what = {}};
 }
 
-// An election that a test asks for. It is no ControllerRequest, so it cannot come from a client or another node.
-// The new leader also becomes the preferred one, or the next leader balance would undo the election.
+// An election that a test asks for. It is not a ControllerRequest, so it cannot come from a client or another node. The
+// new leader also becomes the preferred leader, because the next leader rebalance would otherwise undo the election.
 struct ForcedElection {
   TopicId topic;
   PartitionIndex index;
   BrokerId leader = kNoBroker;
-  bool is_unclean = false;  // it need not be in the ISR, and the other replicas lose the records that it lacks
+  // In an unclean election the new leader need not be in the ISR, and the other replicas lose the records that it
+  // lacks.
+  bool is_unclean = false;
 };
 
 class ControllerChannel {
  public:
   virtual ~ControllerChannel() = default;
-  // Every request gets exactly one response, never from inside this call. After its timeout that is an error.
+  // Every request gets exactly one response, never from inside this call. A request that times out gets an error
+  // response.
   virtual ControllerRequestId send(ControllerRequest request) = 0;
 };
 
-// A response with the id of its request.
 struct ControllerReply {
   ControllerRequestId id;
   ControllerResponse response;

@@ -11,7 +11,7 @@
 
 namespace ottla {
 
-// New values by name; nothing in place of a value means: back to the default.
+// Maps the names of settings to their new values. A missing value resets the setting to its default.
 using ConfigChanges = std::map<std::string, std::optional<std::string>, std::less<>>;
 
 // Checks that the client is authorized to change settings of the resource.
@@ -22,8 +22,9 @@ ApiError check_resource(const MetadataImage& image, int8_t type, std::string_vie
 // Checks the resource's settings as they would be after `changes`.
 ApiError check_changes(const Operation& operation, const ConfigResource& resource, const ConfigChanges& changes);
 
-// Brokers write dead letters in the name of the client that has named their topic, or has turned copies on. Checks its
-// permissions if the valid `changes` do either, and adds its identity to them (core/access/dead_letter_owner.h).
+// Brokers write dead letters on behalf of the client that chose the dead letter topic, or that turned on the copying of
+// records. If `changes` do either, this function checks the client's permissions and adds its identity to them
+// (core/access/dead_letter_owner.h). `changes` must be valid.
 ApiError authorize_dead_letters(Operation& operation, const ConfigResource& resource, ConfigChanges& changes);
 
 // Calls alter(operation, resource) for each resource of an AlterConfigs or IncrementalAlterConfigs request.
@@ -50,13 +51,14 @@ Response alter_each_resource(Operation& operation, const Request& request, Alter
 // Adds a record for each setting that really changes.
 void add_changes(Operation& operation, const ConfigResource& resource, const ConfigChanges& changes);
 
-// Several brokers need one value of each cluster-wide setting (core/replication/replica/durability_policy.h). Sets those that the
-// image lacks, to the values of this node, and removes those of single brokers.
+// All brokers must use the same value for each cluster-wide setting (core/replication/replica/durability_policy.h).
+// This function writes this node's values for the settings that the image lacks, and removes per-broker overrides.
 void write_cluster_wide_settings(Operation& operation);
-// Whether the setting has to stay when a request returns others to their defaults: it is cluster-wide, or a mirror's.
+// Whether the setting must be kept when a request resets the others to their defaults. That applies to cluster-wide
+// settings and to those of a mirror.
 bool is_required_config(const Operation& operation, const ConfigResource& resource, std::string_view name);
 
-// The current value of a list, to which entries are added or from which they are removed. May be a default.
+// Returns the current value of a list setting, which may be its default, so that entries can be added or removed.
 std::string list_value(const Operation& operation, const ConfigResource& resource, std::string_view name);
 
 // Whether the setting exists and is a list.

@@ -7,21 +7,22 @@
 // delta of appended records is kept until they are committed, and published then. So a leader applies its records once
 // and never reads them back.
 //
-// A response waits until all that its operation saw is committed. If it wrote nothing, it also waits until other nodes
-// have confirmed that this one leads. If the node loses the leadership meanwhile, a request that wrote something gets
-// request_timed_out, because the next leader may have its records and commit them. The others get not_controller, and
-// are safe to retry.
+// A response waits until everything that its operation saw is committed. If the operation wrote nothing, the response
+// also waits until other nodes have confirmed that this node still leads. If the node loses the leadership meanwhile, a
+// request that wrote something gets request_timed_out, because the next leader may have its records and commit them.
+// Other requests get not_controller, and are safe to retry.
 //
-// The response to a change of ACLs or credentials waits longer, until all active brokers have the change. Then a
-// revoked permission is gone everywhere. So does the response to CreateTopics or CreatePartitions, so that the client's
-// next request can go to any broker. But that one waits only for a moment, and never fails because of the wait.
+// The response to a change of ACLs or credentials waits until all active brokers have the change, so that a revoked
+// permission is gone everywhere. The response to CreateTopics or CreatePartitions also waits for all brokers, so that
+// the client's next request can go to any of them. That wait is short, and never makes the request fail.
 //
-// The runtime loads a snapshot when the log needs that, and writes one when the log wants it. While it leads, it fences
-// brokers whose sessions have expired.
+// The runtime loads and writes snapshots when the log asks for that. While it leads, it fences brokers whose sessions
+// have expired.
 //
 // A turn has a budget of work. Operations run one at a time, in the order of their arrival, and a large one takes
-// several turns (operation.h). Only the heartbeats that change nothing pass it, so that no session expires meanwhile.
-// Reading the log and publishing continue in later turns, too. Work on whole images runs in jobs (image_jobs.h).
+// several turns (operation.h). Only heartbeats that change nothing may overtake it, so that no session expires
+// meanwhile. Reading the log and publishing continue in later turns, too. Work on whole images runs in jobs
+// (image_jobs.h).
 //
 // In each turn the owner calls tick(), runs the log's turn, which notifies the runtime, then calls take_committed()
 // until there is nothing left, and take_responses().
@@ -57,20 +58,25 @@ namespace ottla {
 class ControllerRuntime final : public ControllerChannel, private ReplicatedLog::Observer {
  public:
   struct Options {
-    // Of the broker on this node; zero if it has none. Nothing is published before this incarnation is registered.
+    // The incarnation of this node's broker, or zero if it has none. No image is published before it is registered.
     Incarnation incarnation{};
-    const SettingValues* node = nullptr;  // this and the next three outlive the runtime
+    // `node`, `entropy`, `sink` and `log` must outlive the runtime.
+    const SettingValues* node = nullptr;
     Entropy* entropy = nullptr;
     LogSink* sink = nullptr;
     ReplicatedLog* log = nullptr;
-    LeadershipCheck* check = nullptr;         // null: no other node can lead
-    std::optional<AdminCredentials> admin{};  // makes the cluster secure when this node begins to lead
-    Jobs* jobs = nullptr;                     // outlives the runtime; null: their work is done at once
+    // The leadership check is null if no other node can become the leader.
+    LeadershipCheck* check = nullptr;
+    // If admin credentials are set, this node secures the cluster with them when it becomes the leader.
+    std::optional<AdminCredentials> admin{};
+    // `jobs` must outlive the runtime. If it is null, the work of jobs is done synchronously.
+    Jobs* jobs = nullptr;
     int64_t turn_work_max = kTurnWorkDefault;
-    bool disk_ignores_case = false;  // a data directory of this node does
+    // True if a data directory of this node is on a case-insensitive file system.
+    bool disk_ignores_case = false;
   };
 
-  // Becomes the log's observer.
+  // The runtime registers itself as the observer of the log.
   ControllerRuntime(const Options& options, Instant now, Timestamp wall);
   ~ControllerRuntime() override;
   ControllerRuntime(const ControllerRuntime&) = delete;
@@ -84,50 +90,52 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   // Returns false if the job belongs to another owner.
   bool completed(JobId id, Job& result);
 
-  // Executes the request, at once if nothing is before it, and responds later. The error is not_controller unless this
-  // node is active.
+  // Executes the request, at once if no other is queued, and responds later. The response is not_controller unless this
+  // node is the active controller.
   ControllerRequestId send(ControllerRequest request) override;
-  // The registrations that were sent and are not in latest() yet.
+  // Returns the broker registrations that were sent but are not in latest() yet.
   [[nodiscard]] std::vector<const RegisterBroker*> queued_registrations() const;
-  // This incarnation of the broker has exited. If it is the one that is registered, it is fenced in the next turn, or
-  // when this node becomes the active controller.
+  // Reports that an incarnation of a broker has exited. If that incarnation is the registered one, the broker is fenced
+  // in the next turn, or when this node becomes the active controller.
   void broker_exited(BrokerId broker, const Incarnation& incarnation);
-  // The broker is reachable after all, or again.
+  // Withdraws broker_exited(), because the broker is reachable again.
   void broker_reconnected(BrokerId broker) { exited_.erase(broker); }
   // Does nothing if this node cannot elect that replica now. The caller watches the image, and may repeat the call.
   void force_leader(const ForcedElection& election);
 
-  // The next committed change, as a finished delta; null when there is none at the moment. The first delta makes the
-  // whole image. It comes when the node has read all that was committed before its start, and the registration of its
-  // own broker. Valid until the next call.
+  // Returns the next committed change as a finished delta, or null if there is none yet. The delta is valid until the
+  // next call. The first delta contains the whole image. It comes once the node has read everything that was committed
+  // before its start, and the registration of its own broker.
   const MetadataDelta* take_committed();
-  // The image after the last delta that was taken; empty before the first.
+  // Returns the image after the last delta that was taken. The image is empty before the first delta.
   [[nodiscard]] const ImagePtr& image() const { return published_image_; }
-  // The image for the next operation. It has records that are not committed yet.
+  // Returns the image that the next operation will use. It includes records that are not committed yet.
   [[nodiscard]] const ImagePtr& latest() const {
     return appended_.empty() ? committed_image_ : appended_.back()->after();
   }
-  // The responses that can be sent now. Valid until the next call.
+  // Returns the responses that can be sent now. They are valid until the next call.
   std::span<const ControllerReply> take_responses();
 
   // Whether this node is the active controller: it leads the log, and its image has all that was committed before.
   [[nodiscard]] bool is_active() const { return is_active_; }
   // Null unless this node is the active controller.
   [[nodiscard]] const AutoBalancer* balancer() const { return balancer_.get(); }
-  // Set when the log cannot be read or contradicts itself. The node must stop then.
+  // The reason is set if the metadata log cannot be read or contradicts itself. The node must then stop.
   [[nodiscard]] const std::optional<std::string>& failed() const { return failed_; }
 
-  // Both are in controller_invariants.cc. The second holds only after take_responses(), until something happens.
+  // Both checks are defined in controller_invariants.cc. The second one holds only right after take_responses().
   void check_invariants(const InvariantCheck& check) const;
   void check_no_response_is_due(const InvariantCheck& check) const;
 
  private:
-  // The change that appended records make, until they are committed.
+  // The delta of records that are appended but not yet committed.
   using Appended = std::unique_ptr<MetadataDelta>;
   struct ExecutedRequest {
     ControllerResponse response;
-    Offset until{0};     // everything that the operation saw or wrote is below this; 0: it was not carried out
-    bool wrote = false;  // its records are in the log
+    // Everything that the operation saw or wrote lies below this offset. It is 0 if the operation was not executed.
+    Offset until{0};
+    // True if the operation's records are in the log.
+    bool wrote = false;
   };
   // A request that waits for its next step.
   struct QueuedRequest {
@@ -147,11 +155,17 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   struct PendingResponse {
     ControllerReply reply;
     bool wrote = false;
-    BrokerId broker = kNoBroker;    // that sent the request for itself
-    uint64_t leadership_check = 0;  // which the response waits for
-    Offset security_change_end{0};  // all brokers must have read the log up to here; 0: no need
-    Instant announce_until{};       // it may wait so long for all brokers to know new partitions
-    Offset creation_end{0};         // of those partitions; 0: it does not wait
+    // The broker whose registration or heartbeat this is, or kNoBroker for other requests.
+    BrokerId broker = kNoBroker;
+    // The number of the leadership check that the response waits for, or 0 if it needs none.
+    uint64_t leadership_check = 0;
+    // The response waits until all brokers have read the log up to this offset. It need not wait if this is 0.
+    Offset security_change_end{0};
+    // Until this time at most, the response waits for all brokers to learn of new partitions.
+    Instant announce_until{};
+    // The end of the records that create the new partitions, or 0 if the response does not wait for brokers to read
+    // them.
+    Offset creation_end{0};
   };
 
   void committed(Offset end) override;
@@ -177,9 +191,10 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   void log_unclean_elections(const MetadataDelta& delta);
   void log_leaderless_partitions();
   [[nodiscard]] OperationContext context() const;
-  // Of the latest image; null if authorization is off.
+  // Returns the authorizer for the latest image, or null if authorization is off.
   const Authorizer* authorizer();
-  // Whether this node led when the request was executed. What the request wrote is committed only then.
+  // Whether it is confirmed that this node led when it executed the request. A request that wrote records needs no
+  // check, because their commit proves the leadership.
   [[nodiscard]] bool is_leadership_confirmed(const PendingResponse& waiting) const {
     return waiting.leadership_check == 0 || waiting.leadership_check <= options_.check->confirmed_leadership_check();
   }
@@ -208,7 +223,7 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   void end_session(BrokerId broker, const Incarnation& incarnation);
   bool begin_fencing();
   void continue_fencing();
-  // One step of a round of reconcile_partitions(). Rounds repeat until one finds nothing to do.
+  // Runs one step of a round of reconcile_partitions(). Rounds repeat until one finds nothing to do.
   void reconcile();
   void balance();
   [[nodiscard]] Instant next_positions() const;
@@ -221,23 +236,34 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   Timestamp wall_;
   ReplicatedLog& log_;
 
-  ImagePtr committed_image_;  // with all records that were read, or committed here
-  ImagePtr published_image_;  // with all deltas that the owner has taken
+  // This image includes all committed records that the runtime has read or written.
+  ImagePtr committed_image_;
+  // This image includes all deltas that the owner has taken.
+  ImagePtr published_image_;
   std::deque<Appended> appended_;
-  std::optional<Authorizer> authorizer_;  // none: the ACLs may have changed since it was built
+  // The authorizer is dropped whenever the ACLs may have changed, and is rebuilt on demand.
+  std::optional<Authorizer> authorizer_;
   DenialLog denial_log_;
   std::deque<std::unique_ptr<MetadataDelta>> to_publish_;
-  std::unique_ptr<MetadataDelta> taken_;  // the delta that the owner has at the moment
-  Offset committed_end_{0};               // 0: the log has not reported yet what is committed
+  // The delta that take_committed() returned last, which the owner may still be using.
+  std::unique_ptr<MetadataDelta> taken_;
+  // The committed end is 0 until the log has first reported it.
+  Offset committed_end_{0};
   std::optional<LeaderEpoch> leader_epoch_;
   Offset epoch_start_{0};
-  Offset security_change_end_{0};    // no ACL and no credential has changed since
-  Offset creation_end_{0};           // no partition was created since
-  bool is_active_ = false;           // see is_active()
-  bool is_publishing_ = false;       // the first image was published, so changes are published too
-  bool is_behind_ = false;           // the log could not be read when there was more
-  bool has_unread_ = false;          // the budget has ended before the log
-  std::optional<JobId> image_load_;  // nothing is read or published while it runs
+  // The end of the last batch that may have changed an ACL or a credential.
+  Offset security_change_end_{0};
+  // The end of the last batch that created a partition.
+  Offset creation_end_{0};
+  bool is_active_ = false;
+  // True once the first image is published. From then on, every change is published too.
+  bool is_publishing_ = false;
+  // True if a read of committed records failed temporarily, and has to be retried.
+  bool is_behind_ = false;
+  // True if the turn's budget ran out before all committed records were read.
+  bool has_unread_ = false;
+  // Nothing is read or published while this job loads an image.
+  std::optional<JobId> image_load_;
   TurnBudget operation_budget_;
   TurnBudget read_budget_;
   TurnBudget publish_budget_;
@@ -245,19 +271,26 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   std::deque<QueuedRequest> queued_;
   std::optional<Fencing> fencing_;
   std::optional<Reconciliation> reconciliation_;
-  std::map<BrokerId, Incarnation> exited_;  // that have not reconnected
+  // The brokers that have exited and not reconnected since.
+  std::map<BrokerId, Incarnation> exited_;
   BrokerSessions sessions_;
   std::unique_ptr<AutoBalancer> balancer_;
   Instant reconcile_at_;
   Instant balance_at_;
   Instant positions_at_;
-  Offset positions_end_{0};         // of the last record of journal positions
-  bool has_new_positions_ = false;  // a heartbeat has brought some since
-  Offset reconciled_end_{0};        // of the image in which there was nothing more to do
+  // The end of the last record with journal positions.
+  Offset positions_end_{0};
+  // True if a heartbeat has reported journal positions that are not recorded yet.
+  bool has_new_positions_ = false;
+  // The end of the image in which reconciliation last found nothing to do.
+  Offset reconciled_end_{0};
   uint64_t last_request_ = 0;
-  CommitQueue<PendingResponse> waiting_;      // for commits that their responses depend on
-  CommitQueue<PendingResponse> propagating_;  // committed security changes, which wait until all brokers have them
-  CommitQueue<PendingResponse> announcing_;   // the same for new partitions
+  // These responses wait for the records that they depend on to be committed.
+  CommitQueue<PendingResponse> waiting_;
+  // These responses wait for all brokers to apply a committed security change.
+  CommitQueue<PendingResponse> propagating_;
+  // These responses wait for all brokers to learn of new partitions.
+  CommitQueue<PendingResponse> announcing_;
   std::vector<ControllerReply> replies_;
   std::vector<ControllerReply> returned_;
 

@@ -1,5 +1,5 @@
-// Work on whole metadata images. It grows with the cluster, so it runs beside the loop. Images are immutable, and any
-// thread may read them or drop the last reference.
+// Jobs that work on whole metadata images. That work grows with the cluster, so it runs outside the event loop. Images
+// are immutable, and any thread may read them or drop the last reference.
 #pragma once
 
 #include <memory>
@@ -13,7 +13,7 @@
 
 namespace ottla {
 
-// Makes an image from a snapshot, or takes one that exists, and finds its changes against an earlier image.
+// Builds an image from a snapshot, or takes an existing image, and computes its changes from an earlier image.
 class ImageLoad final : public Job {
  public:
   static constexpr std::string_view kName = "load metadata image";
@@ -25,7 +25,7 @@ class ImageLoad final : public Job {
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
 
-  // About what all steps cost, in the units of core/foundation/base/turn_budget.h.
+  // Returns the approximate cost of all steps, in the units of core/foundation/base/turn_budget.h.
   [[nodiscard]] int64_t work() const { return work_; }
   [[nodiscard]] const std::optional<std::string>& error() const { return error_; }
   [[nodiscard]] const ImagePtr& image() const { return image_; }
@@ -35,7 +35,8 @@ class ImageLoad final : public Job {
   MetadataResult<> apply_some();
 
   ImagePtr before_;
-  ReplicatedLog::Snapshot snapshot_;  // with the batches that are left
+  // The snapshot keeps only the batches that are not applied yet.
+  ReplicatedLog::Snapshot snapshot_;
   std::unique_ptr<MetadataDelta> loading_;
   DecompressionScratch scratch_;
   int64_t work_ = 0;
@@ -44,7 +45,7 @@ class ImageLoad final : public Job {
   std::unique_ptr<MetadataDelta> changes_;
 };
 
-// Destroys a delta, and with it what only the image before it has.
+// Destroys a delta, which also frees the parts of the previous image that no other image shares.
 class DeltaRelease final : public Job {
  public:
   static constexpr std::string_view kName = "release metadata image";

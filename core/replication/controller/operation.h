@@ -35,7 +35,7 @@ namespace ottla {
 
 // What an operation keeps from one step to the next.
 struct OperationProgress {
-  // The next partition to visit (partition_walk.h).
+  // The next partition that the operation will visit (partition_walk.h).
   struct Cursor {
     std::string topic;
     size_t index = 0;
@@ -46,49 +46,68 @@ struct OperationProgress {
     ErrorCode error = ErrorCode::none;
   };
 
-  bool is_continued = false;  // this is not the first step
-  bool has_written = false;   // an earlier step has
+  // True in every step but the first.
+  bool is_continued = false;
+  // True if an earlier step has written records.
+  bool has_written = false;
   Cursor cursor{};
-  bool has_changed_leaders = false;   // change_partitions() is past the partitions that the broker leads
-  bool is_fencing = false;            // the last phase of a controlled shutdown
-  size_t expansion_count = 0;         // of reconcile_partitions()
-  std::vector<ErrorCode> errors{};    // of AlterPartition
-  std::vector<Election> elections{};  // of ElectLeaders for all partitions
-  // DeleteTopics decides in its first step. These are the topics that are left, the next one last, and its response.
+  // True once change_partitions() has handled the partitions that the broker leads.
+  bool has_changed_leaders = false;
+  // True in the last phase of a controlled shutdown, which fences the broker.
+  bool is_fencing = false;
+  // The number of partitions that this round of reconcile_partitions() has found in need of more replicas.
+  size_t expansion_count = 0;
+  // The results of an AlterPartition request so far.
+  std::vector<ErrorCode> errors{};
+  // The results so far of an ElectLeaders request for all partitions.
+  std::vector<Election> elections{};
+  // DeleteTopics decides everything in its first step, and keeps its response for the last. `deletions` has the topics
+  // that are still to be removed, with the next one at the back.
   std::vector<TopicId> deletions{};
   Bytes response_body{};
 };
 
 // The inputs of an operation, the memory for its response, and the records that it generates.
 struct Operation {
-  const MetadataImage& image;  // includes records that are appended but not committed
-  const SettingValues& node;   // the settings of the controller's node
+  // The image includes records that are appended but not committed.
+  const MetadataImage& image;
+  // The settings of the controller's node.
+  const SettingValues& node;
   const BrokerSessions& sessions;
   Entropy& entropy;
-  wire::Arena& arena;           // holds the response until it is encoded
-  wire::Version version;        // of the forwarded request
-  Offset next_offset;           // where the first record will be
-  DurabilityPolicies policies;  // by the image
+  // The arena holds the response until it is encoded.
+  wire::Arena& arena;
+  // The API version of the forwarded request.
+  wire::Version version;
+  // The offset that the operation's first record will get.
+  Offset next_offset;
+  DurabilityPolicies policies;
 
-  // The client, and its authorizer; null if the request needs no authorization.
+  // The authorizer and the client are null if the request needs no authorization.
   const Authorizer* authorizer = nullptr;
   const ForwardedRequest* client = nullptr;
-  const LeadershipCheck* quorum = nullptr;  // null: there are no other nodes
-  bool disk_ignores_case = false;           // a data directory of this node does
+  // The quorum is null if there are no other nodes.
+  const LeadershipCheck* quorum = nullptr;
+  // True if a data directory of this node is on a case-insensitive file system.
+  bool disk_ignores_case = false;
 
   RecordList records;
-  std::optional<DeniedAction> denied_action{};  // the first permission that authorize() has denied, for the log
+  // The first permission that authorize() has denied. It is kept for the log.
+  std::optional<DeniedAction> denied_action{};
 
   OperationProgress progress{};
-  int64_t work_max = INT64_MAX;  // of this step, in the units of core/foundation/base/turn_budget.h
-  int64_t look_count = 0;        // partitions that it has looked at
-  bool is_unfinished = false;    // another step must follow
-  // Of the topic that policy_of() was last called for. Reading a topic's own settings is slow.
+  // The budget of this step, in the units of core/foundation/base/turn_budget.h.
+  int64_t work_max = INT64_MAX;
+  // The number of partitions that this step has looked at.
+  int64_t look_count = 0;
+  // True if another step must follow.
+  bool is_unfinished = false;
+  // Caches the last result of policy_of(), because reading a topic's own settings is slow.
   mutable std::optional<std::pair<TopicId, DurabilityPolicy>> last_policy{};
 
-  // Deciding on a partition and encoding its record costs as much as so many looks.
+  // Looking at this many partitions costs as much as changing one and encoding its record.
   static constexpr int64_t kLooksPerWork = 32;
-  // What the step has cost, without applying its records.
+  // Returns the cost of the step so far, not counting the work to apply its records.
   [[nodiscard]] int64_t work() const { return look_count / kLooksPerWork + static_cast<int64_t>(records.size()); }
   [[nodiscard]] bool has_work_left() const {
     return work() + static_cast<int64_t>(records.size()) * MetadataDelta::kRecordWork < work_max &&
@@ -116,7 +135,7 @@ struct Operation {
     }
     return last_policy->second;
   }
-  // A copy of `words` in the arena, for the response.
+  // Copies `words` into the arena, so that the response can refer to them.
   [[nodiscard]] wire::String text(std::string_view words) const { return arena.copy(words); }
 };
 
@@ -135,12 +154,12 @@ struct ApiError {
   }
 };
 
-// The result of an operation.
 struct ControllerResult {
   RecordList records;
   ControllerResponse response;
   std::optional<DeniedAction> denied_action{};
-  std::optional<OperationProgress> progress{};  // set: the operation is unfinished, and the response means nothing
+  // If the progress is set, the operation needs another step, and the response must be ignored.
+  std::optional<OperationProgress> progress{};
   int64_t work = 0;
 };
 
@@ -150,22 +169,28 @@ struct OperationContext {
   const BrokerSessions& sessions;
   Entropy& entropy;
   Offset next_offset;
-  const LeadershipCheck* quorum = nullptr;  // null: there are no other nodes
-  const Authorizer* authorizer = nullptr;   // of the image; null: clients may do everything
-  const AdminCredentials* admin = nullptr;  // if the cluster is to be secure
-  int64_t work_max = INT64_MAX;             // of one step
-  bool disk_ignores_case = false;           // a data directory of this node does
+  // The quorum is null if there are no other nodes.
+  const LeadershipCheck* quorum = nullptr;
+  // The authorizer for the image. If it is null, clients may do everything.
+  const Authorizer* authorizer = nullptr;
+  // The admin credentials are set if the cluster has to be secured.
+  const AdminCredentials* admin = nullptr;
+  // The budget of one step.
+  int64_t work_max = INT64_MAX;
+  // True if a data directory of this node is on a case-insensitive file system.
+  bool disk_ignores_case = false;
 };
 
-// Runs a step of the operation for the request. `progress` is from the result of the step before.
+// Runs one step of the request's operation. `progress` comes from the result of the previous step.
 ControllerResult perform(const OperationContext& context, const ControllerRequest& request,
                          OperationProgress progress = {});
-// Fences a broker whose session has expired. Makes no records if that is done already.
+// Fences a broker whose session has expired. Returns no records if the broker is already fenced.
 ControllerResult fence(const OperationContext& context, BrokerId broker, OperationProgress progress = {});
-// The periodic work on partitions: completes reassignments, adds replicas on new brokers and, with `rebalance`, elects
-// preferred leaders. Each partition is treated by itself, so other operations may write between two steps.
+// Does the periodic work on partitions: completes reassignments, adds replicas on new brokers and, with `rebalance`,
+// elects preferred leaders. Each partition is handled independently, so other operations may write between two steps.
 ControllerResult reconcile_partitions(const OperationContext& context, bool rebalance, OperationProgress progress = {});
-// Starts reassignments that the controller has planned (auto_balancer.h). It leaves out those that a limit forbids.
+// A reassignment that the controller has planned (auto_balancer.h). start_moves() skips a move that would exceed a
+// limit.
 struct PlannedMove {
   TopicId topic;
   PartitionIndex index;
@@ -173,11 +198,12 @@ struct PlannedMove {
   std::vector<BrokerId> to;
 };
 ControllerResult start_moves(const OperationContext& context, std::span<const PlannedMove> moves);
-// Makes no records if that is done already, or if the replica cannot be elected.
+// Returns no records if the forced election has already happened, or if the replica cannot be elected.
 ControllerResult force_leader(const OperationContext& context, const ForcedElection& election);
-// Makes the first records of an empty metadata log.
+// Returns the first records of an empty metadata log.
 ControllerResult bootstrap(const OperationContext& context);
-// Makes the records that a running cluster lacks: if an earlier version has written its log, or if it is to be secure.
+// Returns the records that an existing cluster lacks, because an earlier version wrote its log or because it has to be
+// secured.
 ControllerResult upgrade(const OperationContext& context);
 
 }  // namespace ottla

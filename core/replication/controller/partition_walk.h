@@ -7,9 +7,9 @@
 
 namespace ottla {
 
-// Continues at the operation's cursor. Calls visit(topic, index, partition) for each partition of the topics for which
-// wants(topic) holds. Returns true at the end of the cluster. Otherwise the operation is unfinished, and must return.
-// Each call makes progress, however small the budget is.
+// Calls visit(topic, index, partition) for each partition of the topics that wants(topic) accepts, starting at the
+// operation's cursor. Returns true after the last partition of the cluster. Otherwise the step's budget is used up, and
+// the operation must return. Each call makes progress, however small the budget is.
 template <class Wants, class Visit>
 [[nodiscard]] bool walk_partitions(Operation& operation, const Wants& wants, const Visit& visit) {
   constexpr int64_t kLooksPerTopic = 4;
@@ -27,7 +27,7 @@ template <class Wants, class Visit>
           if (!operation.has_work_left()) break;
         }
         if (operation.has_work_left()) return true;
-        // No name lies between a name and the same with a zero byte at its end.
+        // Appending a zero byte to a topic's name gives the smallest name that sorts after it.
         cursor = {.topic = index < end ? topic.name : topic.name + '\0', .index = index < end ? index : 0};
         operation.is_unfinished = true;
         return false;

@@ -1,4 +1,4 @@
-// All operations of the controller; each has a file of its own. For this module only: other modules use the channel.
+// Declares all operations of the controller. The header is private to this module; other modules use the channel.
 #pragma once
 
 #include "core/protocol/wire/messages/19_create_topics.h"
@@ -20,7 +20,8 @@
 
 namespace ottla::operations {
 
-// Requests of clients. The views in a response point into the request, the image and the operation's arena.
+// These operations handle requests from clients. The views in a response point into the request, the image and the
+// operation's arena.
 wire::CreateTopicsResponse create_topics(Operation& operation, const wire::CreateTopicsRequest& request);
 wire::DeleteTopicsResponse delete_topics(Operation& operation, const wire::DeleteTopicsRequest& request);
 wire::CreatePartitionsResponse create_partitions(Operation& operation, const wire::CreatePartitionsRequest& request);
@@ -41,24 +42,24 @@ wire::UnregisterControllerResponse unregister_controller(Operation& operation,
 wire::AlterClientQuotasResponse alter_client_quotas(Operation& operation,
                                                     const wire::AlterClientQuotasRequest& request);
 
-// Requests of brokers. They set the response's error, or its `what`.
+// These operations handle requests from brokers. Each sets either the response's error or its `what`.
 void register_broker(Operation& operation, const RegisterBroker& request, ControllerResponse& response);
 void broker_heartbeat(Operation& operation, const BrokerHeartbeat& request, ControllerResponse& response);
 void alter_partition(Operation& operation, const AlterPartition& request, ControllerResponse& response);
 void allocate_producer_ids(Operation& operation, const AllocateProducerIds& request, ControllerResponse& response);
 
-// Adds the records for the topics that delete_topics() has chosen, as many as a step may.
+// Adds the records that remove the topics that delete_topics() has chosen, as many as fit in one step.
 void remove_topics(Operation& operation);
 // Adds the records that fence a broker, unless it is fenced already.
 void fence_broker(Operation& operation, BrokerId broker);
 void force_leader(Operation& operation, const ForcedElection& election);
-// The periodic work on the partitions of a cluster with several brokers. `rebalance`: preferred replicas become
-// leaders.
+// Does the periodic work on the partitions of a cluster with several brokers. With `rebalance`, it also elects
+// preferred leaders.
 void reconcile_partitions(Operation& operation, bool rebalance);
 // Adds the first records of an empty metadata log.
 void bootstrap(Operation& operation);
 void make_secure(Operation& operation, const AdminCredentials& admin);
-// As the metadata log has it. The record refers to the texts.
+// Converts a SCRAM credential to its metadata record. The record points into the arguments.
 wire::UserScramCredentialRecord credential_record(std::string_view user, ScramMechanism mechanism,
                                                   const ScramCredential& credential);
 
