@@ -8,27 +8,36 @@
 
 namespace ottla {
 
-// A node as the leader knows it.
+// A node of the quorum, as its leader sees it.
 struct QuorumNode {
   Voter node;
   bool is_voter = false;
-  Offset log_end{-1};          // on its disk; -1: it has not reported to this leader
-  Timestamp last_contact{};    // none: never
-  Timestamp last_caught_up{};  // when it last had the whole log; none: never
+  // The end of the log on the node's disk, or -1 if the node has not reported to this leader.
+  Offset log_end{-1};
+  // The timestamp is unset if the node has never contacted this leader.
+  Timestamp last_contact{};
+  // The last time at which the node had the whole log. It is unset if that has never happened.
+  Timestamp last_caught_up{};
 };
 
 // The result of a request to add or remove a voter.
 enum class VoterChange : uint8_t {
-  written,             // the change is final when voters_committed()
-  no_change,           // the node to add is a voter already, or the node to remove is none
-  awaits_third_voter,  // recorded, and final when voters_committed(). Two voters would be worse than one, so it is promoted
-                       // together with a third node
-  // Try again. Another change is under way, or a majority of the next voters lags. Or the leader itself is to be
-  // removed: it has begun to transfer the leadership, and the next leader can remove it.
+  // The change is in the log, and is final once voters_committed() is true.
+  written,
+  // The node to add is already a voter, or the node to remove is not one.
+  no_change,
+  // The request is recorded, and is final once voters_committed() is true. Two voters would be less available than one,
+  // so the node is promoted only together with a third node.
+  awaits_third_voter,
+  // The caller should try again. Another change may be under way, or a majority of the new voters may lag. If the
+  // leader itself is to be removed, it has begun to transfer the leadership, and the next leader can remove it.
   retry_later,
-  unreachable,      // the node does not follow this leader
-  other_directory,  // the node votes with another directory, which has to be removed first
-  not_eligible,     // the node's own settings forbid it
+  // The node does not follow this leader.
+  unreachable,
+  // The node is already a voter with another directory id, which has to be removed first.
+  other_directory,
+  // The node's own settings do not allow it to vote.
+  not_eligible,
   too_many,
   last_voter,
   not_leader,

@@ -1,5 +1,6 @@
-// How a cluster begins. The configured voter with the lowest id bootstraps it, when all the others have reported in two
-// rounds that their logs are empty (rules.h). Until then it also looks for a leader: there may be a cluster already.
+// Bootstraps a new cluster. The configured voter with the lowest id does so, once all the others have reported in two
+// rounds that their logs are empty (rules.h). Until then it also looks for a leader, because the cluster may already
+// exist.
 #pragma once
 
 #include "core/replication/raft/context.h"
@@ -10,7 +11,7 @@ class Bootstrap {
  public:
   explicit Bootstrap(Context& context);
 
-  // To be called when the start is over, and the node knows its directory id.
+  // Call this when startup is complete, and the node knows its directory id.
   void start();
 
   // Whether this node may write the first batch now. Its log must be empty.
@@ -27,7 +28,8 @@ class Bootstrap {
   Context& context_;
   BootstrapState state_;
   uint64_t round_ = 1;
-  Instant log_at_;  // when it next logs for which voters it waits
+  // The next time at which the node logs which voters it is waiting for.
+  Instant log_at_;
 };
 
 }  // namespace ottla::raft

@@ -1,5 +1,5 @@
-// The state that a node of the quorum has in every role, and its means to act: the clock, the disk and the outbox.
-// Quorum owns it, and lends it to the current role.
+// The state that a node of the quorum has in every role, together with its clock, its disk and its outbox. Quorum owns
+// the context, and lends it to the current role.
 #pragma once
 
 #include <algorithm>
@@ -14,11 +14,11 @@
 
 namespace ottla::raft {
 
-// The first three are the steps of the start (startup.h).
+// The first three phases are the steps of startup (startup.h).
 enum class Phase : uint8_t { opening_log, reading_files, reading_voters, running, failed };
 
 struct Context {
-  // `directory`, `jobs` and `sink` outlive this.
+  // `log_directory`, `job_runner` and `log_sink` must outlive the context.
   Context(QuorumOptions settings, LogDirectory& log_directory, Jobs& job_runner, LogSink& log_sink, Instant start,
           Timestamp start_wall_time)
       : options(std::move(settings)),
@@ -43,10 +43,10 @@ struct Context {
 
   void send(BrokerId to, QuorumMessage message) { outbox.push_back({.to = to, .message = std::move(message)}); }
 
-  // Suspends the start and elections for a while, after an error that may pass.
+  // Suspends startup and elections for a while, after an error that may be temporary.
   void retry_later() { retry_at = std::min(retry_at, now + kRetryDelay); }
 
-  // Stops the quorum for good.
+  // Stops the quorum permanently.
   void fail(std::string reason) {
     if (phase == Phase::failed) return;
     sink.error("cannot use the metadata log", {{"reason", reason}});
@@ -69,11 +69,12 @@ struct Context {
 
   Phase phase = Phase::opening_log;
   std::string failure;
-  // The job that reads the files at the start, saves a vote, or stores the leader's snapshot. Messages are dropped
-  // while it runs. Their senders retry, and get the response of the new state.
+  // The job that reads the files at startup, saves a vote, or stores the leader's snapshot. Messages are dropped while
+  // it runs. Their senders retry, and get a response that reflects the new state.
   std::optional<JobId> blocking_job;
   Instant retry_at = Instant::never();
-  bool is_log_directory_new = false;  // this process has created it, and its name may not be durable yet
+  // True if this process created the log's directory, whose entry in the parent directory may not be durable yet.
+  bool is_log_directory_new = false;
 
   MetadataLog log;
   ElectionState election;

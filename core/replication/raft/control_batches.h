@@ -12,29 +12,30 @@
 
 namespace ottla {
 
-// The first batch of an epoch: LeaderChange. In the very first epoch it also names the voters, and declares that they
-// are kept in the log (kraft.version 1).
+// The first batch of an epoch has a LeaderChange record. In the very first epoch it also names the voters, and declares
+// that they are kept in the log (kraft.version 1).
 struct LeaderChangeInfo {
   Voter leader;
   VoterSet voters;
-  VoterSet granted;  // those who voted for the leader
+  // The voters that voted for the leader.
+  VoterSet granted;
   bool with_voters = false;
-  VoterSet awaited{};  // as in QuorumMembers
+  VoterSet awaited{};
 };
 Bytes epoch_start_batch(const LeaderChangeInfo& start, LeaderEpoch epoch, Timestamp now, BatchBuilder& builder);
 
-// A change of voters.
+// Builds the batch that changes the set of voters.
 Bytes voters_batch(const QuorumMembers& members, LeaderEpoch epoch, Timestamp now, BatchBuilder& builder);
 
-// Append the first and the last batch of a snapshot to `out`. The first batch has the offsets from 0 on; the number of
-// its records is returned.
+// These two functions append the first and the last batch of a snapshot to `out`. The first batch begins at offset 0,
+// and its function returns the number of records in it.
 int32_t append_snapshot_start(const QuorumMembers& members, Timestamp last_contained, LeaderEpoch epoch, Timestamp now,
                               BatchBuilder& builder, BytesBuffer& out);
 void append_snapshot_end(Offset offset, LeaderEpoch epoch, Timestamp now, BatchBuilder& builder, BytesBuffer& out);
 
-// The voters that a control batch names, if it does. Its last Voters record counts.
+// Returns the voters from the last Voters record of a control batch, or nothing if the batch has no such record.
 FormatResult<std::optional<QuorumMembers>> voters_in(const BatchView& batch, DecompressionScratch& scratch);
-// The value of such a record.
+// Decodes the value of a Voters record.
 FormatResult<QuorumMembers> read_voters(BytesView value);
 // Whether the control batch has a LeaderChange record.
 bool begins_epoch(const BatchView& batch, DecompressionScratch& scratch);

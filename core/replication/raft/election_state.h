@@ -12,7 +12,8 @@ namespace ottla::raft {
 // A vote in an epoch, as quorum-state stores it.
 struct Vote {
   LeaderEpoch epoch = kNoLeaderEpoch;
-  Voter candidate;  // the id is kNoBroker if the node has not voted in this epoch
+  // The candidate's id is kNoBroker if the node has not voted in this epoch.
+  Voter candidate;
 
   friend bool operator==(const Vote&, const Vote&) = default;
 };
@@ -21,9 +22,10 @@ struct Vote {
 // and that the node votes once in an epoch.
 class ElectionState {
  public:
-  // The epoch in which the node takes part; -1 until it has voted or followed since its start.
+  // Returns the epoch in which the node takes part. It is -1 until the node has voted or followed a leader since it
+  // started.
   [[nodiscard]] LeaderEpoch epoch() const { return epoch_; }
-  // A vote whose write has failed may be on the disk all the same. So it binds the node, and is written again before
+  // A vote whose write has failed may be on disk anyway. So the vote binds the node, and is written again before
   // anything depends on it.
   [[nodiscard]] const Vote& vote() const { return vote_; }
   [[nodiscard]] bool is_vote_durable() const { return is_vote_durable_; }
@@ -31,7 +33,7 @@ class ElectionState {
   [[nodiscard]] LeaderEpoch reported_epoch() const { return reported_epoch_; }
   [[nodiscard]] LeaderEpoch latest_epoch() const { return std::max(vote_.epoch, reported_epoch_); }
 
-  // Takes the vote that the start has found on disk.
+  // Restores the vote that was found on disk at startup.
   void restore(const Vote& vote) {
     OTTLA_ASSERT(epoch_ == kNoLeaderEpoch, epoch_);
     vote_ = vote;
@@ -39,7 +41,7 @@ class ElectionState {
 
   void on_epoch_reported(LeaderEpoch epoch) { reported_epoch_ = std::max(reported_epoch_, epoch); }
 
-  // Called before the write of quorum-state, and again after it.
+  // This check runs before quorum-state is written, and again afterwards.
   void assert_may_record(const Vote& next) const {
     OTTLA_ASSERT(next.epoch >= vote_.epoch, next.epoch, vote_.epoch);
     const bool has_voted = next.epoch == vote_.epoch && vote_.candidate.id != kNoBroker;
@@ -66,33 +68,34 @@ class ElectionState {
   LeaderEpoch reported_epoch_ = kNoLeaderEpoch;
 };
 
-// When a voter starts a pre-vote, or an observer looks for the leader.
+// Decides when a voter starts a pre-vote, and when an observer looks for the leader.
 //
 // Timeouts are not random. Voters are staggered in the order of their ids, so that they do not split the vote. After an
 // election without a winner they wait longer, and further apart.
 class ElectionTimer {
  public:
-  // Both arguments outlive this.
+  // Both arguments must outlive the timer.
   ElectionTimer(const QuorumOptions& options, const VoterHistory& history) : options_(options), history_(history) {}
 
   [[nodiscard]] Instant deadline() const { return deadline_; }
 
-  // The node has a leader, or has just voted for one.
+  // Call this when the node has a leader, or has just voted for a candidate.
   void reset(Instant now) { deadline_ = now + options_.election_timeout + stagger(); }
-  // The node knows that there is no leader.
+  // Call this when the node knows that there is no leader.
   void expire_soon(Instant now) { deadline_ = now + stagger(); }
-  // The node has sent a round of vote requests.
+  // Call this when the node has sent a round of vote requests.
   void back_off(Instant now) {
     deadline_ = now + kRequestTimeout * (1 << doublings()) + stagger();
     ++round_count_;
   }
-  // The node is no voter, and has asked who leads.
+  // Call this when an observer has asked who the leader is.
   void poll_again(Instant now) { deadline_ = now + options_.election_timeout / kHeartbeatsPerTimeout; }
   void expire_by(Instant latest) { deadline_ = std::min(deadline_, latest); }
   void postpone(Duration time) { deadline_ = deadline_ + time; }
   void reset_backoff() { round_count_ = 0; }
 
-  // Nobody waits for the slot of a leader whose process has exited. kNoBroker: no slot is skipped.
+  // Leaves a leader whose process has exited out of the staggering, so that no voter waits for its slot. With
+  // kNoBroker, no slot is skipped.
   void skip_slot_of(BrokerId node) { skipped_ = node; }
   [[nodiscard]] BrokerId skipped() const { return skipped_; }
 
@@ -112,7 +115,8 @@ class ElectionTimer {
   const QuorumOptions& options_;
   const VoterHistory& history_;
   Instant deadline_;
-  int round_count_ = 0;  // of vote requests, since there last was a leader
+  // The number of rounds of vote requests since the node last had a leader.
+  int round_count_ = 0;
   BrokerId skipped_ = kNoBroker;
 };
 

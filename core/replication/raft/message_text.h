@@ -1,4 +1,4 @@
-// A message of the metadata quorum as one line of a trace.
+// Formats a message of the metadata quorum as one line of a trace.
 #pragma once
 
 #include <string>

@@ -11,7 +11,7 @@
 //   TimeoutNow                        a leader that resigns tells a follower to start an election
 //   EpochFenced                       the response to a leader that does not know yet that it was replaced
 //
-// A leader gives each stream a number. What belongs to an older stream or epoch is dropped.
+// A leader gives each stream a number. Messages that belong to an older stream or epoch are dropped.
 #pragma once
 
 #include <cstdint>
@@ -28,26 +28,32 @@ namespace ottla {
 
 struct BootstrapRequest {
   uint64_t round = 0;
-  std::vector<BrokerId> voters;  // as configured
+  // The voters in the sender's configuration.
+  std::vector<BrokerId> voters;
 };
 
 struct BootstrapResponse {
-  uint64_t round = 0;  // of the request
+  // The round is copied from the request.
+  uint64_t round = 0;
   Voter node;
   bool is_empty = false;
-  bool voters_match = false;  // it has the same configured voters
+  // True if the responding node is configured with the same voters as the requesting one.
+  bool voters_match = false;
 };
 
 struct VoteRequest {
   Candidacy candidacy;
-  bool pre_vote = false;  // the voter only reports whether it would grant the vote
+  // In a pre-vote, the voter only reports whether it would grant its vote.
+  bool pre_vote = false;
 };
 
 struct VoteResponse {
-  LeaderEpoch epoch = kNoLeaderEpoch;  // of the request
+  // The epoch is copied from the request.
+  LeaderEpoch epoch = kNoLeaderEpoch;
   bool pre_vote = false;
   bool granted = false;
-  LeaderEpoch latest_epoch = kNoLeaderEpoch;  // that the voter knows
+  // The latest epoch that the voter knows.
+  LeaderEpoch latest_epoch = kNoLeaderEpoch;
 };
 
 struct FindLeaderRequest {};
@@ -67,51 +73,63 @@ struct EpochFenced {
 struct StreamRequest {
   LeaderEpoch epoch = kNoLeaderEpoch;
   Voter node;
-  bool may_vote = false;  // if the leader wants more voters
+  // True if the leader may promote this node to a voter.
+  bool may_vote = false;
   LogPosition log;
-  std::string machine{};  // as in QuorumOptions
-  uint32_t epoch_id = 0;  // of the epoch of its last batch (MetadataLog::epoch_id())
+  std::string machine{};
+  // The MetadataLog::epoch_id() of the epoch of the follower's last batch.
+  uint32_t epoch_id = 0;
 };
 
 struct StreamResponse {
   LeaderEpoch epoch = kNoLeaderEpoch;
   uint64_t stream = 0;
-  LogPosition requested;  // as in the request
-  bool matches = false;   // the batches follow. Otherwise the follower truncates its log, and sends a new request
-  EpochEnd epoch_end;     // where the follower's last epoch ends in the leader's log
-  std::optional<SnapshotId> snapshot;  // the follower needs this first
+  // The log position is copied from the request.
+  LogPosition requested;
+  // If the logs match, batches follow. Otherwise the follower truncates its log, and sends a new request.
+  bool matches = false;
+  // Where the follower's last epoch ends in the leader's log.
+  EpochEnd epoch_end;
+  // If a snapshot is named, the follower must fetch it first.
+  std::optional<SnapshotId> snapshot;
 };
 
 struct SnapshotRequest {
   LeaderEpoch epoch = kNoLeaderEpoch;
   SnapshotId snapshot;
-  int64_t position = 0;  // in its file
+  // The byte position in the snapshot's file.
+  int64_t position = 0;
 };
 
 struct SnapshotChunk {
   LeaderEpoch epoch = kNoLeaderEpoch;
   SnapshotId snapshot;
   int64_t position = 0;
-  int64_t size = 0;  // of the whole file
+  // The size of the whole snapshot file.
+  int64_t size = 0;
   Bytes bytes;
 };
 
 struct AppendEntriesRequest {
   LeaderEpoch epoch = kNoLeaderEpoch;
   uint64_t stream = 0;
-  Offset start;   // the follower's log end when it arrives
-  Bytes batches;  // none: a heartbeat
+  // The offset at which the follower's log must end when this request arrives.
+  Offset start;
+  // A request without batches is a heartbeat.
+  Bytes batches;
   Offset high_watermark;
-  uint64_t leadership_check = 0;  // the newest (core/storage/log/leadership_check.h)
+  // The number of the newest leadership check (core/storage/log/leadership_check.h).
+  uint64_t leadership_check = 0;
 };
 
-// Also sent without a request, when a sync has advanced synced_end.
+// A follower also sends this response without a request, when a sync has advanced synced_end.
 struct AppendEntriesResponse {
   LeaderEpoch epoch = kNoLeaderEpoch;
   uint64_t stream = 0;
   Offset log_end;
   Offset synced_end;
-  uint64_t leadership_check = 0;  // the newest that the follower has received in this epoch
+  // The newest leadership check that the follower has received in this epoch.
+  uint64_t leadership_check = 0;
 };
 
 struct TimeoutNow {

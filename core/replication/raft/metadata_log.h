@@ -1,5 +1,5 @@
 // This node's replica of the metadata log, with the state that must change together with it: the voters that it names,
-// its snapshots, and its high watermark. It is the same in every role.
+// its snapshots, and its high watermark. All roles share it.
 //
 // The high watermark never goes back, and no truncation is requested below it. The journal stores it within a second,
 // so that a node also refuses a leader that lacks what was committed before its restart.
@@ -26,20 +26,21 @@ inline constexpr TopicId kMetadataTopicId{{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0
 
 namespace raft {
 
-// The offset after the last of the batches. None if they are malformed.
+// Returns the offset after the last batch, or nothing if the batches are malformed.
 std::optional<Offset> next_offset_after(BytesView batches);
 
 class MetadataLog {
  public:
-  // The references outlive this.
+  // The arguments must outlive this object.
   MetadataLog(const QuorumOptions& options, LogDirectory& directory, Jobs& jobs, LogSink& sink);
 
   [[nodiscard]] const TopicPartition& partition() const { return partition_; }
-  // The directory owns the log, and keeps it as long as it exists.
+  // The log directory owns the log, and keeps it for as long as the directory exists.
   void attach(Log* log) { log_ = log; }
-  // Null before the log was created.
+  // Returns null until the log has been created.
   [[nodiscard]] Log* local() const { return log_; }
-  // Null also while the log loads, truncates or recovers from a failed sync, and while the directory stops.
+  // Like local(), but also returns null while the log loads, truncates or recovers from a failed sync, and while the
+  // directory stops.
   [[nodiscard]] Log* ready() const;
 
   [[nodiscard]] Offset start() const { return log_ == nullptr ? Offset(0) : log_->log_start(); }
@@ -51,15 +52,15 @@ class MetadataLog {
   [[nodiscard]] Offset high_watermark() const { return high_watermark_; }
   void advance_high_watermark(Offset offset);
   void store_high_watermark();
-  // The high watermark, or the stored one if that is higher.
+  // Returns the current high watermark, or the one in the journal if that is higher.
   [[nodiscard]] Offset known_committed_end() const { return std::max(high_watermark_, log_->last_high_watermark()); }
 
-  // The checksum of the batch that began the epoch; 0 if a snapshot has replaced it. Voters that have forgotten an epoch
-  // may use its number again, and this tells the two apart.
+  // Returns the checksum of the batch that began the epoch, or 0 if that is no longer known. Voters that have forgotten
+  // an epoch may use its number again, and the checksum tells the two epochs apart.
   [[nodiscard]] uint32_t epoch_id(LeaderEpoch epoch) const;
   void note_epoch_start(const BatchView& batch, LeaderEpoch epoch);
 
-  // Reads for followers, and for the start. The observer has a reader of its own.
+  // This reader serves followers and startup. The log's observer has a reader of its own.
   RecordsReader& reader() { return reader_; }
   // Whether the batches are whole, and their checksums match.
   bool are_intact(BytesView batches);
@@ -68,25 +69,26 @@ class MetadataLog {
 
   VoterHistory& history() { return history_; }
   [[nodiscard]] const VoterHistory& history() const { return history_; }
-  // Applies the changes of voters and of epochs in whole batches of the log. False if one of them cannot be read.
+  // Applies the changes of voters and epochs that these batches contain. Returns false if one of them cannot be read.
   [[nodiscard]] bool apply_voter_changes(BytesView batches);
 
   // --- Truncation
 
   // Begins to truncate the log. If the log refuses, nothing changes.
   void truncate_to(Offset offset);
-  // Begins to replace the log with a snapshot from the leader, which is on disk. False if the log refuses.
+  // Begins to replace the log with a snapshot from the leader, which is already on disk. Returns false if the log
+  // refuses.
   [[nodiscard]] bool install(SnapshotStore& stored);
-  // True after either of the two, until finish_truncation().
+  // Returns true from truncate_to() or install() until finish_truncation().
   [[nodiscard]] bool is_truncating() const { return is_truncating_; }
-  // To be called when the log is ready again.
+  // Call this when the log is ready again after a truncation.
   void finish_truncation();
 
   QuorumSnapshots& snapshots() { return snapshots_; }
   [[nodiscard]] const QuorumSnapshots& snapshots() const { return snapshots_; }
 
  private:
-  // Kept, because it is needed in every turn, and its name is so long that making it would allocate.
+  // The partition is stored because every turn needs it, and its name is so long that constructing it would allocate.
   const TopicPartition partition_;
   LogDirectory& directory_;
   Log* log_ = nullptr;
@@ -94,7 +96,8 @@ class MetadataLog {
   QuorumSnapshots snapshots_;
   Offset high_watermark_;
   bool is_truncating_ = false;
-  std::map<LeaderEpoch, uint32_t> epoch_ids_;  // of the latest epochs
+  // Only the ids of the latest epochs are kept.
+  std::map<LeaderEpoch, uint32_t> epoch_ids_;
   RecordsReader reader_;
   DecompressionScratch scratch_;
 };

@@ -11,20 +11,22 @@
 //   to            from                    when
 //   Prospective   any but Leader          the election timeout expires at a voter
 //   Candidate     Prospective             a majority has granted the pre-vote, and the node's own vote is saved
-//                 Unattached              the same without a pre-vote: after TimeoutNow, for the only voter, to bootstrap
+//                 Unattached              it skips the pre-vote: after TimeoutNow, as the only voter, or to bootstrap
 //   Leader        Candidate               a majority has voted
 //   Follower      any                     a leader of this epoch or a later one sends a message, and the epoch is saved
 //   Unattached    any                     the node grants a vote, or has to save a new leader's epoch first
 //                 Follower                its leader has timed out, exited, or asked for votes
 //                 the other three         a later epoch is reported; a Leader also when it loses its majority
 //
-// Each role is a type in roles/, and its state is destroyed with it. What outlives a role is in raft::Context, or here.
-// Only Quorum changes the role, and no role calls Quorum. So a role is never destroyed while one of its methods runs.
+// Each role is a type in roles/, and its state is destroyed with it. State that outlives a role is in raft::Context or
+// in Quorum. Only Quorum changes the role, and no role calls Quorum. So a role is never destroyed while one of its
+// methods runs.
 //
 // Every vote is durable before it is sent. With one voter, a durable record is committed. rules.h has the safety rules.
 //
-// turn() does what can be done now, and notifies the observer of what has changed. completed() takes the results of
-// jobs; those of the log's own jobs go to its directory. After a failed sync the log is `not_ready` for a while.
+// turn() does all work that is possible now, and notifies the observer of changes. completed() takes the results of the
+// quorum's jobs, whereas the results of the log's own jobs go to its directory. After a failed sync the log is
+// `not_ready` for a while.
 #pragma once
 
 #include <optional>
@@ -56,7 +58,7 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
  public:
   using Options = QuorumOptions;
 
-  // Begins to start. The directory must have started, and must outlive this.
+  // The constructor begins the startup. The log directory must already have started, and must outlive the quorum.
   Quorum(const Options& options, LogDirectory& directory, Jobs& jobs, LogSink& sink, Instant now, Timestamp wall_time);
   ~Quorum() override;
 
@@ -72,42 +74,46 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   // --- The other nodes
 
   void receive(BrokerId from, const QuorumMessage& message);
-  // The node's process has exited: its connections have closed, and it accepts no new ones.
+  // Reports that a peer's process has exited: its connections have closed, and it accepts no new ones.
   void on_peer_exited(BrokerId peer);
-  // So many voters have exited that no majority is left, as far as this node knows.
+  // Whether so many voters have exited that no majority is left, as far as this node knows.
   [[nodiscard]] bool has_lost_majority() const;
-  // What has to be sent, in order. To be called after turn().
+  // Returns the messages to send, in order. Call it after turn().
   std::vector<QuorumEnvelope> take_messages() { return std::exchange(context_.outbox, {}); }
 
   // --- Voters
 
-  // The nodes that this leader knows, in the order of their ids. Observers are forgotten after a while.
+  // Returns the nodes that this leader knows, sorted by id. Silent observers are forgotten after a while.
   [[nodiscard]] std::vector<QuorumNode> nodes() const;
   VoterChange add_voter(const Voter& node);
   VoterChange remove_voter(const Voter& voter);
   [[nodiscard]] bool voters_committed() const { return committed_end() >= context_.log.history().latest().end; }
-  // Transfers the leadership to a follower that has the whole log. It is over when leader() is another node. If nobody
-  // can take over, this node continues after half a second.
+  // Transfers the leadership to a follower that has the whole log. The transfer is complete when leader() returns
+  // another node. If no follower can take over, this node resumes leading after half a second.
   void resign();
 
   // Whether other voters have synced records that this node has written and not synced.
   [[nodiscard]] bool has_synced_less() const;
 
-  // Why the quorum has failed for good; empty if it has not.
+  // Returns why the quorum has failed permanently, or an empty string if it has not.
   [[nodiscard]] const std::string& failure() const { return context_.failure; }
-  [[nodiscard]] LeaderEpoch epoch() const { return context_.epoch(); }  // that it takes part in; -1 before that
-  [[nodiscard]] BrokerId leader() const;                                // kNoBroker if it knows none
+  // Returns the epoch in which this node takes part, or -1 if it has not joined one yet.
+  [[nodiscard]] LeaderEpoch epoch() const { return context_.epoch(); }
+  // Returns kNoBroker if this node knows no leader.
+  [[nodiscard]] BrokerId leader() const;
   [[nodiscard]] const VoterSet& voters() const { return context_.voters(); }
   [[nodiscard]] const VoterSet& awaited_voters() const { return context_.log.history().latest().members.awaited; }
   [[nodiscard]] bool is_voter() const { return voters().has(context_.self); }
-  // Whether this node was a voter with another directory, and the change that gives it its vote back is not committed.
+  // Whether this node was a voter with another directory id, and the change that makes it a voter again is not
+  // committed yet.
   [[nodiscard]] bool awaits_vote() const {
     if (is_voter()) return !voters_committed();
     const VoterSet& replaced = context_.log.history().latest().members.replaced;
     const BrokerId id = context_.self.id;
     return context_.options.may_vote && (voters().find(id) != nullptr || replaced.find(id) != nullptr);
   }
-  [[nodiscard]] const Log* log() const { return context_.log.local(); }  // null before it was created
+  // Returns null until the log has been created.
+  [[nodiscard]] const Log* log() const { return context_.log.local(); }
 
   // --- ReplicatedLog. append() fails with not_ready for a while after a failed sync.
 
@@ -119,7 +125,7 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   [[nodiscard]] Offset committed_end() const override { return context_.log.high_watermark(); }
   [[nodiscard]] Offset last_stable_offset() const override { return context_.log.high_watermark(); }
   [[nodiscard]] std::optional<LeaderEpoch> leading() const override;
-  // Drops the log at most up to the end of the older one of the two snapshots.
+  // Drops the log no further than to the end of the older of the two retained snapshots.
   LogResult<> drop_prefix(Offset end) override;
   std::optional<Snapshot> take_snapshot() override { return context_.log.snapshots().take_found_snapshot(); }
   [[nodiscard]] bool should_snapshot() const override;
@@ -143,15 +149,17 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
     enum class Then : uint8_t { become_candidate, grant_vote, become_follower };
     Then then = Then::become_candidate;
     raft::Vote vote;
-    BrokerId peer = kNoBroker;  // the candidate, or the leader
+    // The candidate that gets the vote, or the leader that the node will follow.
+    BrokerId peer = kNoBroker;
   };
 
-  // The leader that this node has followed last. It is kept through the election that replaces it.
+  // The leader that this node followed last. It is remembered during the election that replaces it.
   struct LastLeader {
     BrokerId id = kNoBroker;
-    Instant last_contact;  // in whatever role
-    // What it had reported when the node stopped following it. Its last message and its exit may arrive in one turn,
-    // and those records are committed all the same.
+    // The time of the last message from that node, whatever its role was then.
+    Instant last_contact;
+    // The high watermark that the leader had reported when this node stopped following it. The leader's last message
+    // and its exit may arrive in one turn, and those records are still committed.
     Offset high_watermark;
   };
 
@@ -167,10 +175,11 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
     bool snapshot = false;
     Offset committed_end;
     std::optional<LeaderEpoch> leadership;
-    std::optional<Offset> pending_truncation;  // not notified yet
+    // A truncation that the observer has not been told about yet.
+    std::optional<Offset> pending_truncation;
   };
 
-  // Null if the node has another role. The pointer is valid until the next transition.
+  // Returns null if the node has another role. The pointer is valid until the next transition.
   template <class R>
   [[nodiscard]] R* as() {
     return std::get_if<R>(&role_);
@@ -180,7 +189,8 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
     return std::get_if<R>(&role_);
   }
   [[nodiscard]] raft::VoteRound* vote_round();
-  // The role, if a message of this epoch, and from this node, is meant for it.
+  // These functions return the current role if a message with this epoch and sender is meant for it, and null
+  // otherwise.
   [[nodiscard]] raft::Leader* as_leader_of(LeaderEpoch message_epoch);
   [[nodiscard]] raft::Follower* as_follower_of(BrokerId node, LeaderEpoch message_epoch);
   [[nodiscard]] bool is_established_leader() const;
@@ -237,13 +247,16 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   raft::Bootstrap bootstrap_;
 
   std::optional<PendingVote> pending_vote_;
-  // The tally of the last round of votes, for LeaderChange. The only voter runs no round, and leaves it as it is.
+  // The voters that granted their votes in the last round, for the LeaderChange record. A sole voter runs no round, and
+  // leaves the set unchanged.
   VoterSet granting_voters_;
   LastLeader last_leader_;
-  Instant first_election_at_ = Instant::never();  // see awaits_all_voters()
+  // The time until which the first election after a start waits for all voters (awaits_all_voters()).
+  Instant first_election_at_ = Instant::never();
   raft::Leader::Counters leader_counters_;
   std::vector<ChunkRead> chunk_reads_;
-  std::vector<BrokerId> exited_peers_;  // that have sent nothing since
+  // The peers that have exited, and have sent nothing since.
+  std::vector<BrokerId> exited_peers_;
   Role role_;
 
   Observer* observer_ = nullptr;

@@ -1,8 +1,8 @@
-// The snapshots of the metadata log on this node: which there are, when the next one is due, and its saving. Leaders
-// and followers do the same here.
+// Tracks the snapshots of the metadata log on this node, decides when the next one is due, and saves it. This works the
+// same way on leaders and followers.
 //
-// The two newest are kept. The log must be kept from the end of the older one on: if the newest turns out to be
-// damaged, a start needs the older one and everything after it.
+// The two newest snapshots are kept, and so is the log from the end of the older one. If the newest snapshot turns out
+// to be damaged, startup needs the older one and everything after it.
 #pragma once
 
 #include <optional>
@@ -21,30 +21,32 @@ class QuorumSnapshots {
  public:
   using Snapshot = ReplicatedLog::Snapshot;
   struct Options {
-    int64_t bytes_between_snapshots = 0;  // a snapshot is due after so many bytes of records
-    Duration interval;                    // or after this time, if there was any record; 0: only by size
+    // A snapshot is due after this many bytes of records.
+    int64_t bytes_between_snapshots = 0;
+    // A snapshot is also due after this time, if there is any new record. With 0, only the size counts.
+    Duration interval;
   };
 
-  // The references outlive this. `directory` is the log's.
+  // The references must outlive this object. `directory` is the folder of the metadata log.
   QuorumSnapshots(const Options& options, Disk& disk, std::string directory, Jobs& jobs, LogSink& sink)
       : options_(options), disk_(disk), directory_(std::move(directory)), jobs_(jobs), sink_(sink) {}
 
-  // Takes what a start has found on disk.
+  // Takes over the snapshots that were found on disk at startup.
   void load_found_files(QuorumFilesRead& files);
-  // The newest snapshot that the start has found; it covers the log below its end.
+  // Returns the newest snapshot that startup found or that the leader sent. It replaces the log below its end.
   [[nodiscard]] const std::optional<SnapshotId>& found() const { return found_; }
   [[nodiscard]] Offset covered_end() const { return found_ ? found_->end : Offset(0); }
   std::optional<Snapshot> take_found_snapshot() { return std::exchange(found_snapshot_, std::nullopt); }
 
-  // A snapshot from another node is on the disk, and those before it are not any more.
+  // Records that a snapshot from another node is on disk, and that the older snapshots are deleted.
   void on_stored(const SnapshotId& received) { retained_.assign(1, received); }
-  // The log restarts at the end of that snapshot.
+  // Records that the log restarts at the end of a snapshot from the leader.
   void on_received(SnapshotStore& received);
   [[nodiscard]] const std::vector<SnapshotId>& retained() const { return retained_; }
 
-  // Records were appended or read. Each record counts once.
+  // Counts appended or read records toward the next snapshot. Each record counts only once.
   void count(Offset from, Offset end, size_t size);
-  // Begins a new interval.
+  // Restarts the interval until the next snapshot.
   void schedule_next(Instant now);
   [[nodiscard]] bool is_due(Instant now) const;
   [[nodiscard]] Instant next_deadline(Instant now) const;
@@ -53,7 +55,7 @@ class QuorumSnapshots {
   LogResult<> save(Snapshot snapshot, const QuorumMembers& members, Instant now, Timestamp wall);
   // Returns false if the job belongs to another owner.
   bool completed(JobId id, Job& result, Instant now);
-  // The log below this offset is no longer needed; none if it is needed completely.
+  // Returns the offset below which the log is no longer needed, or nothing if the whole log is needed.
   [[nodiscard]] std::optional<Offset> obsolete_log_end() const;
 
  private:
@@ -65,12 +67,14 @@ class QuorumSnapshots {
   Jobs& jobs_;
   LogSink& sink_;
 
-  std::vector<SnapshotId> retained_;  // ordered by end
+  // The snapshots on disk, sorted by their end offsets.
+  std::vector<SnapshotId> retained_;
   std::optional<Snapshot> found_snapshot_;
   std::optional<SnapshotId> found_;
   std::optional<JobId> job_;
   int64_t size_since_last_ = 0;
-  Offset counted_end_;  // records below it were counted
+  // The records below this offset have been counted toward a snapshot.
+  Offset counted_end_;
   Instant due_ = Instant::never();
 };
 

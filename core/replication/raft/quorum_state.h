@@ -22,15 +22,18 @@ inline constexpr std::string_view kQuorumStateFile = "quorum-state";
 
 struct QuorumState {
   LeaderEpoch epoch = kNoLeaderEpoch;
-  BrokerId leader = kNoBroker;  // the epoch's leader, if it is known
-  BrokerId voted = kNoBroker;   // for whom this node voted in the epoch
+  // The leader of the epoch, if it is known.
+  BrokerId leader = kNoBroker;
+  // The candidate that this node voted for in the epoch.
+  BrokerId voted = kNoBroker;
   Uuid voted_directory;
-  std::vector<BrokerId> voters;  // only in version 0
+  // Only version 0 of the file lists the voters.
+  std::vector<BrokerId> voters;
 
   friend bool operator==(const QuorumState&, const QuorumState&) = default;
 };
 
-void encode_quorum_state(const QuorumState& state, BytesBuffer& out);  // in version 1
+void encode_quorum_state(const QuorumState& state, BytesBuffer& out);
 FormatResult<QuorumState> decode_quorum_state(BytesView bytes);
 
 }  // namespace ottla

@@ -23,7 +23,7 @@ struct SnapshotId {
   Offset end;
   LeaderEpoch epoch = kNoLeaderEpoch;
 
-  // Only such an id has a file name.
+  // Only a valid id can be turned into a file name.
   [[nodiscard]] bool is_valid() const { return end >= Offset(0) && epoch >= LeaderEpoch(0); }
 
   friend auto operator<=>(const SnapshotId&, const SnapshotId&) = default;
@@ -51,10 +51,12 @@ class QuorumFilesRead final : public Job {
   [[nodiscard]] const std::optional<IoError>& error() const { return error_; }
   [[nodiscard]] const std::optional<QuorumState>& state() const { return state_; }
   [[nodiscard]] bool state_damaged() const { return state_damaged_; }
-  [[nodiscard]] const std::vector<SnapshotId>& valid() const { return valid_; }  // ordered by end
+  // Returns the undamaged snapshots, sorted by their end offsets.
+  [[nodiscard]] const std::vector<SnapshotId>& valid() const { return valid_; }
   [[nodiscard]] const std::vector<SnapshotId>& damaged() const { return damaged_; }
-  [[nodiscard]] const QuorumMembers& members() const { return members_; }  // those of the newest good snapshot
-  // The newest good snapshot.
+  // Returns the voters that the newest undamaged snapshot names.
+  [[nodiscard]] const QuorumMembers& members() const { return members_; }
+  // Returns the newest undamaged snapshot.
   std::optional<ReplicatedLog::Snapshot> take_snapshot() { return std::exchange(snapshot_, std::nullopt); }
 
  private:
@@ -64,7 +66,8 @@ class QuorumFilesRead final : public Job {
   Disk& disk_;
   std::string directory_;
   bool has_listed_ = false;
-  std::vector<SnapshotId> unread_;  // ordered by end
+  // The snapshots that are still to be read, sorted by their end offsets.
+  std::vector<SnapshotId> unread_;
   std::optional<IoError> error_;
   std::optional<QuorumState> state_;
   bool state_damaged_ = false;
@@ -74,7 +77,7 @@ class QuorumFilesRead final : public Job {
   std::optional<ReplicatedLog::Snapshot> snapshot_;
 };
 
-// Makes quorum-state durable. With `directory_is_new` it first does the same for the directory's own name.
+// Writes quorum-state durably. With `directory_is_new`, it first syncs the directory's entry in its parent.
 class VoteSave final : public Job {
  public:
   static constexpr std::string_view kName = "save vote";
@@ -111,7 +114,8 @@ class SnapshotChunkRead final : public Job {
   [[nodiscard]] const std::optional<IoError>& error() const { return error_; }
   [[nodiscard]] const SnapshotId& id() const { return id_; }
   [[nodiscard]] int64_t position() const { return position_; }
-  [[nodiscard]] int64_t size() const { return size_; }  // of the whole file
+  // Returns the size of the whole snapshot file.
+  [[nodiscard]] int64_t size() const { return size_; }
   [[nodiscard]] const Bytes& bytes() const { return bytes_; }
 
  private:
@@ -126,7 +130,7 @@ class SnapshotChunkRead final : public Job {
   std::optional<IoError> error_;
 };
 
-// Checks a snapshot that came from another node, makes it durable, and then deletes those before it.
+// Checks a snapshot that came from another node, makes it durable, and then deletes the older snapshots.
 class SnapshotStore final : public Job {
  public:
   static constexpr std::string_view kName = "store snapshot";
@@ -190,7 +194,8 @@ class SnapshotSave final : public Job {
   QuorumMembers members_;
   Timestamp now_;
   std::vector<SnapshotId> obsolete_;
-  BytesBuffer bytes_;  // of the file, so far
+  // The part of the file that is encoded so far.
+  BytesBuffer bytes_;
   Offset next_offset_;
   size_t unlinked_ = 0;
   bool saved_ = false;

@@ -11,7 +11,7 @@ class Startup {
  public:
   explicit Startup(Context& context);
 
-  // Does all steps that are possible now. The start is over when the context's phase is `running` or `failed`.
+  // Runs all steps that are possible now. Startup is over when the context's phase is `running` or `failed`.
   void advance();
   void on_files_read(QuorumFilesRead& job);
 
@@ -24,7 +24,8 @@ class Startup {
   Context& context_;
   LogSettingsPtr settings_;
   Instant load_after_;
-  Offset scanned_end_;  // the voters of the log below it are known
+  // The log has been scanned for voters up to this offset.
+  Offset scanned_end_;
 };
 
 }  // namespace ottla::raft

@@ -1,4 +1,4 @@
-// Who votes in the metadata quorum, as a value of fixed size.
+// The set of voters of the metadata quorum, as a value of fixed size.
 #pragma once
 
 #include <array>
@@ -12,8 +12,8 @@
 
 namespace ottla {
 
-// A node with its data directory. A node that lost its disk is another voter: the new directory knows nothing of what
-// the old one has voted or acknowledged.
+// A voter is identified by its node id and its data directory. A node that has lost its disk is a different voter,
+// because the new directory knows nothing of the old one's votes and acknowledgements.
 struct Voter {
   BrokerId id = kNoBroker;
   Uuid directory;
@@ -34,20 +34,20 @@ class VoterSet {
   [[nodiscard]] bool is_full() const { return count_ == limits::kQuorumVotersMax; }
   [[nodiscard]] const Voter* begin() const { return voters_.data(); }
   [[nodiscard]] const Voter* end() const { return voters_.data() + count_; }
-  // The voter with this id, whatever its directory; null if there is none.
+  // Returns the voter with this id, whatever its directory, or null if there is none.
   [[nodiscard]] const Voter* find(BrokerId id) const {
     for (const Voter& voter : *this) {
       if (voter.id == id) return &voter;
     }
     return nullptr;
   }
-  // Both the id and the directory are the same.
+  // Whether the set has a voter with both this id and this directory.
   [[nodiscard]] bool has(const Voter& voter) const {
     const Voter* found = find(voter.id);
     return found != nullptr && *found == voter;
   }
 
-  // Adds the voter, or gives the one with its id this directory. A full set takes no further id.
+  // Adds the voter, or replaces the directory of the voter with its id. A new id must not be added to a full set.
   void put(const Voter& voter) {
     size_t at = 0;
     while (at < count_ && voters_[at].id < voter.id) ++at;
@@ -78,14 +78,16 @@ class VoterSet {
   friend bool operator==(const VoterSet&, const VoterSet&) = default;
 
  private:
-  std::array<Voter, limits::kQuorumVotersMax> voters_{};  // those from count_ on are empty
+  // The unused entries must stay empty, because operator== compares them too.
+  std::array<Voter, limits::kQuorumVotersMax> voters_{};
   size_t count_ = 0;
 };
 
 // The content of a Voters record.
 struct QuorumMembers {
   VoterSet voters;
-  VoterSet removed{};  // by an operator: each stays an observer until an operator adds it again
+  // The voters that an operator has removed. Each stays an observer until an operator adds it again.
+  VoterSet removed{};
   // The old directories of voters that came back with new disks. The next change makes such a node a voter again, also
   // if another leader writes it.
   VoterSet replaced{};

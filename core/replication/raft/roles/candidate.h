@@ -1,8 +1,8 @@
 // The two roles of a voter that wants to lead.
 //
-// It first runs a pre-vote as Prospective, which changes nobody's epoch. A node that still has a leader rejects it. So
-// a node that was partitioned does not disturb the others when it is back. With a majority of pre-votes, the node saves
-// a vote for itself in a new epoch, and requests real votes as Candidate.
+// The voter first runs a pre-vote as Prospective, which changes nobody's epoch. A node that still has a leader rejects
+// it. So a node that was partitioned does not disturb the others when it is back. With a majority of pre-votes, the
+// node saves a vote for itself in a new epoch, and requests real votes as Candidate.
 #pragma once
 
 #include "core/replication/raft/context.h"
@@ -14,7 +14,7 @@ class VoteRound {
  public:
   void send_requests();
   void send_request(const Voter& voter);
-  // Counts the vote. True if it is granted, and a majority has granted theirs.
+  // Counts a vote. Returns true if the vote is granted, and the candidate now has a majority.
   [[nodiscard]] bool on_response(BrokerId from, const VoteResponse& response);
   [[nodiscard]] const VoterSet& granted() const { return granted_; }
 

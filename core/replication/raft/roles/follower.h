@@ -20,7 +20,7 @@ class Follower {
   [[nodiscard]] BrokerId leader() const { return leader_; }
   // Whether the leader has sent something within the election timeout.
   [[nodiscard]] bool has_live_leader() const;
-  // What the leader has reported; 0 while this log is not known to match the leader's.
+  // Returns the high watermark that the leader has reported, or 0 while this log is not known to match the leader's.
   [[nodiscard]] Offset leader_high_watermark() const { return stream_ == 0 ? Offset(0) : leader_high_watermark_; }
   // Whether a request for a stream or for a chunk is in flight, and has not timed out.
   [[nodiscard]] bool awaits_response() const { return stream_ == 0 && context_.now < request_at_; }
@@ -31,7 +31,7 @@ class Follower {
   void postpone_timeouts(Duration time) { last_contact_ = last_contact_ + time; }
 
   void request_stream();
-  // After an error of the disk.
+  // Delays the next stream request after a disk error.
   void request_stream_later() { request_at_ = context_.now + kRetryDelay; }
   // Reports progress if there is any, or repeats a request that has timed out. Called in each turn.
   void poll();
@@ -54,15 +54,20 @@ class Follower {
   const BrokerId leader_;
   const LeaderEpoch epoch_;
   Instant last_contact_;
-  uint64_t stream_ = 0;          // 0: none
-  Instant request_at_;           // when it requests a stream again, if it has none
-  bool is_leader_slow_ = false;  // it has responded to a request that was repeated needlessly
+  // The stream number is 0 while the follower has no stream.
+  uint64_t stream_ = 0;
+  // The time at which a follower without a stream repeats its request.
+  Instant request_at_;
+  // True if the leader has answered both a request and its retry. The follower then waits longer before it retries.
+  bool is_leader_slow_ = false;
   Offset leader_high_watermark_;
-  uint64_t leadership_check_ = 0;  // the newest that the leader has sent
+  // The newest leadership check that the leader has sent.
+  uint64_t leadership_check_ = 0;
   bool is_response_due_ = false;
   Offset reported_log_end_;
   Offset reported_synced_end_;
-  std::optional<SnapshotDownload> download_;  // ends with this role: another leader's file may differ in its bytes
+  // A download ends with this role, because another leader's file of the same snapshot may have different bytes.
+  std::optional<SnapshotDownload> download_;
 };
 
 }  // namespace ottla::raft

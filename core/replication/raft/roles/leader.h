@@ -21,19 +21,21 @@ namespace ottla::raft {
 
 class Leader {
  public:
-  // What continues from one leadership of this node to the next.
+  // These counters carry over from one leadership of this node to the next.
   struct Counters {
     uint64_t last_stream = 0;
-    uint64_t leadership_check = 0;  // the newest (core/storage/log/leadership_check.h)
+    // The number of the newest leadership check (core/storage/log/leadership_check.h).
+    uint64_t leadership_check = 0;
     bool is_check_unsent = false;
-    Instant next_timeout_now_at;  // limits how often TimeoutNow is sent
+    // TimeoutNow is not sent again before this time.
+    Instant next_timeout_now_at;
   };
 
   // `granted` has the voters that LeaderChange lists as granting. If the log is empty, `bootstrap` has the first
   // voters.
   Leader(Context& context, Counters& counters, const VoterSet& granted, const Bootstrap& bootstrap);
 
-  // Appends LeaderChange. To be called again until has_begun(), because the log may refuse.
+  // Appends the LeaderChange record. The log may refuse it, so call this again until has_begun() is true.
   void begin_epoch();
   [[nodiscard]] bool has_begun() const { return leader_change_end_ > Offset(0); }
   [[nodiscard]] Offset leader_change_end() const { return leader_change_end_; }
@@ -49,21 +51,22 @@ class Leader {
     return replicas_.empty() ? Instant::never() : heartbeat_at_;
   }
 
-  // Check quorum: false if a majority has not responded within the election timeout.
+  // Implements Raft's CheckQuorum. Returns false if no majority has responded within the election timeout.
   [[nodiscard]] bool has_quorum() const;
-  [[nodiscard]] bool has_synced_less() const;  // a voter has synced more of the log than this node
+  // Whether a voter has synced more of the log than this node.
+  [[nodiscard]] bool has_synced_less() const;
   void postpone_timeouts(Duration time);
   // The newest leadership check that a majority has acknowledged.
   [[nodiscard]] uint64_t confirmed_check() const;
 
-  // These messages are of the current epoch.
+  // These messages must belong to the current epoch.
   void on_stream_request(BrokerId from, const StreamRequest& request);
   void on_append_entries_response(BrokerId from, const AppendEntriesResponse& response);
 
   void on_contact(BrokerId node);
   void on_peer_exited(BrokerId peer);
 
-  // --- Voters. Quorum's methods of the same names have the contracts.
+  // --- Voters. The methods of the same names in Quorum describe the contracts.
 
   [[nodiscard]] std::vector<QuorumNode> nodes() const;
   [[nodiscard]] bool is_becoming_voter(BrokerId node) const;
@@ -73,7 +76,7 @@ class Leader {
   // --- Leadership transfer
 
   void resign();
-  // The log takes no records meanwhile, so that one of the voters soon has all of it, and can win.
+  // The log accepts no records while the leader resigns, so that another voter can catch up and win the election.
   [[nodiscard]] bool is_resigning() const { return context_.now < resigning_until_; }
 
  private:
@@ -82,18 +85,23 @@ class Leader {
     Voter node;
     bool may_vote = false;
     std::string machine{};
-    uint64_t stream = 0;  // 0: none
+    // The stream number is 0 while the replica has no stream.
+    uint64_t stream = 0;
     Offset sent_end{0};
-    size_t in_flight_size = 0;  // sent since it last had everything
+    // The bytes that were sent since the replica last acknowledged everything.
+    size_t in_flight_size = 0;
     Offset synced_end{0};
     Offset sent_high_watermark{0};
-    uint64_t sent_check = 0;  // leadership checks
+    // The newest leadership checks that the replica was sent and has acknowledged.
+    uint64_t sent_check = 0;
     uint64_t acknowledged_check = 0;
     Instant last_contact{};
-    // It has caught up when it has this offset: the log end at the last heartbeat, or at its request for a stream.
+    // The replica has caught up when it reaches this offset. It is the log end at the last heartbeat, or at the
+    // replica's stream request.
     Offset catch_up_end{0};
-    Instant last_caught_up{};  // or when its stream began
-    // For DescribeQuorum.
+    // The last time at which the replica caught up or opened a stream.
+    Instant last_caught_up{};
+    // The wall clock times are only reported by DescribeQuorum.
     Timestamp last_contact_wall_time{};
     Timestamp last_caught_up_wall_time{};
   };
@@ -114,7 +122,7 @@ class Leader {
   void record_contact(ReplicaState& replica) const;
   LogResult<AppendedBatch> append_control_batch(Log& log, Bytes batch);
   void replicate(ReplicaState& replica, bool is_heartbeat_due);
-  // Null if the log cannot give them now. Valid until the next call.
+  // Returns null if the batches cannot be read now. The result is valid until the next call.
   const ReadBatches* read_batches(Log& log, Offset start, Offset end);
 
   [[nodiscard]] bool is_promotable(const ReplicaState& replica) const;
@@ -131,16 +139,21 @@ class Leader {
   const Bootstrap& bootstrap_;
   const LeaderEpoch epoch_;
   const VoterSet granted_;
-  Offset epoch_start_;        // of the epoch's LeaderChange batch
-  Offset leader_change_end_;  // 0 until that batch is appended
+  // The offset of the epoch's LeaderChange batch.
+  Offset epoch_start_;
+  // The end of the LeaderChange batch is 0 until that batch is appended.
+  Offset leader_change_end_;
   bool is_established_ = false;
-  std::vector<ReplicaState> replicas_;  // in the order of their ids
+  // The replicas are sorted by id.
+  std::vector<ReplicaState> replicas_;
   Instant heartbeat_at_;
   uint64_t heartbeat_count_ = 0;
-  bool has_unsent_ = false;  // the turn's budget has ended before all observers had their batches
+  // True if the turn's budget ran out before all observers were sent their batches.
+  bool has_unsent_ = false;
   std::vector<ReadBatches> read_;
   Instant resigning_until_;
-  std::vector<Voter> promotable_;  // memory for promote_observers()
+  // promote_observers() reuses this buffer.
+  std::vector<Voter> promotable_;
   BatchBuilder builder_;
 };
 
