@@ -10,19 +10,19 @@
 // metadata quorum, `ottla.recovery` is the id of that recovery (core/broker/quorum_recovery.h).
 // `ottla.founding.id` tells two clusters with one cluster id apart.
 //
-// A node that has lost its metadata log has forgotten its votes, and is another voter from then on. `ottla.voter.id` is
-// the id under which it votes in place of the directory's.
+// A node that has lost its metadata log has forgotten its votes, and is a different voter from then on. It votes under
+// `ottla.voter.id` instead of the directory id.
 //
 // An empty directory without that file is formatted. If there is anything else in it, it belongs to another program,
 // and the start is refused. The directories of a new node get a new cluster's id, unless one is given; a directory that
-// is added later gets the id of the others. Nothing is changed in any directory before all of them were found to fit.
+// is added later gets the id of the others. No directory is changed until all of them have passed the checks.
 //
 // The metadata log lies in the first directory. If it is found in another one, the start is refused: with a new, empty
 // metadata log every partition would look like a stray. For the same reason, a node whose first directory is empty while
 // another one is formatted never bootstraps a cluster. It rejoins its cluster, or refuses to start if it knows of none.
 //
 // A partition's folder may be moved to another data directory while the node is stopped. If the move has left a folder
-// in both, the start sets aside the one that has less, or is refused (folder_copies.h).
+// in both, the node sets aside the less complete one, or refuses to start (folder_copies.h).
 #pragma once
 
 #include <memory>
@@ -45,15 +45,19 @@ struct MetaProperties {
   std::string cluster_id;
   BrokerId node = kNoBroker;
   Uuid directory;
-  bool joined = false;  // the node came to a running cluster, so it never bootstraps one
-  Offset recovery{0};   // 0: there was none
-  Uuid voter{};         // zero: it votes under the id of the directory
-  Uuid founding{};      // as Broker::founding()
+  // True if the node joined a running cluster. Such a node never bootstraps one.
+  bool joined = false;
+  // The id of the last forced quorum recovery, or 0 if there was none.
+  Offset recovery{0};
+  // The voter id is zero if the node votes under the id of the directory.
+  Uuid voter{};
+  // The random id that tells two clusters with the same cluster id apart (Broker::founding()).
+  Uuid founding{};
 
   friend bool operator==(const MetaProperties&, const MetaProperties&) = default;
 };
 void encode_meta_properties(const MetaProperties& properties, BytesBuffer& out);
-// Fails with a readable message. Properties that it does not know are ignored: later releases may add some.
+// Fails with a readable message. Unknown properties are ignored, because later releases may add some.
 Result<MetaProperties, std::string> decode_meta_properties(BytesView bytes);
 
 struct OpenDirectory {
@@ -62,32 +66,42 @@ struct OpenDirectory {
 };
 struct OpenDirectories {
   std::string cluster_id;
-  bool formatted = false;  // there was no cluster here before
-  Offset recovery{0};      // as in MetaProperties
-  Uuid voter{};            // the same
-  Uuid founding{};         // the same
+  // True if the directories were just formatted, because they held no cluster before.
+  bool formatted = false;
+  // `recovery`, `voter` and `founding` mean the same as in MetaProperties.
+  Offset recovery{0};
+  Uuid voter{};
+  Uuid founding{};
   std::vector<OpenDirectory> directories;
 };
 
 struct DataDirectoryOptions {
-  std::vector<Disk*> disks;  // in the order of log.dirs; they outlive the directories
+  // The disks are in the order of log.dirs, and must outlive the directories.
+  std::vector<Disk*> disks;
   BrokerId node = kNoBroker;
-  std::optional<std::string> cluster_id;  // which all directories must have, if given
-  bool joined = false;                    // for new directories
-  Offset recovery{0};                     // if all directories are new
-  Uuid founding{};                        // the same
-  bool is_alone = false;                  // no other node could give it the metadata log
-  LogDirectoryOptions logs;               // first_number is set for each directory
+  // If a cluster id is given, all directories must have it.
+  std::optional<std::string> cluster_id;
+  // The value of `ottla.joined` for directories that are formatted now.
+  bool joined = false;
+  // `recovery` and `founding` are used only if all directories are new.
+  Offset recovery{0};
+  Uuid founding{};
+  // True if there is no other node from which this one could get the metadata log.
+  bool is_alone = false;
+  // The options for every log directory. Their first_number is replaced for each directory.
+  LogDirectoryOptions logs;
 };
 struct DirectoryError {
-  std::string text;              // readable: which directory it is, what is wrong, and what would be right
-  std::optional<IoError> cause;  // the disk's error; none when the directory can be read but is not the right one
+  // The message tells the operator which directory is affected, what is wrong, and what was expected.
+  std::string text;
+  // The I/O error is not set if the directory is readable but is the wrong one.
+  std::optional<IoError> cause;
 };
-// The meta.properties of the first directory that is formatted. Blocks, and changes nothing.
+// Returns the meta.properties of the first formatted directory. The call blocks, and changes nothing.
 Result<std::optional<MetaProperties>, DirectoryError> find_meta_properties(std::span<Disk* const> disks);
-// Why a node does not bootstrap a cluster on these directories, of which only the first one is empty.
+// Returns the message that explains why a node does not bootstrap a cluster when only its first directory is empty.
 std::string lost_first_directory_text(std::span<Disk* const> disks);
-// Blocks.
+// The call blocks on disk I/O.
 Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirectoryOptions& options, Jobs& jobs,
                                                               LogSink& sink, Marks& marks, Entropy& entropy,
                                                               Instant now);

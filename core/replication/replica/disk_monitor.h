@@ -1,13 +1,13 @@
 // Watches the disk of a data directory: how much space is left, and whether it still works.
 //
-// Space. The reserve is ottla.disk.reserve.bytes, and at most 5 % of the disk. The directory is full when less than that
-// is free, and until half as much again is. Another program may take the reserve. So the file `ottla.reserve` holds a
-// part of it. Half of the file is freed when the disk becomes full, so that the metadata log can still record that. The
-// rest is freed when the node starts on a full disk.
-// The space is read once a second, and whenever the logs may have used half of what was left.
+// The disk's reserve is ottla.disk.reserve.bytes, but at most 5 % of the disk. The directory becomes full when less
+// than the reserve is free, and stays full until 1.5 times the reserve is free. Another program may take the reserve.
+// So the file `ottla.reserve` holds a part of it. Half of the file is freed when the disk becomes full, so that the
+// metadata log can still record that. The rest is freed when the node starts on a full disk. The space is read once a
+// second, and whenever the logs may have used half of the remaining space.
 //
-// Failure. After an error of any operation, a job writes and syncs a small file. The disk has failed if that fails
-// three times in a row, for another reason than a lack of space or descriptors.
+// After any I/O error, a job writes and syncs a small file. The disk has failed if that fails three times in a row, for
+// a reason other than a lack of space or file descriptors.
 #pragma once
 
 #include <optional>
@@ -20,20 +20,21 @@ namespace ottla {
 
 class DiskMonitor {
  public:
-  // Reads the space at once. The arguments outlive this object.
+  // The constructor reads the free space. The arguments must outlive this object.
   DiskMonitor(LogDirectory& logs, const SettingValues& node, Jobs& jobs, Instant now);
 
   // Returns whether is_full() has changed since the last call.
   bool tick(Instant now);
   [[nodiscard]] Instant next_deadline() const;
-  // False if the job belongs to another owner.
+  // Returns false if the job belongs to another owner.
   bool completed(JobId id, const Job& result, Instant now);
 
   [[nodiscard]] bool is_full() const { return is_full_; }
   [[nodiscard]] bool is_critical() const { return is_full_ && space_.available < reserve_ / 2; }
-  // What moves of replicas may use: all but 5 % of the disk.
+  // Returns the free space that replica moves may use. They must leave at least 5 % of the disk free.
   [[nodiscard]] int64_t plannable_size() const;
-  [[nodiscard]] const std::string& failure() const { return failure_; }  // empty: the disk works
+  // Returns why the disk has failed, or an empty string if it works.
+  [[nodiscard]] const std::string& failure() const { return failure_; }
 
  private:
   void read_space(Instant now);
@@ -48,7 +49,8 @@ class DiskMonitor {
   bool was_full_ = false;
   std::optional<bool> holds_reserve_;
   Instant next_read_;
-  int64_t read_at_size_ = 0;  // of LogHost::written_size
+  // The free space is read again when LogHost::written_size exceeds this value.
+  int64_t read_at_size_ = 0;
   uint64_t seen_error_count_ = 0;
   Instant next_probe_ = Instant::never();
   Instant last_probe_;

@@ -1,9 +1,9 @@
 // Decides by time whether a follower belongs in the ISR of a partition.
 //
-// A follower *lags* when it has not caught up for replica.lag.time.max.ms. It is *stalled* when it is behind, and has made
-// no progress for ottla.replica.stall.timeout.ms: it is silent, or its disk hangs. The time in which its batches wait for a
-// busy link does not count, as long as that link delivers bytes of any partition. Neither does the time that a link may need
-// to deliver anything.
+// A follower *lags* when it has not caught up for replica.lag.time.max.ms. It is *stalled* when it is behind, and has
+// made no progress for ottla.replica.stall.timeout.ms: it is silent, or its disk hangs. The time in which its batches
+// wait for a busy link does not count, as long as that link delivers bytes of any partition. The stall timeout is also
+// extended by the delay that the link itself may cause.
 #pragma once
 
 #include <array>
@@ -19,40 +19,43 @@ namespace ottla {
 
 struct IsrTimeouts {
   Duration lag;
-  Duration stall;  // at most `lag`
+  // The stall timeout is never longer than the lag timeout.
+  Duration stall;
 
   static IsrTimeouts of(const SettingValues& node);
 };
 
-// The windows of the links to followers. A link that has closed has none.
+// The send windows of the links to followers. A link that has closed has no entry.
 using SendWindows = std::map<BrokerId, std::array<SendWindow, kReplicationWindowCount>>;
 
 class FollowerLag {
  public:
-  // The follower has the log up to `end`, or the leader's log has grown.
+  // Updates the lag after the follower has reported its log end, or after the leader's log has grown.
   void measure(Offset end, Offset leader_end, Instant now);
-  // Its batches up to `end` were sent, and have arrived when the window has received `count` bytes.
+  // Records that the follower was sent batches up to `end`. They have arrived once the window has received `count`
+  // bytes.
   void on_sent(Offset end, ReplicationWindow window, uint64_t count);
-  // Its new stream may use a new link, whose windows count from 0.
+  // Resets the send positions, because a new stream may use a new link, whose windows count from 0.
   void on_stream_opened() { sent_end_ = {}, last_sent_ = awaited_ = {}, awaits_first_stream_ = false; }
-  // Its link has closed, so its request for a first stream is no longer on the way.
+  // Records that the follower's link has closed, so its first stream request can no longer be in transit.
   void on_closed() { awaits_first_stream_ = false; }
-  // Notes whether it waits for its link. `windows` is null if the link has closed.
+  // Records whether the follower is waiting for its link. `windows` is null if the link has closed.
   void watch_link(const std::array<SendWindow, kReplicationWindowCount>* windows, bool has_stream, bool has_unsent,
                   Instant now);
 
   [[nodiscard]] bool is_behind() const { return behind_since_ != Instant::never(); }
   [[nodiscard]] Instant behind_since() const { return behind_since_; }
   [[nodiscard]] Instant lags_at(const IsrTimeouts& timeouts) const;
-  // When it has to leave the ISR, unless it makes progress; never() if it has caught up.
+  // Returns when the follower has to leave the ISR unless it makes progress, or never() if it has caught up.
   [[nodiscard]] Instant leaves_at(const IsrTimeouts& timeouts) const;
-  // Whether it would stay in the ISR for at least half of the timeouts.
+  // Whether the follower would stay in the ISR for at least half of each timeout.
   [[nodiscard]] bool would_stay(const IsrTimeouts& timeouts, Instant now) const;
 
  private:
   struct Position {
     ReplicationWindow window = ReplicationWindow::in_sync;
-    uint64_t count = 0;  // 0: none
+    // A count of 0 means that the position is not set.
+    uint64_t count = 0;
   };
 
   [[nodiscard]] Duration delay_of(const SendWindow& window, Instant now) const;
@@ -63,15 +66,21 @@ class FollowerLag {
   Offset target_;
   Instant target_at_;
 
-  Offset end_;             // the highest that it has reported
-  Instant stalled_since_;  // while it is behind
-  Duration last_stall_;    // before its latest progress
-  Duration link_delay_;    // what its link may add to a stall
+  // The highest log end that the follower has reported.
+  Offset end_;
+  // The time of the follower's last progress. It matters only while the follower is behind.
+  Instant stalled_since_;
+  // How long the follower was stalled before its latest progress.
+  Duration last_stall_;
+  // The extra time that the follower gets on top of the stall timeout, because its link may be slow.
+  Duration link_delay_;
   Offset sent_end_;
   Position last_sent_;
-  Position awaited_;  // it can make progress when it has received this
+  // The follower can make progress once its link has delivered the bytes up to this position.
+  Position awaited_;
   bool waits_for_link_ = false;
-  bool awaits_first_stream_ = true;  // of this leader epoch
+  // True until the follower opens its first stream in this leader epoch, or its link closes.
+  bool awaits_first_stream_ = true;
 };
 
 }  // namespace ottla

@@ -35,7 +35,8 @@ class ImageApplier {
   // Retries what is due, and continues the work that earlier turns have left.
   void tick();
   [[nodiscard]] Instant next_retry() const { return retries_.due; }
-  // Completes the deletions of topics. The next start would take what is left of them for strays, and keep it for ever.
+  // Completes all pending topic deletions. Otherwise the next start would treat their logs as strays, and keep them
+  // forever.
   void finish_removals();
 
   [[nodiscard]] const MetadataImage& image() const { return *image_; }
@@ -49,14 +50,15 @@ class ImageApplier {
 
   // Returns the replica with the current image applied, or null if it is not in use or no longer in the image.
   Replica* find_current(const TopicIdPartition& partition);
-  // The same, but creates the replica if necessary, and begins to load its log. Returns null if the partition is not on
-  // this broker, or if its log cannot be created now.
+  // Like find_current(), but creates the replica if necessary, and begins to load its log. Returns null if the
+  // partition is not on this broker, or if its log cannot be created now.
   Replica* get_or_create(const TopicIdPartition& partition, JobPriority load_priority);
-  Replica* get_or_create(const Log& log);  // for background work
+  // This overload is for background work, which starts from a log.
+  Replica* get_or_create(const Log& log);
 
   // Queues a partition whose replica has to be created again.
   void recreate(const TopicIdPartition& partition) { to_create_.push_back(partition); }
-  // These two try again after a delay: to apply the image to a partition, and to load a log.
+  // These functions schedule a retry, of applying the image to a partition and of loading a log.
   void retry_apply(const TopicIdPartition& partition);
   void retry_load(LogNumber log);
 
@@ -64,8 +66,10 @@ class ImageApplier {
   // The partitions of one topic that have yet to be handled.
   struct PendingPartitions {
     TopicId topic;
-    std::string name{};                    // only for a deleted topic
-    std::vector<PartitionIndex> listed{};  // if empty, all partitions below `count`
+    // The name is set only for a deleted topic.
+    std::string name{};
+    // An empty list stands for all partitions below `count`.
+    std::vector<PartitionIndex> listed{};
     size_t count = 0;
     size_t next = 0;
 
@@ -103,12 +107,14 @@ class ImageApplier {
   LogSink& sink_;
   TurnBudget& budget_;
   ImagePtr image_ = MetadataImage::empty();
-  TopicSettingsPtr default_settings_;  // for topics that set nothing; null until the first image
+  // The settings of topics that override nothing. The pointer is null until the first image arrives.
+  TopicSettingsPtr default_settings_;
   std::map<TopicId, TopicSettingsPtr> settings_;
   std::deque<PendingPartitions> to_apply_;
   std::deque<TopicIdPartition> to_create_;
   std::deque<PendingPartitions> to_remove_;
-  HashSet<TopicId> removing_;  // the topics in to_remove_
+  // The ids of the topics in to_remove_.
+  HashSet<TopicId> removing_;
   Retries retries_;
   std::set<TopicIdPartition> leaderless_;
   std::map<Uuid, MissingDirectory> missing_directories_;

@@ -1,6 +1,6 @@
-// Logs the changes of the ISRs that this broker leads. A failover changes thousands at once, so after the first lines
-// of an interval it only counts them. Each cause has its own limit, so that routine changes do not hide a slow
-// follower.
+// Logs the ISR changes of the partitions that this broker leads. A failover changes thousands at once, so after the
+// first lines of an interval it only counts them. Each cause has its own limit, so that routine changes do not hide a
+// slow follower.
 #pragma once
 
 #include <array>
@@ -53,14 +53,15 @@ class IsrChangeLog {
  private:
   static constexpr Duration kInterval = Duration::from_s(10);
   static constexpr size_t kLinesMax = 10;
-  // Indexed by IsrUpdate::Cause.
+  // The reasons are indexed by IsrUpdate::Cause.
   static constexpr std::string_view kReasons[] = {"it has caught up", "it has lagged for replica.lag.time.max.ms",
                                                   "it has made no progress for ottla.replica.stall.timeout.ms",
                                                   kRemovedByController};
 
   LogSink& sink_;
   Instant interval_end_ = Instant::never();
-  std::array<size_t, std::size(kReasons)> line_counts_{};  // by cause
+  // The number of lines that each cause has logged in this interval.
+  std::array<size_t, std::size(kReasons)> line_counts_{};
   size_t added_count_ = 0;
   size_t removed_count_ = 0;
 };

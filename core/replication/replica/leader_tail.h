@@ -1,5 +1,6 @@
-// The newest batches of a leader's log, as they are in its file, until they are sent to the followers in the ISR. So
-// they are not read back for each follower. The messages to all followers share one copy of them.
+// Keeps the newest batches of a leader's log in memory until they are sent to the followers in the ISR, so that they
+// need not be read back for each follower. The bytes are the same as in the log's file, and the messages to all
+// followers share one copy.
 //
 // The tails of a node together hold at most Memory::size_max bytes. Batches that do not fit are read from the
 // log. An empty tail holds almost no memory.
@@ -17,7 +18,7 @@ namespace ottla {
 
 class LeaderTail {
  public:
-  // Shared by every LeaderTail on this node, and must outlive them.
+  // One Memory is shared by every LeaderTail on this node, and must outlive them.
   struct Memory {
     size_t size = 0;
     size_t size_max = limits::kLeaderTailsSizeMax;
@@ -47,7 +48,8 @@ class LeaderTail {
   };
 
   Memory& all_;
-  std::vector<Run> runs_;  // by offset; there may be gaps between them
+  // The runs are sorted by offset, and there may be gaps between them.
+  std::vector<Run> runs_;
 };
 
 }  // namespace ottla

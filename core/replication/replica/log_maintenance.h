@@ -49,10 +49,11 @@ class LogMaintenance {
     if (!cleaners_.empty())
       next_retention_ = std::min(next_retention_, std::max(not_before_, now + Duration::from_s(5)));
   }
-  // Does the next step that is due for a replica whose records a test has aged. Returns what the replica still waits
-  // for, such as "the compaction", or nothing when all is done.
+  // Runs the next cleanup step for a replica after a test has advanced the age of its records. Returns what the replica
+  // still waits for, such as "the compaction", or an empty string when all is done.
   std::string_view catch_up(Replica& replica, Instant now, Timestamp wall);
-  // No pass over a log begins between these two calls, which may nest. One that runs already goes on.
+  // No compaction of the log begins between hold_compaction() and release_compaction(), but a running one continues.
+  // The calls may nest.
   void hold_compaction(LogNumber log) { held_.insert(log); }
   void release_compaction(LogNumber log, Instant now);
   [[nodiscard]] bool is_compacting(const Log& log) {
@@ -65,34 +66,44 @@ class LogMaintenance {
   void stop();
 
  private:
-  static constexpr Duration kStep = Duration::from_ms(100);  // between two steps of a round
-  static constexpr size_t kLogsPerStepMax = 256;             // the logs that retention visits in one step
-  static constexpr size_t kSearchedPerStepMax = 8192;  // the replicas and segments that a search visits in one step
-  static constexpr size_t kLoadingMax = 4;             // the logs that a round may load at once
+  // The pause between two steps of a round.
+  static constexpr Duration kStep = Duration::from_ms(100);
+  // The maximum number of logs that retention visits in one step.
+  static constexpr size_t kLogsPerStepMax = 256;
+  // The maximum number of replicas and segments that a search visits in one step.
+  static constexpr size_t kSearchedPerStepMax = 8192;
+  // The maximum number of logs that a round loads at once.
+  static constexpr size_t kLoadingMax = 4;
 
   struct DirtyLog {
-    bool is_overdue = false;  // the first sort key
+    bool is_overdue = false;
     double ratio = 0;
     int64_t size = 0;
     LogNumber number;
 
-    friend auto operator<=>(const DirtyLog&, const DirtyLog&) = default;  // the greater one is compacted first
+    // The log that compares greater is compacted first. So the order of the fields is their priority.
+    friend auto operator<=>(const DirtyLog&, const DirtyLog&) = default;
   };
   // Compacts the logs of one directory.
   struct Cleaner {
     Compactor compactor;
-    std::vector<DirtyLog> queue{};  // from the last search, sorted
-    std::vector<DirtyLog> found{};  // by the search that is running
-    bool has_worked = false;        // it has compacted a log since it last asked for a search
+    // The logs that the last search found, sorted.
+    std::vector<DirtyLog> queue{};
+    // The logs that the running search has found so far.
+    std::vector<DirtyLog> found{};
+    // True if the cleaner has compacted a log since it last asked for a search.
+    bool has_worked = false;
 
     [[nodiscard]] bool can_start() const { return !queue.empty() && compactor.is_idle(); }
-    // Whether it has run out of work. Its passes may have left some, and producers may have added some meanwhile.
+    // Whether the cleaner has emptied its queue. Its passes may have left work, and producers may have added more
+    // meanwhile.
     [[nodiscard]] bool needs_search() const { return queue.empty() && compactor.is_idle() && has_worked; }
   };
 
   [[nodiscard]] Log* find_log(const TopicPartition& partition) const;
   [[nodiscard]] bool has_loaded_a_log() const;
-  // The delay before the first round, unless rounds come more often than that.
+  // Returns the configured delay before the first round. If it is only the default, a shorter interval between rounds
+  // overrides it.
   [[nodiscard]] Duration initial_delay() const;
   [[nodiscard]] Duration retention_interval() const;
   [[nodiscard]] Duration compaction_interval() const;
@@ -111,15 +122,19 @@ class LogMaintenance {
   const SettingValues& node_;
   Entropy& entropy_;
   size_t map_size_max_;
-  std::deque<Cleaner> cleaners_;                 // one for each directory; none before begin()
-  std::optional<PartitionLogs::Position> scan_;  // the position of the running round of retention
-  std::vector<TopicPartition> loading_;          // the logs that the round waits for
+  // Each data directory has one cleaner, which begin() creates.
+  std::deque<Cleaner> cleaners_;
+  // The position of the running round of retention.
+  std::optional<PartitionLogs::Position> scan_;
+  // The logs that the round of retention is loading, and waits for.
+  std::vector<TopicPartition> loading_;
   std::multiset<LogNumber> held_;
   bool has_skipped_held_log_ = false;
   Instant not_before_;
   Instant next_retention_ = Instant::never();
   Instant next_search_ = Instant::never();
-  size_t searched_count_ = 0;  // the replicas that the running search has visited
+  // The number of replicas that the running search has visited.
+  size_t searched_count_ = 0;
   PartitionLogs::Position idle_scan_;
   Instant next_idle_scan_ = Instant::never();
   bool stopping_ = false;

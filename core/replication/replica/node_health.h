@@ -12,10 +12,11 @@ namespace ottla {
 struct NodeHealth {
   // False while the other nodes contradict this node's wall clock. Nothing is deleted by age then.
   bool is_clock_trusted = true;
-  // If this broker is isolated: the brokers that it cannot reach or that say it is fenced, sorted. They may have newer
-  // metadata.
+  // If this broker is isolated, the list has the brokers that it cannot reach or that say it is fenced. They may have
+  // newer metadata. The list is sorted.
   std::span<const BrokerId> cut_off_from{};
-  bool has_isolation_changed = false;  // cut_off_from is not what it was in the previous turn
+  // True if cut_off_from has changed since the previous turn.
+  bool has_isolation_changed = false;
   // The indexes of the data directories that have less than half of their reserve left (disk_monitor.h).
   std::span<const size_t> critical_directories{};
 };

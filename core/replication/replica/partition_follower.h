@@ -19,7 +19,8 @@ namespace ottla {
 // A truncation that the leader asks for, and that has to wait for ReplicaRepair.
 struct BlockedTruncation {
   Offset offset;
-  TruncationVerdict verdict = TruncationVerdict::refuse;  // `truncate` once there is a copy
+  // The verdict becomes `truncate` once the records have been copied.
+  TruncationVerdict verdict = TruncationVerdict::refuse;
   Instant judged_at{};
 };
 
@@ -47,9 +48,9 @@ class PartitionFollower {
   bool on_batches(const ReplicationBatches::Partition& data, Log& log, Timestamp wall, Instant now);
   // Returns the progress to report to the leader, if the log end or the synced end has changed.
   std::optional<ReplicationProgress::Partition> take_progress(const Log& log);
-  // The log has changed, so an append that it has refused as not_ready may succeed now.
+  // Call this when the log has changed, because an append that it refused as not_ready may succeed now.
   void on_log_notice(Instant now);
-  // The connection to the leader has closed.
+  // Call this when the connection to the leader has closed.
   void on_disconnect(Instant now);
 
   [[nodiscard]] Instant next_deadline() const { return is_open_ ? Instant::never() : send_at_; }
@@ -62,7 +63,8 @@ class PartitionFollower {
   [[nodiscard]] std::optional<Offset> find_divergence(const ReplicationResponse::Partition& response,
                                                       const Log& log) const;
   void retry_after(Instant now, Duration delay);
-  void retry_with_backoff(Instant now);  // the backoff doubles each time
+  // The backoff doubles with each call.
+  void retry_with_backoff(Instant now);
   void truncate(const ReplicationResponse::Partition& response, Log& log, Instant now);
   void truncate_fully(const ReplicationResponse::Partition& response, Log& log, Instant now);
   // The offset from which the leader sends.
@@ -85,10 +87,13 @@ class PartitionFollower {
     Offset log_start{};
   };
   Check latest_check_;
-  Check awaited_check_;  // may be older, so that a log start that keeps rising cannot delay all checks for ever
+  // The awaited check may be older than the latest, so that a log start that keeps rising cannot delay all checks
+  // forever.
+  Check awaited_check_;
   uint64_t confirmed_check_ = 0;
   uint64_t reported_check_ = 0;
-  // The leader's log starts here, within a batch. The local log is empty, and begins where that batch does.
+  // This offset is set if the leader's log starts in the middle of a batch. The local log is then empty, and begins
+  // where that batch does.
   std::optional<Offset> start_inside_batch_;
   std::unique_ptr<BlockedTruncation> blocked_;
 };

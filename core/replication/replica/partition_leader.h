@@ -6,8 +6,8 @@
 // (replication_rules.h). The leader adds a follower that has caught up, and removes one that lags or is stalled
 // (follower_lag.h).
 //
-// After a topic has become persisted, the leader reports when the disks have all acknowledged records. From then on a
-// power loss removes no replica from the ELR.
+// After a topic's durability has changed to `persisted`, the leader tells the controller when all acknowledged records
+// are on disk. From then on, a power loss removes no replica from the ELR.
 #pragma once
 
 #include <algorithm>
@@ -28,7 +28,8 @@ namespace ottla {
 
 // A leader's request to the controller to change the ISR. It is sent as a part of AlterPartition.
 struct AlterIsrRequest {
-  // A replica, with the broker epoch that the leader knows; -1: the replica is in the ISR already.
+  // A replica, with the broker epoch that the leader knows for it. The epoch is -1 if the replica is already in the
+  // ISR.
   struct Member {
     BrokerId id = kNoBroker;
     int64_t broker_epoch = -1;
@@ -40,16 +41,21 @@ struct AlterIsrRequest {
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
   int32_t partition_epoch = -1;
   std::vector<Member> members;
-  bool on_disk = false;                           // all members have the acknowledged records on disk
-  ReplicaFailure failure = ReplicaFailure::none;  // if set, a follower reports its failure, without members
-  Uuid directory{};  // if set, a replica only reports that its folder was moved to this directory
+  // True if all members have the acknowledged records on disk.
+  bool on_disk = false;
+  // If a failure is set, the request comes from a follower that reports its own failure, and has no members.
+  ReplicaFailure failure = ReplicaFailure::none;
+  // If a directory is set, the request only reports that the replica's folder was moved there.
+  Uuid directory{};
 };
 
 // What has to be sent to a follower, in ascending order of urgency.
 enum class PendingUpdate : uint8_t {
   none,
-  high_watermark,  // not urgent, unless consumers fetch from the follower
-  records,         // or the log start, or a leadership check
+  // Only the high watermark has changed. That is not urgent, unless consumers fetch from the follower.
+  high_watermark,
+  // There are new records, a new log start or a new leadership check.
+  records,
 };
 
 class PartitionLeader {
@@ -59,7 +65,8 @@ class PartitionLeader {
     ReplicaEnds ends;
     Offset log_start;
     Offset high_watermark;
-    bool persisted = false;  // the topic's durability
+    // True if the topic's durability is `persisted`.
+    bool persisted = false;
     Instant now;
   };
 
@@ -69,7 +76,7 @@ class PartitionLeader {
   // Applies the next partition epoch, which settles a pending ISR change of an older one. Returns how the ISR has
   // changed under this leader.
   std::vector<IsrUpdate> apply_image(const PartitionImage& image, int64_t min_isr);
-  // The log is ready for this leader epoch. `start` is where it ended when the epoch began.
+  // Begins the leader epoch once the log is ready for it. `start` is where the log ended when the epoch began.
   void begin_epoch(Offset start, const LocalState& local);
   [[nodiscard]] bool has_begun() const { return begun_; }
 
@@ -92,10 +99,11 @@ class PartitionLeader {
     bool in_sync = false;
     bool has_stream = false;
     int64_t records = 0;
-    Duration time;  // for which it has been behind
+    // How long the follower has been behind.
+    Duration time;
   };
-  // Calls visit(follower, lag). A follower that has not reported in this epoch lacks all records, or if it is in the
-  // ISR those above the high watermark.
+  // Calls visit(follower, lag) for each follower. One that has not reported in this epoch is assumed to lack all
+  // records, or only those above the high watermark if it is in the ISR.
   template <class Visit>
   void for_each_lag(const LocalState& local, Visit visit) const {
     for (size_t i = 0; i < followers_.size(); ++i) {
@@ -111,9 +119,10 @@ class PartitionLeader {
 
   ReplicationResponse::Partition open(BrokerId follower, int64_t broker_epoch,
                                       const ReplicationRequest::Partition& request, const Log& log);
-  // The follower reports its end offsets. Returns false if this belongs to an older stream.
+  // Records the end offsets that a follower reports. Returns false if the report belongs to an older stream.
   bool on_progress(BrokerId follower, const ReplicationProgress::Partition& progress, const LocalState& local);
-  // Returns whether next_deadline() may have to come sooner, because the follower gets no more time for its link.
+  // Ends the follower's stream. Returns true if next_deadline() may now be earlier, because the follower no longer gets
+  // extra time for a slow link.
   bool close(BrokerId follower);
   // Tells all followers that their streams have ended, because this object is about to be replaced in its epoch.
   void end_streams(std::vector<ReplicationEnvelope>& out) const;
@@ -123,14 +132,14 @@ class PartitionLeader {
   // there that this one still has.
   [[nodiscard]] bool can_serve(BrokerId follower, Offset offset) const;
   // Starts a leadership check: every replica that may have been elected has to confirm that it still follows. Returns
-  // the check's number; 0: there is no such replica. The calls of one turn share a check.
+  // the check's number, or 0 if there is no such replica. All calls in one turn share a check.
   uint64_t request_leadership_check();
-  // The newest check that all of them have confirmed.
+  // Returns the newest leadership check that all electable replicas have confirmed.
   [[nodiscard]] uint64_t confirmed_leadership_check() const;
 
-  // Calls wake(follower, window, update, is_new) for each follower that must be sent something and is not queued in the
-  // right window (then `is_new`), or has a more urgent update now. The window changes when a follower joins the ISR,
-  // because producers wait for it from then on.
+  // Calls wake(follower, window, update, is_new) for each follower that must be sent something, unless it is already
+  // queued in the right window with at least that urgency. `is_new` is true if it was not queued in that window. The
+  // window changes when a follower joins the ISR, because producers wait for it from then on.
   template <class Wake>
   void wake_followers(const LocalState& local, Wake wake) {
     for (size_t i = 0; i < followers_.size(); ++i) {
@@ -153,19 +162,22 @@ class PartitionLeader {
   void dequeue(BrokerId follower);
   struct Chunk {
     enum class What : uint8_t {
-      nothing,     // the follower leaves the queue
-      batches,     // `next` has to be sent. The follower stays queued if there is more
-      stream_end,  // `end` has to be sent
+      // There is nothing to send, and the follower leaves the queue.
+      nothing,
+      // The caller has to send `next`. The follower stays queued if there is more.
+      batches,
+      // The caller has to send `end`.
+      stream_end,
     };
     What what = What::nothing;
     ReplicationBatches::Partition next;
     ReplicationResponse::Partition end;
   };
-  // The next thing to send to the follower: about `size_max` bytes, and at least one batch.
+  // Returns the next chunk to send to the follower. It has about `size_max` bytes, and at least one batch.
   Chunk next_chunk(BrokerId follower, const LocalState& local, Log& log, size_t size_max);
-  // The batches of that chunk have arrived when the window has received `count` bytes.
+  // Records that the follower's last chunk was sent. It has arrived once the window has received `count` bytes.
   void on_sent(BrokerId follower, ReplicationWindow window, uint64_t count);
-  // One write has appended these batches. They stay in memory until they are sent to the ISR.
+  // Keeps the batches that one write has appended in memory, until they are sent to the ISR.
   void on_appended(std::span<const LeaderAppend> appends, std::span<const AppendedBatch> appended);
   void job_ended(JobId id) { reader_.job_ended(id); }
   // The lowest offset that has yet to be sent to a follower.
@@ -174,23 +186,25 @@ class PartitionLeader {
   // --- The ISR
 
   // Decides whether to shrink or expand the ISR. Call it when a follower has reported progress, and at next_deadline().
-  // The controller would refuse the brokers that are `stopping`, and commits would wait for them until it has.
+  // Brokers that are `stopping` are not added, because the controller would refuse them, and commits would wait for
+  // them until then.
   void maybe_alter_isr(const LocalState& local, const IsrTimeouts& timeouts, const SendWindows& windows,
                        std::span<const AlterIsrRequest::Member> stopping = {});
   [[nodiscard]] Instant next_deadline(const IsrTimeouts& timeouts) const;
-  // The leader's log has failed. Requests an ISR without this broker, so that a complete replica is elected. Returns
-  // when to call this again.
+  // Requests an ISR without this broker after its log has failed, so that a complete replica is elected. Returns the
+  // time at which to call this again.
   Instant resign(Instant now);
-  // The request that has to be sent now. It is in flight until its result arrives.
+  // Returns the request to send to the controller now, if any. It counts as in flight until its result arrives.
   std::optional<AlterIsrRequest> take_request(Instant now);
   void on_alter_isr_result(int32_t partition_epoch, AlterIsrResult result, Instant now);
 
-  // --- While its log may lack committed records (Log::may_lack_records()), and its epoch has not begun
+  // --- Before the epoch begins, while the leader's log may lack committed records (Log::may_lack_records())
 
-  // Notes whether the follower has more records. The request opens no stream.
+  // Records whether the follower has more records than the leader. The request opens no stream.
   void compare_log(BrokerId follower, int64_t broker_epoch, const ReplicationRequest::Partition& request,
                    const Log& log);
-  // The silent followers that the leader waits for. `electable` means those that are or were in the ISR or the ELR.
+  // Selects the silent followers that the leader waits for. `electable` means those that are or were in the ISR or the
+  // ELR.
   enum class Awaited : uint8_t { all, electable, none };
   // Requests to add the follower with the most records to the ISR, so that resign() can succeed. Returns false if there
   // is no successor to wait for.
@@ -199,29 +213,39 @@ class PartitionLeader {
  private:
   struct Follower {
     BrokerId id = kNoBroker;
-    bool in_isr_or_elr = false;  // then it has every acknowledged record
-    StreamNumber stream{};       // 0: it has none
-    int64_t broker_epoch = -1;   // when it opened the stream
-    Offset log_start{};          // the follower's, when the stream began
+    // A follower in the ISR or the ELR has every acknowledged record.
+    bool in_isr_or_elr = false;
+    // The stream number is 0 while the follower has no stream.
+    StreamNumber stream{};
+    // The follower's broker epoch and log start, as of when it opened the stream.
+    int64_t broker_epoch = -1;
+    Offset log_start{};
     Offset sent_end{};
-    Offset removed_tombstones_end{};  // in the leader's log, when the stream began
-    // The follower's log was empty, and this leader has sent it all that it has. So it has no value whose tombstone an
-    // earlier leader has removed.
+    // The end of the removed tombstones in the leader's log, as of when the stream began.
+    Offset removed_tombstones_end{};
+    // True if the follower began with an empty log, and got all its records from this leader. Then it cannot have a
+    // value whose tombstone an earlier leader has removed.
     bool is_copy = false;
-    // The follower has to begin anew if it ends below this offset: see find_inherited_gap().
+    // A follower whose log ends below this offset has to drop it and start over (find_inherited_gap()).
     Offset gap_end{};
     Offset sent_high_watermark{};
     Offset sent_log_start{};
     uint64_t sent_check = 0;
     uint64_t confirmed_check = 0;
-    uint64_t log_start_check = 0;                  // it joins the ISR only when it has confirmed this one
-    std::optional<ReplicationWindow> queued_in{};  // the window in whose queue it waits
+    // The follower may join the ISR only after it has confirmed this check, which proves that it has stored the log
+    // start.
+    uint64_t log_start_check = 0;
+    // The window in whose queue the follower is waiting, if any.
+    std::optional<ReplicationWindow> queued_in{};
     PendingUpdate queued_with = PendingUpdate::none;
     FollowerLag lag{};
-    IsrUpdate::Cause removal_cause = IsrUpdate::Cause::controller;  // in the last request
-    // For seek_successor(). A lower min.insync.replicas empties the ELR, and must not end the wait.
+    // The reason why the last AlterPartition request removed the follower from the ISR.
+    IsrUpdate::Cause removal_cause = IsrUpdate::Cause::controller;
+    // seek_successor() waits for followers that were once electable. Lowering min.insync.replicas empties the ELR, and
+    // must not end that wait.
     bool was_electable = false;
-    std::optional<Offset> compared_end{};  // how far it could extend this log
+    // The offset up to which the follower could extend the leader's log. It is set by compare_log().
+    std::optional<Offset> compared_end{};
   };
 
   // Whether a follower that ends at `end` would miss tombstones that were removed before they were sent to it.
@@ -229,8 +253,8 @@ class PartitionLeader {
     const Offset removed_end = log.compaction.removed_tombstones_end();
     return end < follower.gap_end || (end < removed_end && follower.removed_tombstones_end < removed_end);
   }
-  // Returns the end of the first batch that shows a removal which this leader knows nothing about, if the follower may
-  // have records from before that removal. `batches` are the next ones for the follower.
+  // Looks in the follower's next `batches` for signs that an earlier leader has removed records. Returns the end of the
+  // first such batch, if the follower may have records from before that removal.
   [[nodiscard]] std::optional<Offset> find_inherited_gap(const Follower& follower, BytesView batches) const;
   // Whether the controller may have elected the follower: it is in the ISR, the ELR or the pending ISR.
   [[nodiscard]] bool may_lead(const Follower& follower) const {
@@ -258,18 +282,25 @@ class PartitionLeader {
   size_t adding_count_ = 0;
   size_t min_isr_ = 1;
   bool begun_ = false;
-  bool on_disk_ = false;  // the controller has written that all_on_disk()
+  // True if the metadata records that the ISR and the ELR have all acknowledged records on disk.
+  bool on_disk_ = false;
   Offset epoch_start_;
-  Offset high_watermark_;            // the latest that was seen in this epoch, for assertions
-  std::vector<Follower> followers_;  // in the order of the replicas
-  std::vector<KnownReplica> known_;  // this broker, and then the followers
+  // The latest high watermark in this epoch. It is kept for assertions.
+  Offset high_watermark_;
+  // The followers are in the order of the partition's replicas.
+  std::vector<Follower> followers_;
+  // The first entry is the leader's own replica, and entry i + 1 belongs to followers_[i].
+  std::vector<KnownReplica> known_;
   LeaderTail tail_;
-  RecordsReader reader_;  // reads the batches that are not in the tail
-  uint64_t check_ = 0;    // the latest leadership check
+  // The reader fetches the batches that are not in the tail.
+  RecordsReader reader_;
+  // The number of the latest leadership check.
+  uint64_t check_ = 0;
 
   std::optional<AlterIsrRequest> pending_isr_;
   bool in_flight_ = false;
-  Instant send_at_;  // no request is sent before this time
+  // No AlterPartition request is sent before this time.
+  Instant send_at_;
   bool update_deferred_ = false;
 };
 

@@ -25,7 +25,8 @@ class PartitionLogs {
   // The position of a walk over all logs.
   struct Position {
     size_t directory = 0;
-    TopicPartition after{};  // the last log that was visited
+    // The last log that the walk has visited.
+    TopicPartition after{};
   };
 
   // The arguments outlive this object. A log's replica is destroyed in `table` before the log is deleted or set aside.
@@ -62,9 +63,9 @@ class PartitionLogs {
   [[nodiscard]] TurnBudget& budget() { return budget_; }
   [[nodiscard]] const TurnBudget& budget() const { return budget_; }
 
-  // Covers the directories that work and have kept their journals.
+  // Returns the journal positions of the data directories that work and whose position is known.
   [[nodiscard]] std::vector<DirectoryPosition> journal_positions() const;
-  // Visits every log. The caller fills in the free size.
+  // Computes the disk usage by visiting every log. The caller fills in the free size.
   [[nodiscard]] DiskUsage disk_usage() const;
 
  private:
@@ -76,7 +77,8 @@ class PartitionLogs {
   ReplicaTable& table_;
   LogSink& sink_;
   TurnBudget budget_;
-  ImagePtr first_image_;  // null before and after the reconciliation
+  // The image is null before and after the reconciliation.
+  ImagePtr first_image_;
   Position reconciled_;
 };
 

@@ -40,12 +40,15 @@ class ReplicaLog;
 enum class ReplicaState : uint8_t { loading, leading, following, failed };
 std::string_view text(ReplicaState state);
 
-enum class Isolation : uint8_t { uncommitted, committed, log_end };  // log_end: for followers and old consumers
+// The isolation `log_end` ignores the high watermark. ListOffsets uses it for Kafka's debugging replica id.
+enum class Isolation : uint8_t { uncommitted, committed, log_end };
 
 enum class DiskState : uint8_t {
   usable,
-  full,      // according to the metadata, only the reserve is left
-  critical,  // less than half of the reserve is left, whatever the metadata say
+  // According to the metadata, only the disk's reserve is left.
+  full,
+  // Less than half of the disk's reserve is left, whatever the metadata says.
+  critical,
 };
 
 // The state that the replicas of one broker share, and the queues in which they leave work for others.
@@ -57,16 +60,22 @@ struct ReplicaContext {
   Timestamp wall;
   NodeHealth health;
   bool is_stopping = false;
-  std::vector<DiskState> disks;                           // by data directory
-  std::vector<AlterIsrRequest::Member> stopping_brokers;  // each broker's last process with a controlled shutdown
+  // The state of each data directory, by its index.
+  std::vector<DiskState> disks;
+  // For each broker, the last broker epoch in which it began a controlled shutdown.
+  std::vector<AlterIsrRequest::Member> stopping_brokers;
   IsrTimeouts isr_timeouts;
   IsrChangeLog isr_changes;
   SendWindows windows;
   LeaderTail::Memory tails;
-  size_t catch_up_credit = 0;      // bytes that producers have added to the backlog of followers that catch up
-  std::vector<LogNumber> changed;  // the changed replicas, each once, in the order of their first change
-  std::vector<AlterIsrRequest> alter_isr_requests;  // for the controller
-  std::vector<LogNumber> diverged;                  // for ReplicaRepair: followers whose truncation is blocked
+  // The bytes that producers have added to the backlog of followers that are catching up.
+  size_t catch_up_credit = 0;
+  // The replicas that have changed, each listed once, in the order of their first change.
+  std::vector<LogNumber> changed;
+  // The requests that are waiting to be sent to the controller.
+  std::vector<AlterIsrRequest> alter_isr_requests;
+  // The followers whose truncation is blocked. ReplicaRepair handles them.
+  std::vector<LogNumber> diverged;
   // The calls of Replica::on_timer() that are scheduled, the earliest first.
   using Timer = std::pair<Instant, LogNumber>;
   std::priority_queue<Timer, std::vector<Timer>, std::greater<>> timers;
@@ -99,18 +108,19 @@ class Replica {
   // names a leader epoch (`claimed` is not -1) may also get fenced_leader_epoch or unknown_leader_epoch. While the log
   // is loading there is no error, and ready() is false.
   [[nodiscard]] ErrorCode check_leader(LeaderEpoch claimed) const;
-  // Whether its log can be used, as a leader or a follower.
+  // Whether the replica's log can be used, as a leader or a follower.
   [[nodiscard]] bool ready() const { return epoch_begun_ && log_.state() == LogState::ready; }
 
-  // Fails with not_ready unless it leads and is ready. The caller has checked the batch (record/batch_check.h); its
-  // epoch is set here. For acks=all the caller looks at has_min_isr() first, and responds when high_watermark() is
-  // above the batch's last offset; for acks=1 it responds when durable_end() is. After no_space or io the next call may
-  // succeed.
+  // Fails with not_ready unless the replica is the leader and is ready. The caller must have checked the batch
+  // (record/batch_check.h), and this function sets its leader epoch. For acks=all the caller checks has_min_isr()
+  // first, and responds when high_watermark() is above the batch's last offset. For acks=1 it waits for durable_end()
+  // instead. After no_space or io, the next call may succeed.
   LogResult<AppendedBatch> append(LeaderAppend append);
-  // As LogAppender::append_together(): returns how many of the first batches one write has appended.
+  // Appends several batches with one write, like LogAppender::append_together(). Returns how many of the leading
+  // batches it has appended.
   size_t append_together(std::span<LeaderAppend> appends, std::span<AppendedBatch> appended);
-  // Appends checked batches of another cluster at their own offsets, in this leader's epoch. After a failure, the
-  // batches before it are in the log.
+  // Appends validated batches from another cluster at their original offsets, in this leader's epoch. If one fails, the
+  // batches before it stay in the log.
   LogResult<> append_mirrored(BytesView batches, Timestamp now);
   // Whether the ISR has min.insync.replicas members, or all replicas of the partition if those are fewer.
   [[nodiscard]] bool has_min_isr() const;
@@ -118,10 +128,11 @@ class Replica {
   [[nodiscard]] Offset log_start() const { return log_.log_start(); }
   [[nodiscard]] Offset log_end() const { return log_.log_end(); }
   [[nodiscard]] Offset durable_end() const { return log_.durable_end(); }
-  // Never goes back, unless acknowledged records are lost to more faults than the topic's durability policy tolerates.
+  // The high watermark never goes back, unless acknowledged records are lost to more faults than the topic's durability
+  // policy tolerates.
   [[nodiscard]] Offset high_watermark() const { return high_watermark_; }
-  // False for a moment after an election: clients may have seen records above the new leader's high watermark, until
-  // that reaches the start of its epoch.
+  // Returns false after an election, until the new leader's high watermark reaches the start of its epoch. Until then,
+  // clients may have seen records above it.
   [[nodiscard]] bool is_high_watermark_current() const { return high_watermark_ >= epoch_start_; }
   [[nodiscard]] Offset last_stable_offset() const { return log_.last_stable_offset(high_watermark_); }
   // Asks the replicas that may have been elected to confirm that they still follow, because a leader that is cut off
@@ -143,12 +154,12 @@ class Replica {
   [[nodiscard]] const Log& log() const { return log_; }
 
   // Raises the log start to `offset` for DeleteRecords; -1 means the high watermark, which is also the limit. Fails
-  // with not_ready while that is not known. An offset below the log start changes nothing. The new start is
-  // durable when LogDurability::durable_log_start() has reached it.
+  // with not_ready while the high watermark is not known. An offset below the log start changes nothing. The new start
+  // is durable when LogDurability::durable_log_start() has reached it.
   LogResult<> delete_records(Offset offset);
 
-  // The log for a state machine on an internal topic. It lives as long as the replica. Its observer is called from
-  // ReplicaManager::take_change_events().
+  // Returns the log interface for a state machine on an internal topic. It lives as long as the replica. Its observer
+  // is called from ReplicaManager::take_change_events().
   ReplicatedLog& replicated();
 
   // --- The rest is for the other classes of this module
@@ -163,8 +174,8 @@ class Replica {
   [[nodiscard]] bool has_other_replicas() const { return as_leader_ != nullptr || as_follower_ != nullptr; }
   [[nodiscard]] bool has_state_machine() const { return replicated_ != nullptr; }
   [[nodiscard]] PartitionLeader::LocalState local_state() const;
-  // Whether it was elected with a log that may lack committed records, which another replica may have. It serves
-  // nothing then, because its followers would truncate those records. ReplicaRepair ends this state.
+  // Whether the replica was elected with a log that may lack committed records, which another replica may have. It
+  // serves nothing then, because its followers would truncate those records. ReplicaRepair ends this state.
   [[nodiscard]] bool awaits_successor() const;
   [[nodiscard]] DiskState disk_state() const;
   // Whether this follower takes no batches because its disk is full. It keeps taking them while the ISR needs it.
@@ -172,7 +183,7 @@ class Replica {
 
   // The image's leader epoch must not be below leader_epoch().
   void apply_image(const PartitionImage& image, const TopicSettings& settings);
-  // The log has changed, perhaps because `job` has ended.
+  // Call this when the log has changed. `job` is set if the end of a job caused the change.
   void on_log_notice(std::optional<JobId> job);
   // Requests an ISR change if one is due, and schedules the next timer.
   void poll();
@@ -183,7 +194,7 @@ class Replica {
   void on_response(BrokerId leader, const ReplicationResponse::Partition& response);
   void on_disconnect(BrokerId broker);
   void on_alter_isr_result(const AlterIsrRequest& request, AlterIsrResult result);
-  // Computes its state anew, as if all its inputs had changed. Returns whether the result differs.
+  // Recomputes the replica's state as if all its inputs had changed. Returns whether the state is now different.
   bool recompute();
 
   // Adds the replica to ReplicaContext::changed. Further calls do nothing until clear_changed().
@@ -204,22 +215,28 @@ class Replica {
   Log& log_;
   const TopicId topic_id_;
   const size_t slot_;
-  std::string failure_reason_;  // the replica's own; the log's is in log_.failure_reason()
+  // This reason is set only if the replica itself has failed. A failed log has its own failure_reason().
+  std::string failure_reason_;
 
   BrokerId leader_ = kNoBroker;
   LeaderEpoch leader_epoch_ = kNoLeaderEpoch;
   LeaderEpoch last_unclean_epoch_ = kNoLeaderEpoch;
   int32_t partition_epoch_ = -1;
   bool is_leader_uncertain_ = false;
-  bool in_isr_ = false;                             // this broker is in the ISR
-  bool is_isr_large_enough_ = false;                // the ISR satisfies min.insync.replicas
-  std::unique_ptr<PartitionLeader> as_leader_;      // while it leads and there are other replicas
-  std::unique_ptr<PartitionFollower> as_follower_;  // while another broker leads
+  bool in_isr_ = false;
+  // True if the ISR satisfies min.insync.replicas.
+  bool is_isr_large_enough_ = false;
+  std::unique_ptr<PartitionLeader> as_leader_;
+  std::unique_ptr<PartitionFollower> as_follower_;
   Offset high_watermark_;
-  Offset epoch_start_;                // where the log ended when this broker began to lead
-  bool epoch_begun_ = false;          // the log is ready for leader_epoch_, and a leader has recorded the epoch in it
-  bool changed_ = false;              // is listed in context_.changed
-  Instant timer_ = Instant::never();  // its earliest entry in context_.timers
+  // Where the log ended when this broker became the leader.
+  Offset epoch_start_;
+  // True once the log is ready for leader_epoch_ and, on a leader, the epoch is recorded in it.
+  bool epoch_begun_ = false;
+  // True while the replica is listed in context_.changed.
+  bool changed_ = false;
+  // The time of the replica's earliest entry in context_.timers.
+  Instant timer_ = Instant::never();
   std::unique_ptr<ReplicaLog> replicated_;
 };
 

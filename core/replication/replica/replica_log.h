@@ -1,5 +1,5 @@
-// A replica as the log that a state machine is built on (replicated_log.h). Its observer is notified of changes by
-// notify_observer(), which only ReplicaManager::take_change_events() calls.
+// Adapts a replica to the log interface that state machines use (replicated_log.h). The observer learns of changes
+// through notify_observer(), which only ReplicaManager::take_change_events() calls.
 #pragma once
 
 #include <optional>
@@ -31,7 +31,7 @@ class ReplicaLog final : public ReplicatedLog {
   LogResult<> drop_prefix(Offset end) override;
   void observe(Observer* observer) override;
 
-  // A job of the replica's log ended.
+  // Call this when a job of the replica's log has ended.
   void job_ended(JobId id) { reader_.job_ended(id); }
   // Notifies the observer of what has changed since the last call.
   void notify_observer();
@@ -42,11 +42,13 @@ class ReplicaLog final : public ReplicatedLog {
   std::optional<LeaderEpoch> notified_epoch_;
   Offset notified_committed_;
   bool notified_failure_ = false;
-  std::optional<Offset> deferred_read_;  // a read that came while the log was not ready
-  // While the observer reads the log after it has gained the leadership.
+  // The offset of a read that was requested while the log was not ready.
+  std::optional<Offset> deferred_read_;
+  // A load lasts while the observer reads the log after this replica has become the leader.
   struct Load {
     Offset end;
-    Offset removed_tombstones_end;  // of the log, when the load began
+    // The end of the log's removed tombstones when the load began.
+    Offset removed_tombstones_end;
   };
   std::optional<Load> load_;
   RecordsReader reader_;

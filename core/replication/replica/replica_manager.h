@@ -26,8 +26,8 @@
 
 namespace ottla {
 
-// This replica has changed in this turn: an offset has moved, its state has changed, or a job of its log has ended.
-// Requests that wait for it check again.
+// Announces that a replica has changed in this turn: an offset has moved, its state has changed, or a job of its log
+// has ended. Requests that wait for the replica check it again.
 struct ReplicaNotice {
   LogNumber number;
 };
@@ -35,26 +35,33 @@ struct ReplicaNotice {
 // Describes the partitions that a broker leads and that have other replicas.
 struct ReplicationStats {
   struct Follower {
-    int64_t lag_records = 0;  // summed over all partitions
-    Duration lag_time{};      // the longest of all partitions
-    // The same, of the partitions in which it is in the ISR and has no stream.
+    // The follower's lag in records, summed over all partitions.
+    int64_t lag_records = 0;
+    // The follower's longest lag in any partition.
+    Duration lag_time{};
+    // The longest lag among the partitions in which the follower is in the ISR but has no stream.
     Duration streamless_lag_time{};
-    // The bytes that it lacks in partitions where it is outside the ISR, estimated from their average record size.
+    // The bytes that the follower lacks in partitions where it is outside the ISR, estimated from their average record
+    // size.
     int64_t catch_up_size = 0;
   };
   size_t under_replicated_count = 0;
   size_t under_min_isr_count = 0;
   std::map<BrokerId, Follower> followers;
-  Duration throttled_time{};  // see ReplicationTraffic
+  // The total time for which the catch-up rate limit has held batches back.
+  Duration throttled_time{};
 };
 
 class ReplicaManager {
  public:
   struct Options {
     BrokerId self = kNoBroker;
-    const SettingValues* node = nullptr;                // outlives the manager
-    size_t replication_window_size = 4 * limits::kMiB;  // bytes in flight to a follower, in each window
-    bool fetch_from_follower = false;                   // if set, followers get a new high watermark without delay
+    // The node's settings must outlive the manager.
+    const SettingValues* node = nullptr;
+    // The maximum number of bytes in flight to a follower, per window.
+    size_t replication_window_size = 4 * limits::kMiB;
+    // If consumers may fetch from followers, a new high watermark is sent to the followers without delay.
+    bool fetch_from_follower = false;
     int64_t turn_work_max = kTurnWorkDefault;
     MemoryBudget memory{};
   };
@@ -82,13 +89,15 @@ class ReplicaManager {
   // next call creates another one with the same number. A replica that has a state machine (Replica::replicated())
   // stays.
   Replica* find(const TopicImage& topic, PartitionIndex partition);
-  Replica* find(LogNumber number) { return table_.find(number); }  // null unless it is in use
+  // Returns null unless the replica is in use.
+  Replica* find(LogNumber number) { return table_.find(number); }
   // Whether a broker that this one is cut off from leads the partition, or could have taken it over. The local replica
   // serves no clients then.
   [[nodiscard]] bool is_leader_uncertain(const PartitionImage& partition) const {
     return context_.is_leader_uncertain(partition);
   }
-  // Returns a sentence that names the full disk if producers may not write to this leader now, or else nothing.
+  // Returns a sentence that names the full disk if producers may not write to this leader now, and an empty string
+  // otherwise.
   [[nodiscard]] std::string full_disk_of(const Replica& replica) const {
     return has_full_disks_ ? find_full_disk(replica) : std::string();
   }
@@ -103,8 +112,9 @@ class ReplicaManager {
   void apply(const ImagePtr& image, const MetadataDelta& delta);
   // Returns false, and leaves the result untouched, if the job was not started here.
   bool completed(JobId id, JobResult&& result);
-  // Returns this turn's share of the changed replicas, each once and in the order of their first change, and notifies
-  // their state machines. The numbers include the metadata log and destroyed replicas. Valid until the next call.
+  // Returns as many changed replicas as this turn's budget allows, and notifies their state machines. Each is listed
+  // once, in the order of their first change. The list may include the metadata log and destroyed replicas, and is
+  // valid until the next call.
   std::span<const ReplicaNotice> take_change_events();
   // Begins a sync round in every directory that has unsynced writes of persisted topics and is not in a round already.
   void sync();
@@ -122,7 +132,8 @@ class ReplicaManager {
   void peer_closed(BrokerId peer);
   // Appends the messages to send to other brokers.
   void drain_messages(std::vector<ReplicationEnvelope>& out);
-  // The ISR changes to send to the controller. Each must get exactly one result, `none` if its outcome is unknown.
+  // Returns the ISR changes to send to the controller. Each must get exactly one result, which is `none` if its outcome
+  // is unknown.
   std::vector<AlterIsrRequest> take_alter_isr_requests() { return std::exchange(context_.alter_isr_requests, {}); }
   void on_alter_isr_result(const AlterIsrRequest& request, AlterIsrResult result);
   // Describes the local logs of partitions that need unclean recovery. If there are many, each call returns the next
@@ -131,7 +142,7 @@ class ReplicaManager {
 
   // --- Monitoring and disks
 
-  // Visits each replica in use, and loads no log.
+  // Computes the statistics by visiting each replica in use. No log is loaded for that.
   [[nodiscard]] ReplicationStats replication_stats() const;
   // The size of the batches that wait for followers or for a sync.
   [[nodiscard]] size_t memory_size() const;
@@ -148,19 +159,25 @@ class ReplicaManager {
   [[nodiscard]] std::string find_full_disk(const Replica& replica) const;
 
   ReplicaContext context_;
-  TurnBudget budget_;         // for changes of the image, timers and closed links
-  TurnBudget notice_budget_;  // for the work that changed replicas cause elsewhere
+  // This budget covers image changes, timers and closed links.
+  TurnBudget budget_;
+  // This budget covers the work that changed replicas cause in other components.
+  TurnBudget notice_budget_;
   ReplicaTable table_;
   PartitionLogs logs_;
   ReplicaRepair repair_;
   ImageApplier applier_;
   LogMaintenance maintenance_;
   ReplicationTraffic traffic_;
-  std::deque<Scrubber> scrubbers_;  // by directory
+  // Each data directory has one scrubber, at the directory's index.
+  std::deque<Scrubber> scrubbers_;
   std::vector<ReplicaNotice> notices_;
-  HashSet<BrokerId> contacted_;       // brokers that a message went to or came from, since their link last closed
-  TopicIdPartition last_reported_{};  // by log_infos()
-  bool has_full_disks_ = false;       // on any broker
+  // The brokers that this one has exchanged a message with since their link last closed.
+  HashSet<BrokerId> contacted_;
+  // The last partition that log_infos() has reported.
+  TopicIdPartition last_reported_{};
+  // True if any broker in the cluster has a full disk.
+  bool has_full_disks_ = false;
 };
 
 }  // namespace ottla

@@ -5,12 +5,13 @@
 //                  the replica is back in the ISR
 //   a leader       resigns if another replica can be elected (partition_leader.h), and becomes a follower
 //   the last one   in the ISR and the ELR is never dropped. It finds its gaps, asks all other replicas for their
-//                  batches, and mends its log (core/storage/log/salvage.h). The others answer from their logs and from
-//                  the folders that they have set aside. So a record is lost only if it is damaged on all replicas
+//                  batches, and repairs its log (core/storage/log/salvage.h). The others answer from their logs and
+//                  from the folders that they have set aside. So a record is lost only if it is damaged on all replicas
 //
 // The last replica waits until all others have answered, and a partition's only replica stays quarantined: an operator
 // may have a disk or a backup. A leader whose recovery has truncated its log waits for a replica that has more
-// (Replica::awaits_successor()). With unclean.leader.election.enable all three continue with the records that are left.
+// (Replica::awaits_successor()). With unclean.leader.election.enable the replica continues in all three cases with the
+// records that are left.
 //
 // This class also handles a follower whose leader lacks records that may have been acknowledged (judge_truncation()).
 // The follower either asks the controller for another leader, or copies the records into a folder and writes a loss
@@ -66,23 +67,27 @@ class ReplicaRepair {
   // Treats a ready replica as damaged, so that it is copied from the others. Its folder is kept.
   void recopy(Replica& replica);
 
-  // Whether a report says that this replica has lost records.
+  // Whether there is a report that this partition's replica has lost records.
   [[nodiscard]] bool has_loss_report(const TopicPartition& partition) const;
   // Lists the damage that was found since the start, and the losses whose report files still exist.
   std::vector<DamageReport> reports(size_t directory);
   [[nodiscard]] uint64_t damaged_count() const { return damaged_count_; }
   [[nodiscard]] uint64_t repaired_count() const { return repaired_count_; }
-  [[nodiscard]] uint64_t refused_count() const { return refused_count_; }  // refused truncations
+  // Returns the number of truncations that were refused.
+  [[nodiscard]] uint64_t refused_count() const { return refused_count_; }
 
  private:
   struct Failed {
-    LeaderEpoch epoch;  // the leader epoch in which the failure was found
+    // The leader epoch in which the failure was found.
+    LeaderEpoch epoch;
     Instant next_try{};
-    bool is_reporting = false;  // a report to the controller is in flight
+    // True while a report to the controller is in flight.
+    bool is_reporting = false;
   };
   // A log that may lack committed records.
   struct Truncated {
-    Instant waits_since = Instant::never();  // when it began to wait for a successor, as the leader
+    // The time at which the replica, as the leader, began to wait for a successor.
+    Instant waits_since = Instant::never();
     bool is_late = false;
   };
   // A follower whose truncation is blocked.
@@ -103,9 +108,11 @@ class ReplicaRepair {
     size_t directory = 0;
     DamageState state = DamageState::damaged;
     std::string reason;
-    bool is_mended = false;  // its files are mended, and it has not been loaded since
-    bool is_stuck = false;   // its folder could not be set aside
-    // The last record in that folder which is known to be committed.
+    // True if the log's files are repaired, but the log has not been loaded since.
+    bool is_mended = false;
+    // True if the log's folder could not be set aside.
+    bool is_stuck = false;
+    // The offset and the epoch of the last record in the damaged folder that is known to be committed.
     Offset committed_last{-1};
     LeaderEpoch committed_epoch = kNoLeaderEpoch;
   };
@@ -114,7 +121,7 @@ class ReplicaRepair {
     std::string file;
     DamageReport report;
   };
-  // The repair of a last replica. Only one runs at a time.
+  // The repair of the last replica in a partition's ISR and ELR. Only one such repair runs at a time.
   struct Salvage {
     LogNumber log;
     std::optional<JobId> job{};
@@ -122,7 +129,8 @@ class ReplicaRepair {
     bool is_mended = false;
     Instant began{};
     Instant next_request{};
-    std::map<BrokerId, std::vector<OffsetRange>> unanswered{};  // the range to ask for next is at the back
+    // The ranges that each broker has not answered yet. The next range to request is at the back.
+    std::map<BrokerId, std::vector<OffsetRange>> unanswered{};
     std::map<Offset, Bytes> donated{};
     size_t donated_size = 0;
   };
@@ -160,8 +168,9 @@ class ReplicaRepair {
   std::map<LogNumber, Failed> failed_;
   std::map<LogNumber, Truncated> truncated_;
   std::map<LogNumber, Diverged> diverged_;
-  std::optional<Copying> copying_;         // one at a time
-  std::map<TopicPartition, Found> found_;  // at most one for each replica
+  // Only one divergent tail is copied at a time.
+  std::optional<Copying> copying_;
+  std::map<TopicPartition, Found> found_;
   std::set<LogNumber> recopied_;
   std::vector<Loss> losses_;
   std::optional<Salvage> salvage_;

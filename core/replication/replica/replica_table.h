@@ -1,8 +1,8 @@
 // Holds the replicas that are in use on this broker. It knows nothing of the metadata: ImageApplier decides which
 // replicas exist.
 //
-// When the link to another broker closes, the table tells every replica, a share of them in each turn. A replica that
-// is looked up earlier is told at once, so that it never uses a stream of the closed link.
+// When the link to another broker closes, the table notifies every replica, spread over several turns. A replica that
+// is looked up earlier is notified at once, so that it never uses a stream of the closed link.
 #pragma once
 
 #include <map>
@@ -34,7 +34,7 @@ class ReplicaTable {
   // Does nothing if the log has no replica. Requests that wait for the replica get a notice, and find it gone.
   void destroy(LogNumber number);
 
-  // These return null if the replica is not in use. It may lag behind the metadata image.
+  // These functions return null if the replica is not in use. The replica may lag behind the metadata image.
   Replica* find(LogNumber number);
   Replica* find(const TopicIdPartition& partition);
   // Unlike find(), this has no side effects.
@@ -54,8 +54,10 @@ class ReplicaTable {
 
  private:
   struct Slot {
-    size_t position = 0;            // in replicas_
-    uint64_t disconnects_seen = 0;  // the value of disconnect_count_ when the replica was last told
+    // The replica's index in replicas_.
+    size_t position = 0;
+    // The value of disconnect_count_ when the replica was last notified of closed links.
+    uint64_t disconnects_seen = 0;
     std::optional<Instant> last_used{};
   };
 
@@ -65,11 +67,14 @@ class ReplicaTable {
   std::vector<std::unique_ptr<Replica>> replicas_;
   CounterMap<LogNumber, Replica*> by_number_;
   HashMap<TopicIdPartition, Replica*> by_partition_;
-  std::vector<Slot> slots_;  // indexed by Replica::slot()
+  // The slots are indexed by Replica::slot().
+  std::vector<Slot> slots_;
   std::vector<size_t> free_slots_;
-  std::map<BrokerId, uint64_t> disconnects_;  // the closed links, each with the value of disconnect_count_ at its close
+  // Maps each closed link to the value of disconnect_count_ when it closed.
+  std::map<BrokerId, uint64_t> disconnects_;
   uint64_t disconnect_count_ = 0;
-  size_t to_disconnect_ = 0;  // the replicas below this position may not have been told yet
+  // The replicas below this position may not have been notified of a closed link yet.
+  size_t to_disconnect_ = 0;
 };
 
 }  // namespace ottla

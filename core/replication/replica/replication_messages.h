@@ -11,9 +11,9 @@
 // number, and belongs to the leader epoch of the request. Both sides drop the stream when they learn of another epoch,
 // and all streams when the connection closes. Messages of an older stream are ignored.
 //
-// Flow control. A follower has two windows: one for partitions in which it is in the ISR, and one for those in which it
-// catches up, so that a new replica never delays a producer. The leader sends nothing more in a window while its bytes
-// are in flight. It keeps no queue, only a position for each stream.
+// For flow control, a follower has two windows: one for partitions in which it is in the ISR, and one for those in
+// which it is catching up. So a new replica never delays a producer. The leader stops sending in a window while that
+// window is full. It keeps no queue, only a position for each stream.
 #pragma once
 
 #include <array>
@@ -26,7 +26,8 @@
 
 namespace ottla {
 
-using StreamNumber = StrongId<struct StreamNumberTag, uint64_t>;  // 0: none
+// Stream numbers begin at 1, and 0 means that there is no stream.
+using StreamNumber = StrongId<struct StreamNumberTag, uint64_t>;
 
 struct ReplicationStream {
   TopicId topic;
@@ -39,35 +40,47 @@ struct ReplicationStream {
 struct ReplicationRequest {
   struct Partition {
     ReplicationStream stream;
-    LeaderEpoch leader_epoch =
-        kNoLeaderEpoch;  // in which it wants to follow; none: its disk is full, and it asks only for the log start
-    int32_t partition_epoch = -1;  // the latest that it knows
+    // The epoch in which the follower wants to follow. A follower whose disk is full sends kNoLeaderEpoch, and asks
+    // only for the log start.
+    LeaderEpoch leader_epoch = kNoLeaderEpoch;
+    // The latest partition epoch that the follower knows.
+    int32_t partition_epoch = -1;
     Offset log_start;
     Offset log_end;
-    LeaderEpoch last_epoch = kNoLeaderEpoch;  // of its last batch
-    bool is_durable = false;                  // all its batches are, as far as the topic needs that
-    bool lacks_producers = false;             // its log is empty, and knows no producer
+    // The leader epoch of the follower's last batch.
+    LeaderEpoch last_epoch = kNoLeaderEpoch;
+    // True if all the follower's batches are as durable as the topic requires.
+    bool is_durable = false;
+    // True if the follower's log is empty and has no producer state.
+    bool lacks_producers = false;
   };
-  int64_t broker_epoch = -1;  // the follower's
+  // The follower's broker epoch.
+  int64_t broker_epoch = -1;
   std::vector<Partition> partitions;
 };
 
 struct ReplicationResponse {
   enum class Verdict : uint8_t {
-    accepted,               // batches follow
-    diverged,               // the follower truncates its log, and retries (truncation_point())
-    needs_full_truncation,  // the follower drops its log, and retries at the leader's log start
-    not_ready,              // this broker does not lead in that epoch, has older metadata, or its log is not ready
-    offset_out_of_range,    // the stream has ended, because retention or compaction has removed what comes next
+    // The stream is open, and batches follow.
+    accepted,
+    // The follower has to truncate its log (truncation_point()), and retry.
+    diverged,
+    // The follower has to drop its log, and retry at the leader's log start.
+    needs_full_truncation,
+    // The broker does not lead in the requested epoch, has older metadata, or its log is not ready.
+    not_ready,
+    // The stream has ended, because retention or compaction has removed the next records.
+    offset_out_of_range,
   };
   struct Partition {
     ReplicationStream stream;
     Verdict verdict = Verdict::not_ready;
-    EpochEnd epoch_end;  // where the follower's last epoch ends in the leader's log
+    // Where the follower's last epoch ends in the leader's log.
+    EpochEnd epoch_end;
     Offset log_start;
     Offset high_watermark{};
-    // With needs_full_truncation, for a follower that lacks producers: ProducerState::encode_below() of the log start.
-    // These bytes count in the window for catching up.
+    // The producer state below the log start (ProducerState::encode_below()). It comes with needs_full_truncation, if
+    // the follower lacks producers. These bytes count against the catch-up window.
     Bytes producers{};
   };
   std::vector<Partition> partitions;
@@ -80,12 +93,16 @@ inline constexpr size_t kReplicationWindowCount = 2;
 struct ReplicationBatches {
   struct Partition {
     ReplicationStream stream;
-    Offset start;   // the follower's log end when this arrives
-    Bytes batches;  // empty: only the other fields have changed
+    // The offset at which the follower's log must end when this message arrives.
+    Offset start;
+    // The batches are empty if only the other fields have changed.
+    Bytes batches;
     Offset high_watermark;
     Offset log_start;
-    uint64_t leadership_check = 0;  // the follower echoes it while it follows in this epoch; 0: none so far
-    Offset retries_start{};         // of the leader's log (core/storage/log/producer_limit.h)
+    // The follower echoes this check while it follows in this epoch. It is 0 if there has been no check yet.
+    uint64_t leadership_check = 0;
+    // No producer retries a batch below this offset of the leader's log anymore (core/storage/log/producer_limit.h).
+    Offset retries_start{};
   };
   ReplicationWindow window = ReplicationWindow::in_sync;
   std::vector<Partition> partitions;
@@ -95,21 +112,26 @@ struct ReplicationProgress {
   struct Partition {
     ReplicationStream stream;
     ReplicaEnds ends;
-    uint64_t leadership_check = 0;  // the latest that it received from this leader
+    // The latest leadership check that the follower has received from this leader.
+    uint64_t leadership_check = 0;
   };
   std::vector<Partition> partitions;
-  std::array<uint64_t, kReplicationWindowCount> received{};  // bytes since the connection was opened
+  // The bytes that the follower has received in each window since the connection was opened.
+  std::array<uint64_t, kReplicationWindowCount> received{};
 };
 
-// It belongs to no stream. The asking side repeats it until the response comes.
+// A repair message belongs to no stream. The requester repeats it until the response arrives.
 struct RepairMessage {
   TopicId topic;
   PartitionIndex index;
   Offset start;
-  Offset end;  // a response may have a lower one than its request
+  // A response may have a lower end than its request.
+  Offset end;
   bool is_response = false;
-  Bytes batches{};           // all that the replica has intact between the two
-  bool is_complete = false;  // it has no damage there, so it lacks only what compaction has removed
+  // All intact batches that the responding replica has between `start` and `end`.
+  Bytes batches{};
+  // True if the responding replica has no damage in the range, so it lacks only what compaction has removed.
+  bool is_complete = false;
 };
 
 using ReplicationMessage =

@@ -18,7 +18,8 @@
 // Step 4 assumes that a replica knows what it has lost. One that was restored from an older copy may not, and may be
 // elected. Then its followers do not truncate what they know to be committed (judge_truncation()).
 //
-// A topic is persisted or replicated (ottla.durability). The first counts synced offsets, the second log end offsets.
+// A topic is either persisted or replicated (ottla.durability). The rules use synced offsets for a persisted topic, and
+// log end offsets for a replicated one.
 #pragma once
 
 #include <cstddef>
@@ -30,7 +31,7 @@
 
 namespace ottla {
 
-// Up to where a replica has its leader's log: in its log, and on its disk.
+// The offsets up to which a replica has written and synced its leader's log.
 struct ReplicaEnds {
   Offset log_end;
   Offset synced_end;
@@ -40,23 +41,29 @@ struct ReplicaEnds {
 
 // --- Following
 
-// Whether the follower has nothing that its leader still has, and begins at the leader's log start.
+// Whether the leader has deleted everything that the follower has, so that the follower must start over at the leader's
+// log start.
 bool needs_full_truncation(Offset own_start, Offset own_end, Offset leader_start);
 // Where a follower truncates its log before it retries. `leader_end` is where the follower's last epoch
 // ends in the leader's log, and `own` is where leader_end.epoch ends in the follower's.
 Offset truncation_point(Offset own_end, const EpochEnd& leader_end, const EpochEnd& own);
-// A follower's log and its leader's differ from `offset` on.
+// Describes a follower whose log differs from its leader's from `offset` on.
 struct Divergence {
   Offset offset;
   Offset own_high_watermark;
-  LeaderEpoch own_last_epoch;  // of its last batch
+  // The leader epoch of the follower's last batch.
+  LeaderEpoch own_last_epoch;
   Offset leader_high_watermark;
-  LeaderEpoch last_unclean_epoch;  // of the partition
+  // The leader epoch of the partition's last unclean election.
+  LeaderEpoch last_unclean_epoch;
 };
 enum class TruncationVerdict : uint8_t {
   truncate,
-  keep_copy,  // acknowledged records may be among them, and nothing can save them any more
-  refuse,     // the leader has forgotten committed records, and has to be replaced (on_leader_forgot())
+  // The follower copies the records before it truncates them. They may have been acknowledged, but can no longer be
+  // kept in the partition.
+  keep_copy,
+  // The follower keeps its records. The leader has lost committed records, and has to be replaced (on_leader_forgot()).
+  refuse,
 };
 TruncationVerdict judge_truncation(const Divergence& divergence);
 // What a follower reports to its leader.
@@ -64,19 +71,22 @@ ReplicaEnds ends_to_report(const ReplicaEnds& has, bool persisted);
 
 // --- Leading
 
-// A replica as its leader knows it, the leader itself among them.
+// A replica as its leader knows it. The leader has such an entry for itself, too.
 struct KnownReplica {
-  ReplicaEnds ends;             // as reported in this leader epoch, on its latest stream
-  bool in_sync = false;         // it is in the committed ISR
-  bool in_pending_isr = false;  // it is in a requested ISR whose result is not known yet
+  // The offsets that the replica has reported in this leader epoch, on its latest stream.
+  ReplicaEnds ends;
+  // True if the replica is in the committed ISR.
+  bool in_sync = false;
+  // True if the replica is in a requested ISR whose result is not known yet.
+  bool in_pending_isr = false;
 };
 
 // What the leader keeps of a replica's reported ends when a new leader epoch begins.
 ReplicaEnds ends_in_new_epoch(const ReplicaEnds& reported);
-// min.insync.replicas where nobody has set it on nodes: 2 from three replicas on, and otherwise 1.
+// Stands for an unset min.insync.replicas. The effective value is then 2 for three or more replicas, and otherwise 1.
 inline constexpr int32_t kUnsetMinIsr = 0;
-// How many replicas must be in sync so that records are acknowledged. `adding` of the replicas are only being added:
-// until they are there, a partition needs no more than it had before.
+// Returns how many replicas must be in sync for records to be acknowledged. `adding` is the number of replicas that a
+// reassignment is still adding. They do not raise the requirement until it completes.
 size_t effective_min_isr(int64_t min_isr, size_t replicas, size_t adding);
 bool has_min_isr(std::span<const KnownReplica> replicas, size_t min_isr_size);
 // The high watermark after an end offset or the ISR has changed. It never goes back.
@@ -87,9 +97,12 @@ bool may_join_isr(const ReplicaEnds& reported, Offset high_watermark, Offset epo
 
 // The result of a leader's request to change the ISR.
 enum class AlterIsrResult : uint8_t {
-  none,      // the request or its response was lost
-  outdated,  // the partition has changed since, perhaps by this request
-  refused,   // the partition is as it was, and stays so
+  // The request or its response was lost.
+  none,
+  // The partition has changed since the request was made, perhaps by this very request.
+  outdated,
+  // The controller has refused the request, so the partition is unchanged.
+  refused,
 };
 // Whether the leader may drop the pending ISR. Until then it retries the request, and waits for those replicas.
 bool may_clear_pending_isr(AlterIsrResult result);
@@ -98,9 +111,12 @@ bool may_clear_pending_isr(AlterIsrResult result);
 
 enum class ReplicaFailure : uint8_t {
   none,
-  offline,  // its log takes no batches, and still has all that it had
-  damaged,  // it may lack anything
-  ahead,    // it has committed records that its leader lacks
+  // The replica's log accepts no batches, but has lost nothing.
+  offline,
+  // The replica may have lost any of its records.
+  damaged,
+  // The replica has committed records that its leader lacks.
+  ahead,
 };
 // Whether a damaged replica may drop its log. `failed_in` is the leader epoch in which the damage was found. The leader
 // of that epoch may still add the replica to the ISR, by the offsets that it had reported.
@@ -109,9 +125,10 @@ bool may_discard_log(LeaderEpoch failed_in, LeaderEpoch now, bool has_other_lead
 struct LogExtent {
   Offset start;
   Offset end;
-  LeaderEpoch last_epoch = kNoLeaderEpoch;  // of its last batch
+  // The leader epoch of the last batch in the log.
+  LeaderEpoch last_epoch = kNoLeaderEpoch;
 };
-// Whether the other log has all records of this one, and more. Then it may lead wherever this one may.
+// Whether the other log has all records of this one, and more. If so, the other replica is at least as safe to elect.
 bool extends_log(const LogExtent& own, const LogExtent& other);
 
 // --- The controller
@@ -119,54 +136,64 @@ bool extends_log(const LogExtent& own, const LogExtent& other);
 struct ReplicaStatus {
   BrokerId broker = kNoBroker;
   bool in_sync = false;
-  bool in_elr = false;     // in the ELR: not in the ISR, but it has every acknowledged record
-  bool available = false;  // its broker may lead, and has the directory with this replica
-  bool stalled = false;    // the syncs of that directory hang, so it leads only if no other replica can
+  // A replica in the ELR is not in the ISR, but has every acknowledged record.
+  bool in_elr = false;
+  // True if the replica's broker may lead, and has the directory that holds the replica.
+  bool available = false;
+  // True if syncs hang in the replica's directory. Such a replica leads only if no other can.
+  bool stalled = false;
 };
 
 // The state of a partition that the controller owns. The functions below change it.
 struct LeaderAndIsr {
-  std::span<ReplicaStatus> replicas;  // in the order of preference
+  // The replicas are in the order of preference.
+  std::span<ReplicaStatus> replicas;
   BrokerId leader = kNoBroker;
-  BrokerId last_leader = kNoBroker;  // while there is none
-  bool new_epoch = false;            // a leader epoch begins
-  bool on_disk = false;              // the ISR and the ELR have all acknowledged records on their disks
-  size_t min_isr_size = 1;           // see effective_min_isr()
+  // The last leader matters only while the partition has no leader.
+  BrokerId last_leader = kNoBroker;
+  // True if the change begins a new leader epoch.
+  bool new_epoch = false;
+  // True if the ISR and the ELR have all acknowledged records on disk.
+  bool on_disk = false;
+  // The result of effective_min_isr() for the partition.
+  size_t min_isr_size = 1;
 };
 
 // How the previous incarnation of a broker ended.
 enum class ShutdownKind : uint8_t {
-  log_intact,  // it shut down cleanly or was killed. The kernel has all that the process wrote
-  power_lost,  // only what was synced is certain
+  // The broker shut down cleanly or was killed, so the kernel has everything that it wrote.
+  log_intact,
+  // The machine lost power, so only synced data is certain to exist.
+  power_lost,
   disk_lost,
 };
 
 ReplicaStatus* find_replica(const LeaderAndIsr& partition, BrokerId broker);
-// Set the ISR or the effective min ISR, and update the ELR. The leader must be among the `members`.
+// These functions set the ISR or the effective min ISR, and update the ELR. The leader must be among the `members`.
 void set_isr(LeaderAndIsr& partition, std::span<const BrokerId> members);
 void update_min_isr(LeaderAndIsr& partition, size_t min_isr_size);
-// The broker is fenced, shuts down, or has restarted.
+// Removes a broker from the ISR because it is fenced, is shutting down, or has restarted.
 void remove_from_isr(LeaderAndIsr& partition, BrokerId broker);
-// The broker has registered a new incarnation, which ends the previous one even if that was never fenced.
+// Call this when a broker registers a new incarnation. That ends the previous one, even if it was never fenced.
 void on_broker_restart(LeaderAndIsr& partition, BrokerId broker, ShutdownKind last);
-// A follower has reported its failure. The partition has a leader, and that has every acknowledged record.
+// Call this when a follower reports its own failure. The partition must have a leader with every acknowledged record.
 void on_follower_failure(LeaderAndIsr& partition, BrokerId broker, ReplicaFailure failure);
-// A follower that may lead has committed records that the leader lacks.
+// Replaces a leader that lacks committed records which `follower` has. The follower's broker must be able to lead.
 void on_leader_forgot(LeaderAndIsr& partition, BrokerId follower);
-// Takes a leader whose syncs hang out of the ISR, if a replica in sync can lead whose syncs do not.
+// Removes a leader whose syncs hang from the ISR, if another replica in the ISR can lead and is not stalled.
 void remove_stalled_leader(LeaderAndIsr& partition);
-// The replica that a clean election chooses; kNoBroker if there is none.
+// Returns the replica that a clean election chooses, or kNoBroker if there is none.
 BrokerId choose_leader(const LeaderAndIsr& partition);
-// `broker` must have a replica.
+// Makes `broker` the leader in a new epoch. It must have a replica of the partition.
 void lead(LeaderAndIsr& partition, BrokerId broker);
-// Whether the leader's request may be granted for this replica: `reported_epoch` is the broker epoch that the leader
-// knows of it, and `now` the latest.
+// Whether the controller may add a replica to the ISR as the leader requests. `reported_epoch` is the replica's broker
+// epoch as the leader knows it, and `now` is its current one.
 bool may_add_to_isr(int64_t reported_epoch, int64_t now);
-// Whether the partition can do without this replica. If so, remove_replica() comes before the replica leaves the
-// assignment.
+// Whether the partition satisfies min ISR without this replica. If so, call remove_replica() before the replica is
+// removed from the assignment.
 bool may_remove_replica(const LeaderAndIsr& partition, BrokerId broker);
 void remove_replica(LeaderAndIsr& partition, BrokerId broker);
-// The topic's durability changes.
+// Call one of these functions when the topic's durability changes.
 void become_persisted(LeaderAndIsr& partition);
 void become_replicated(LeaderAndIsr& partition);
 

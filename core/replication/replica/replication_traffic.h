@@ -23,8 +23,10 @@ namespace ottla {
 class ReplicationTraffic {
  public:
   struct Options {
-    size_t window_size = 0;            // bytes in flight to a follower, in each window
-    bool fetch_from_follower = false;  // if set, followers get a new high watermark without delay
+    // The maximum number of bytes in flight to a follower, per window.
+    size_t window_size = 0;
+    // If consumers may fetch from followers, a new high watermark is sent to the followers without delay.
+    bool fetch_from_follower = false;
     int64_t turn_work_max = kTurnWorkDefault;
   };
 
@@ -44,16 +46,21 @@ class ReplicationTraffic {
   void drain_messages(int64_t broker_epoch, std::vector<ReplicationEnvelope>& out);
   // When the next turn is due, for work that is left or a message that was delayed.
   [[nodiscard]] Instant next_deadline() const;
-  [[nodiscard]] int64_t work() const;  // since tick()
+  // Returns the work that was done since tick().
+  [[nodiscard]] int64_t work() const;
   // The total time for which the catch-up rate limit has held batches back.
   [[nodiscard]] Duration throttled_time() const { return throttled_time_; }
 
  private:
   struct Window {
-    SendWindow* bytes = nullptr;     // in ReplicaContext::windows
-    std::deque<LogNumber> waiting;   // partitions that have something to send to it
-    Instant due = Instant::never();  // when the first of them is due
-    bool is_listed = false;          // in Sender::followers
+    // The pointer refers to an entry of ReplicaContext::windows.
+    SendWindow* bytes = nullptr;
+    // The partitions that have something to send to the follower.
+    std::deque<LogNumber> waiting;
+    // The time at which the first waiting partition is due.
+    Instant due = Instant::never();
+    // True while the follower is listed in Sender::followers.
+    bool is_listed = false;
   };
   struct Peer {
     std::array<Window, kReplicationWindowCount> windows;
@@ -61,23 +68,29 @@ class ReplicationTraffic {
     // The bytes of producer state that may be in flight, and the count of the catch-up window at which they end.
     size_t producers_size = 0;
     uint64_t producers_end = 0;
-    // To a leader: this broker's requests and progress, with the number of bytes that it has received.
+    // The next fields are for a peer that leads. They hold this broker's requests and progress, and the number of bytes
+    // that it has received.
     ReplicationRequest requests;
     ReplicationProgress progress;
     std::array<uint64_t, kReplicationWindowCount> reported_received{};
-    bool is_listed = false;  // in to_notify_
+    // True while the peer is listed in to_notify_.
+    bool is_listed = false;
   };
   // Serves one of the two windows of all followers.
   struct Sender {
     TurnBudget budget;
-    std::deque<BrokerId> followers{};  // those with waiting partitions, in round-robin order
-    TokenBucket throttle{};            // enforces the catch-up rate limits
-    Duration cost_of_mib{};            // the time for one MiB, at the rates with which the throttle's debt was computed
+    // The followers that have waiting partitions, in round-robin order.
+    std::deque<BrokerId> followers{};
+    // The throttle enforces the catch-up rate limits.
+    TokenBucket throttle{};
+    // The time that one MiB costs, at the rates with which the throttle's debt was computed.
+    Duration cost_of_mib{};
   };
   struct Received {
     BrokerId from;
     ReplicationMessage message;
-    size_t next = 0;  // the partitions before this one are done
+    // The index of the message's first partition that has not been handled yet.
+    size_t next = 0;
   };
   struct Changed {
     LogNumber log;
@@ -103,7 +116,7 @@ class ReplicationTraffic {
   Peer& outbox_of(BrokerId id);
   void schedule(BrokerId follower, ReplicationWindow which, Window& window);
   void collect_messages(Replica& replica);
-  // Returns the time of the next call that is needed.
+  // Returns the time at which this function has to be called again.
   Instant serve_followers(ReplicationWindow which, std::vector<ReplicationEnvelope>& out);
   void send_batches(BrokerId to, ReplicationWindow which, Window& window, std::vector<ReplicationEnvelope>& out);
   [[nodiscard]] bool may_send(const Sender& sender) const {
@@ -121,11 +134,13 @@ class ReplicationTraffic {
   std::deque<Received> inbox_;
   TurnBudget collect_budget_;
   std::deque<Changed> changed_;
-  std::vector<LogNumber> queued_;  // by Replica::slot(): the replica's number while it is in changed_
+  // Each entry, indexed by Replica::slot(), holds the replica's number while the replica is in changed_.
+  std::vector<LogNumber> queued_;
   std::vector<BrokerId> to_notify_;
   std::array<Sender, kReplicationWindowCount> senders_;
   std::deque<Withheld> withheld_;
-  TokenBucket follower_throttle_;  // is charged for bytes when they are reported
+  // The follower's throttle is charged for bytes when they are reported to the leader.
+  TokenBucket follower_throttle_;
   Instant send_at_ = Instant::never();
   Duration throttled_time_{};
   StreamNumber last_stream_;

@@ -3,7 +3,7 @@
 //
 // A pass over all logs begins ottla.scrub.interval.ms after the last one has ended. The file `ottla.scrub` stores that
 // time, so restarts neither postpone a pass for ever nor repeat it. Logs that were requested come first. One job runs
-// at a time, for a piece of a segment, at ottla.scrub.bytes.per.second.
+// at a time, and checks a piece of a segment. The rate is limited to ottla.scrub.bytes.per.second.
 #pragma once
 
 #include <optional>
@@ -40,11 +40,14 @@ class Scrubber {
   struct Cursor {
     TopicPartition partition;
     bool is_requested = false;
-    std::optional<Offset> end{};  // the log end when its scrub began, so that producers cannot prolong the scrub
-    Offset base{0};               // the base offset of the current segment
+    // The log end when the scrub of this log began. It is fixed so that producers cannot prolong the scrub.
+    std::optional<Offset> end{};
+    // The base offset of the current segment.
+    Offset base{0};
     int64_t position = 0;
     int64_t piece_size = 0;
-    int failure_count = 0;  // for the current piece
+    // The number of failed attempts to check the current piece.
+    int failure_count = 0;
   };
 
   void begin_pass_if_due(Instant now, Timestamp wall);
@@ -59,8 +62,10 @@ class Scrubber {
   const SettingValues& node_;
   const Instant started_;
   std::set<TopicPartition> requested_;
-  std::optional<TopicPartition> pass_;      // the last log that the running pass has taken
-  std::optional<Timestamp> last_pass_end_;  // empty until the file has been read
+  // The last log that the running pass has taken.
+  std::optional<TopicPartition> pass_;
+  // The time is unset until the file `ottla.scrub` has been read.
+  std::optional<Timestamp> last_pass_end_;
   std::optional<Cursor> cursor_;
   std::optional<JobId> job_;
   Instant next_step_;

@@ -1,9 +1,9 @@
 // Flow control from a leader to one follower. It limits the bytes in flight, and notices when they stop arriving.
 //
-// Bytes beyond what the link carries in a round trip only wait in its queues. They would delay heartbeats and the
-// reports of progress there, until live nodes look dead. So the window begins small, doubles while it is the limit, and
-// shrinks when a round trip takes longer than kRoundTripMax. A distant follower gets twice the round trip of an idle
-// link.
+// Bytes beyond what the link carries in a round trip only wait in its queues. They would delay heartbeats and progress
+// reports there, until live nodes look dead. So the window begins small, doubles while it limits the throughput, and
+// shrinks when a round trip takes longer than kRoundTripMax. For a distant follower, that limit is twice the round trip
+// of the idle link.
 #pragma once
 
 #include <algorithm>
@@ -20,12 +20,12 @@ class SendWindow {
  public:
   static constexpr Duration kRoundTripMax = Duration::from_ms(400);
 
-  // `size_max`: ottla.replication.window.bytes
+  // `size_max` is the value of ottla.replication.window.bytes.
   explicit SendWindow(size_t size_max) : size_max_(size_max), size_(std::min(size_max, kFirstSize)) {}
 
   [[nodiscard]] size_t size() const { return size_; }
   [[nodiscard]] bool is_full() const { return sent_ - received_ >= size_; }
-  // Both count bytes since the link was opened.
+  // sent() and received() count the bytes since the link was opened.
   [[nodiscard]] uint64_t sent() const { return sent_; }
   [[nodiscard]] uint64_t received() const { return received_; }
   [[nodiscard]] int64_t in_flight() const { return static_cast<int64_t>(sent_ - received_); }
@@ -33,8 +33,8 @@ class SendWindow {
   void on_sent(size_t size, Instant now) {
     if (size == 0) return;
     if (sent_ == received_) {
-      if (now - moved_at_ > round_trip_)
-        round_trip_ = {};  // the last round trip measured queues that have drained since
+      // After a pause the last round trip is outdated, because the queues that it measured have drained.
+      if (now - moved_at_ > round_trip_) round_trip_ = {};
       moved_at_ = now;
     }
     sent_ += size;
@@ -57,14 +57,16 @@ class SendWindow {
     } else if (was_full_) {
       size_ = std::min(size_ + (round_trip_ * 2 < target() ? size_ : size_ / 8), size_max_);
     } else if (size_ > kFirstSize && timed_size_ < size_ / 2) {
-      size_ = std::max(size_ - size_ / 4, kFirstSize);  // the link may be slower when the next burst comes
+      // An underused window shrinks, because the link may be slower when the next burst comes.
+      size_ = std::max(size_ - size_ / 4, kFirstSize);
     }
     was_full_ = false;
   }
 
   // The time since which bytes have been in flight without any arriving, or never() if none are in flight.
   [[nodiscard]] Instant silent_since() const { return sent_ == received_ ? Instant::never() : moved_at_; }
-  [[nodiscard]] Duration round_trip() const { return round_trip_; }  // the latest that was measured
+  // Returns the latest round trip that was measured.
+  [[nodiscard]] Duration round_trip() const { return round_trip_; }
   // Whether a recent round trip took too long.
   [[nodiscard]] bool is_congested(Instant now) const { return now < congested_until_; }
 
@@ -83,12 +85,15 @@ class SendWindow {
   Instant moved_at_;
   // One round trip is measured at a time. It ends when this count is received.
   uint64_t timed_end_ = 0;
-  uint64_t timed_size_ = 0;  // the bytes in flight when the measurement began
+  // The bytes that were in flight when the measurement began.
+  uint64_t timed_size_ = 0;
   Instant timed_at_;
   Duration round_trip_;
-  std::optional<Duration> latency_;  // the shortest round trip of a few bytes
+  // The shortest round trip that was measured with only a few bytes in flight.
+  std::optional<Duration> latency_;
   Instant congested_until_;
-  bool was_full_ = false;  // the window has been full since the last round trip
+  // True if the window has been full at some point since the last round trip.
+  bool was_full_ = false;
 };
 
 }  // namespace ottla

@@ -14,14 +14,16 @@ namespace ottla {
 
 struct TopicSettings {
   LogSettingsPtr log;
-  int32_t min_isr = 1;  // see min_isr_of()
+  // The value of min.insync.replicas, or kUnsetMinIsr.
+  int32_t min_isr = 1;
 };
 using TopicSettingsPtr = std::shared_ptr<const TopicSettings>;
 
 TopicSettingsPtr topic_settings(const SettingValues& topic, const SettingValues& node);
 
-// The values of a topic that sets `configs` (null: nothing), over the node's. A setting that cannot be read is logged
-// and left out, since the metadata log may hold settings that only another implementation knows.
+// Returns a topic's settings, with the node's as defaults. `configs` is null if the topic has none of its own. A
+// setting that cannot be read is logged and left out, since the metadata log may hold settings that only another
+// implementation knows.
 SettingValues topic_values(const ConfigMap* configs, const SettingValues& node, SettingProfile profile, LogSink& sink);
 
 }  // namespace ottla
