@@ -35,14 +35,15 @@ class ArrowColumn {
     const auto at = static_cast<uint64_t>(row + offset_);
     return kind_ == Kind::null || (validity_ != nullptr && (validity_[at / 8] >> at % 8 & 1) == 0);
   }
-  // Of bytes, text or nulls.
+  // Returns the value of a binary, text or null column.
   [[nodiscard]] std::optional<BytesView> bytes(int64_t row) const {
     if (is_null(row)) return std::nullopt;
     if (layout_ != Layout::bounds) return indirect_bytes(row);
     const auto [first, end] = bounds(row);
     return BytesView(data_ + first, static_cast<size_t>(end - first));
   }
-  // Of integers, also the indexes into a dictionary. An unsigned one that does not fit is negative.
+  // Returns the value of an integer column, or the index of a dictionary column. An unsigned value that does not fit
+  // comes out negative.
   [[nodiscard]] int64_t integer(int64_t row) const {
     switch (width_) {
       case 8: return load<int64_t>(row);
@@ -51,11 +52,12 @@ class ArrowColumn {
       default: return is_unsigned_ ? int64_t{load<uint8_t>(row)} : load<int8_t>(row);
     }
   }
-  // Of timestamps or integers, rounded down. Nothing if it is before 1970 or does not fit.
+  // Returns the value of a timestamp or integer column in milliseconds, rounded down. Returns nothing if it is before
+  // 1970 or does not fit.
   [[nodiscard]] std::optional<int64_t> milliseconds(int64_t row) const;
-  // Of a list: the rows of its item.
+  // Returns the range of child rows that a row of a list column contains.
   [[nodiscard]] std::pair<int64_t, int64_t> bounds(int64_t row) const { return {integer(row), integer(row + 1)}; }
-  // Of a struct: the row of its fields.
+  // Returns the child row that holds the fields of a struct column's row.
   [[nodiscard]] int64_t field_row(int64_t row) const { return row + offset_; }
 
  private:
@@ -80,10 +82,11 @@ class ArrowColumn {
   std::string format_;
   Kind kind_ = Kind::other;
   Layout layout_ = Layout::plain;
-  int width_ = 0;  // of an integer or a bound
+  // The size in bytes of an integer, or of an entry in the offsets buffer.
+  int width_ = 0;
   bool is_unsigned_ = false;
   std::vector<ArrowColumn> parts_;  // or the values of a dictionary
-  // Of the bound array:
+  // The remaining members describe the array that is currently bound.
   int64_t offset_ = 0;
   const uint8_t* validity_ = nullptr;
   const uint8_t* values_ = nullptr;

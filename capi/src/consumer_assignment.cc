@@ -32,7 +32,7 @@ ottla_error* with_consumer(ottla_consumer* consumer, const char* function, Actio
   return error_or_null(action(consumer->reader));
 }
 
-// The same for one partition: act(reader, partition).
+// Calls action(reader, partition), which returns a result without a value.
 template <class Action>
 ottla_error* with_consumer(ottla_consumer* consumer, const char* topic, int32_t partition, const char* function,
                            Action&& action) {

@@ -40,7 +40,7 @@ class Handle {
 
 // Ends the process because `function` was misused.
 [[noreturn]] void abort_on_misuse(const char* function, const std::string& why);
-// The same, because the handle was destroyed or never was one.
+// Ends the process because a handle was already destroyed, or never was one.
 [[noreturn]] void abort_on_invalid_handle(const char* function, const char* type_name);
 // The error of a call on a handle that belongs to another process.
 [[nodiscard]] ottla_error* forked_handle_error(const char* function, const char* type_name, pid_t owner);

@@ -21,7 +21,8 @@ __extension__ using UInt128 = unsigned __int128;
 
 // Stands in the text for a value that JSON cannot express. No JSON has this byte, and the text is never sent.
 constexpr char kUnprintable = '\0';
-constexpr size_t kIntegerTextSizeMax = 20;  // of 64 bits, with the sign
+// The longest text of a 64-bit integer, including the sign.
+constexpr size_t kIntegerTextSizeMax = 20;
 
 void print_text(std::string_view text, std::string& out) {
   out += '"';

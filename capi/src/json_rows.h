@@ -28,7 +28,7 @@ class JsonCell {
   // The timestamp of a row, or nothing for a null. Only for timestamp columns.
   [[nodiscard]] std::optional<Timestamp> timestamp(int64_t row) const;
   [[nodiscard]] bool is_timestamp() const;
-  // Of a struct: the name of the first field whose value in this row cannot become JSON.
+  // Returns the name of a struct's first field whose value in this row cannot be written as JSON.
   [[nodiscard]] std::string unprintable_field(int64_t row) const;
   // A field of a struct; null if there is none of this name.
   [[nodiscard]] const JsonCell* find(std::string_view name) const;
@@ -81,7 +81,8 @@ class JsonRows final : public TableRows {
   std::optional<JsonCell> table_;
   const JsonCell* key_ = nullptr;  // their columns, if there are any
   const JsonCell* timestamp_ = nullptr;
-  std::string text_;  // of one row
+  // The JSON text of the current row.
+  std::string text_;
   BytesBuffer values_;
   std::string key_digits_;
   std::vector<size_t> ends_;  // in values_, for each row

@@ -24,7 +24,8 @@ struct ottla_producer : ottla::capi::Handle {
       : writer(client.shared, client.settings, queue.events, std::move(transactional_id)) {}
 
   ottla::RecordWriter writer;
-  ottla::TakeoverIds::Held held_id;  // of a transactional producer
+  // Only a transactional producer holds an id.
+  ottla::TakeoverIds::Held held_id;
 };
 
 namespace {

@@ -54,7 +54,8 @@ class TableRows {
 
   ArrowArrayStream stream_;
   ArrowArray batch_{};
-  int64_t row_ = 0;              // of the batch, the next one
+  // The index of the next row in batch_.
+  int64_t row_ = 0;
   int64_t converted_count_ = 0;  // rows of all batches
   size_t taken_ = 0;
   bool is_at_end_ = false;

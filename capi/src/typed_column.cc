@@ -57,13 +57,15 @@ struct TypedColumn::Cells {
 struct TypedColumn::Node {
   Layout layout = Layout::null;
   const DataType* type = nullptr;
-  std::string_view name;  // of the nearest field, for errors
+  // The name of the nearest enclosing field, for error messages.
+  std::string_view name;
   std::string format = "n";
   Cells cells;
   std::vector<std::unique_ptr<Node>> children;  // as those of the type; null for a choice's branch of the kind null
   Node* successor = nullptr;                    // in a list or a map: gets the value after this one
   size_t null_size = kCellSize;                 // a null in a struct is a null in each member
-  int64_t lowest = INT64_MIN;                   // of integers
+  // The range of an integer column.
+  int64_t lowest = INT64_MIN;
   int64_t highest = INT64_MAX;
   Unscaled decimal_end = 0;
 
@@ -74,7 +76,7 @@ struct TypedColumn::Node {
     return layout == Layout::optional ? only_child().length() : cells.is_set.size();
   }
 
-  // Of the keys of maps: whether the cells from `first` on all differ.
+  // Whether the cells from `first` on all differ. The keys of a map are checked with this.
   [[nodiscard]] bool are_distinct(size_t first) const {
     const auto bytes_of = [](const auto* values, size_t count) {
       return std::string_view(reinterpret_cast<const char*>(values), count * sizeof(*values));
