@@ -127,7 +127,8 @@ class Leader {
     int64_t forwarded_end;
   };
   struct Follower {
-    int64_t end = 0;  // of the forwarded bytes that it has stored
+    // The position up to which the follower has stored the forwarded bytes.
+    int64_t end = 0;
     std::string unsent;
   };
   struct Followed {

@@ -145,7 +145,8 @@ class Connection {
   }
   [[nodiscard]] int in_flight() const { return in_flight_; }
   [[nodiscard]] int64_t batch_record_count() const { return batch_record_count_; }
-  [[nodiscard]] int64_t offset() const { return offset_; }  // of the next record to be acknowledged or fetched
+  // Returns the offset of the next record to be acknowledged or fetched.
+  [[nodiscard]] int64_t offset() const { return offset_; }
   void seek(int64_t offset) { offset_ = offset; }
 
   void send_produce() {
@@ -259,7 +260,8 @@ class Connection {
   int64_t batch_record_count_ = 0;
   int in_flight_ = 0;
   int unsent_ = 0;
-  size_t sent_size_ = 0;  // of the first unsent request
+  // The number of bytes of the first unsent request that are already written to the socket.
+  size_t sent_size_ = 0;
   int64_t offset_ = 0;
   FrameReader reader_;
   wire::Arena arena_;

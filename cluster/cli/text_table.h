@@ -40,7 +40,8 @@ bool is_read_by_program();
 class ShownRows {
  public:
   static constexpr size_t kWholeMax = 64;  // a table with the 50 partitions of an internal topic is short
-  static constexpr size_t kShownMax = 20;  // of a longer one
+  // A longer table is cut to this many rows.
+  static constexpr size_t kShownMax = 20;
 
   // `urgency` ranks a row by its index. Of equal rows, the first ones are shown.
   ShownRows(size_t count, bool all, const std::function<int64_t(size_t)>& urgency = nullptr);

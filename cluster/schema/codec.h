@@ -39,7 +39,7 @@ using CodecPtr = std::shared_ptr<const Codec>;
 // SchemaParser::parse() for all three formats. The references are codecs; one of another type is an error.
 Result<CodecPtr, std::string> parse_schema(SchemaType type, std::string_view text,
                                            std::span<const ResolvedReference> references = {});
-// The same, for a broker.
+// Returns parse_schema() as the SchemaParser interface that a broker uses.
 const SchemaParser& schema_parser();
 
 }  // namespace ottla

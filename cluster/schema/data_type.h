@@ -63,7 +63,8 @@ struct DataType {
     json,
   };
   struct Child {
-    std::string name;  // of a field or a branch
+    // Only fields and branches have names.
+    std::string name;
     const DataType* type = nullptr;
   };
 
@@ -72,7 +73,8 @@ struct DataType {
   // A list's element; a map's key and value; a record's fields; a choice's branches. An optional value is a choice with
   // a branch of the kind null.
   std::vector<Child> children{};
-  int32_t precision = 0;  // of a decimal
+  // Only a decimal has a precision.
+  int32_t precision = 0;
   int32_t scale = 0;      // digits after the point: of a decimal; of the seconds of a time or timestamp (3, 6 or 9)
   bool is_local = false;  // a timestamp without a time zone
 };

@@ -37,7 +37,8 @@ class JsonSink final : public ValueSink {
  private:
   struct Open {
     const DataType* type;
-    size_t count = 0;  // of its values so far; a map's keys count, too
+    // The number of values that the container has so far. A map's keys count too.
+    size_t count = 0;
   };
 
   // Writes what comes before a value, and returns its type.

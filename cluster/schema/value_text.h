@@ -14,7 +14,8 @@ namespace ottla {
 bool append_time_text(std::string& out, const DataType& type, int64_t value);
 // Takes such a text, or the number. A timestamp that is not local needs a Z or an offset.
 Result<int64_t, std::string> read_time(const DataType& type, const JsonValue& value);
-// The same for a text only, whose units need not fit 64 bits.
+// read_split_time() is like read_time(), but accepts only text. It returns whole seconds separately, so the total
+// number of units need not fit in 64 bits.
 struct SplitTime {
   int64_t seconds = 0;
   int64_t units = 0;  // after that second

@@ -41,7 +41,7 @@ void add_cluster_options(CLI::App& command, ConnectionOptions& connection_option
 void add_all_option(CLI::App& command, ConnectionOptions& connection_options);
 // Prints what a command has done. With --json the text is the member "message" of an object.
 void print_message(const ConnectionOptions& connection_options, const std::string& text);
-// The same options without --json. --profile sets `config` to the file of its profile.
+// Adds the connection options without --json. --profile sets `config` to the file of that profile.
 void add_connection_options(CLI::App& command, std::string& bootstrap, std::string& config);
 
 // Prints a result of cluster/clients/admin on one line, or a line for each in a list.

@@ -88,7 +88,8 @@ class CopyHost final : public mirror::ProcessHost {
   const bool runs_until_stopped_;
   std::vector<std::string> warnings_;  // that are not printed yet
   bool has_open_line_ = false;
-  std::deque<std::pair<Instant, mirror::Progress>> samples_;  // of the last ten seconds
+  // The progress samples of the last ten seconds.
+  std::deque<std::pair<Instant, mirror::Progress>> samples_;
   Instant printed_at_ = now();
 };
 

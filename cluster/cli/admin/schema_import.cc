@@ -76,7 +76,8 @@ void expect_same(RegistryClient& target, const VersionName& name, const SourceVe
 
 void renumber_taken_versions(RegistryClient& target, const std::string& subject, SourceVersions& versions,
                              ImportReport& report) {
-  std::map<int32_t, int32_t> ids;  // of the target, by version
+  // Maps each version in the target registry to its schema id.
+  std::map<int32_t, int32_t> ids;
   for (const int32_t number : fetch_versions(target, subject, true))
     ids[number] = integer_member(fetch_version(target, subject, number), "id").value_or(-1);
   const auto is_referenced = [&](const VersionName& name) {

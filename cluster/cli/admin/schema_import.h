@@ -11,11 +11,13 @@ namespace ottla::cli {
 
 struct ImportReport {
   size_t subject_count = 0;
-  size_t imported_count = 0;  // of versions
-  size_t present_count = 0;   // versions that the target had already
-  size_t deleted_count = 0;   // versions that were soft-deleted in the target now
-  size_t config_count = 0;    // that were changed
-  size_t refused_count = 0;   // of versions and configs; each has a warning
+  // The number of schema versions that were imported.
+  size_t imported_count = 0;
+  size_t present_count = 0;  // versions that the target had already
+  size_t deleted_count = 0;  // versions that were soft-deleted in the target now
+  size_t config_count = 0;   // that were changed
+  // The number of versions and configs that the target refused. Each has a warning.
+  size_t refused_count = 0;
   std::vector<std::string> warnings{};
   std::vector<std::string> renumbered{};  // a sentence for each such version
 };

@@ -20,7 +20,7 @@ class CommandError : public std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-// The same for a wrong command line, with exit code 2.
+// An error in the command line. The program prints it, and ends with exit code 2.
 class UsageError : public std::runtime_error {
  public:
   using std::runtime_error::runtime_error;

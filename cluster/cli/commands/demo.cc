@@ -219,7 +219,8 @@ class Demo {
   std::vector<bool> seen_;
   uint64_t duplicates_ = 0;
   Instant killed_at_;
-  Duration longest_wait_{};  // of a partition, after the kill
+  // The longest time that any partition took to recover after the kill.
+  Duration longest_wait_{};
   double write_seconds_ = 0;
 };
 

@@ -192,7 +192,7 @@ std::string describe_machine(const std::string& data) {
   for (const std::string_view path : {"/etc/os-release", "/proc/cpuinfo", "/proc/loadavg", "/proc/meminfo",
                                       "/proc/self/limits", "/sys/fs/cgroup/cpu.max", "/sys/fs/cgroup/memory.max"}) {
     const auto content = read_user_file(std::string(path), kReportLogSizeMax);
-    // Of the CPUs only the first is described.
+    // Only the first paragraph of a file is included, so only the first CPU is described.
     if (content.ok()) text.append("\n# ").append(path).append("\n").append(*content, 0, content->find("\n\n")) += '\n';
   }
   return text;

@@ -86,7 +86,8 @@ struct ClusterDescription {
   std::optional<QuorumInfo> quorum;       // none: it has no leader, or it is hidden
   bool hides_quorum = false;              // this user is not authorized to describe it
   std::set<int32_t> unreachable;          // brokers that accept no connection; only probed if the quorum has no leader
-  int16_t finalizable_level = 0;          // of ottla.version, if all nodes support a higher one (inspect_cluster)
+  // inspect_cluster() sets this to a higher level of ottla.version, if all nodes support one.
+  int16_t finalizable_level = 0;
   std::vector<LogDirectory> directories;  // without their replicas, of the nodes that have answered (inspect_cluster)
   std::set<int32_t> unresponsive;  // brokers that are up, and to which this client gets no connection (inspect_cluster)
   // inspect_cluster() asks each node for its conditions. A silent node counts as up, and has not responded. An unchecked
@@ -110,9 +111,9 @@ struct ClusterDescription {
 
 // Describes the named topics, or all topics if none is named. It contacts only the Admin's node.
 Future<ClusterDescription> fetch_cluster(Admin admin, std::vector<std::string> topics);
-// The same without topics.
+// Like fetch_cluster(), but describes no topics.
 Future<ClusterDescription> fetch_nodes(Admin admin);
-// The same without the quorum.
+// Like fetch_nodes(), but does not describe the quorum.
 Future<ClusterDescription> describe_brokers(Admin admin);
 // Adds min_isr to the partitions of each topic in which `is_needed` accepts one, if the user may describe its settings.
 Future<ClusterDescription> fetch_min_isr(Admin admin, ClusterDescription cluster,

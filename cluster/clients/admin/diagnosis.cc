@@ -14,7 +14,8 @@ namespace {
 
 constexpr const char* kMetadataUnavailable = "nothing can be created or changed";
 constexpr size_t kNamesMax = 3;
-constexpr size_t kGroupsMax = 3;  // of partitions that have the same problem because of different nodes
+// Partitions with the same problem are grouped by the nodes that cause it. Beyond this many groups, they are merged.
+constexpr size_t kGroupsMax = 3;
 
 // "Partition orders-2", "3 partitions (orders-0, orders-1, orders-2)". It names those of internal topics last.
 std::string partitions_text(std::vector<const PartitionInfo*> partitions) {

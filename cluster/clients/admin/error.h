@@ -29,7 +29,7 @@ struct Error : std::runtime_error {
 Error response_error(ErrorCode code, const std::string& about, const wire::Nullable<wire::String>& why = wire::null);
 // Throws that error, unless the code is 0.
 void check_code(int16_t code, const std::string& about, const wire::Nullable<wire::String>& why = wire::null);
-// The same for a result that is about a topic.
+// Like check_code(), for a result that is about a topic.
 void check_topic_code(int16_t code, const std::string& topic, const wire::Nullable<wire::String>& why = wire::null);
 
 // The result of a request that was about one thing. Throws an Error if there is not exactly one.

@@ -63,7 +63,8 @@ struct GroupDescription {
   std::string type;   // as in GroupListing
   std::string state;  // likewise
   std::vector<MemberDescription> members{};
-  std::map<TopicPartition, GroupPartitionInfo> partitions{};  // of the topics that it reads or has read
+  // The partitions of the topics that the group reads or has read.
+  std::map<TopicPartition, GroupPartitionInfo> partitions{};
 
   [[nodiscard]] bool is_share() const { return type == "share"; }
   [[nodiscard]] bool is_streams() const { return type == "streams"; }
@@ -82,9 +83,9 @@ std::optional<ShareTotals> share_totals(const GroupDescription& group);
 
 // Fetches the state and the members, without `partitions`. Returns nothing if there is no such group.
 Future<std::optional<GroupDescription>> fetch_members(Admin admin, std::string group);
-// The same, but it fails if there is no such group.
+// Like fetch_members(), but fails if there is no such group.
 Future<GroupDescription> fetch_existing_members(Admin admin, std::string group);
-// The same with committed offsets and lags.
+// Like fetch_existing_members(), but also fetches the committed offsets and the lags.
 Future<GroupDescription> fetch_group(Admin admin, std::string group);
 
 // A partition of a group, or a member that has no partition to itself. It points into its description.

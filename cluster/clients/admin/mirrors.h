@@ -40,7 +40,8 @@ struct MirrorTopic {
 
 // Sorted by name.
 Future<std::vector<MirrorTopic>> fetch_mirror_topics(Admin admin);
-// The same, plus the status from the leaders. If a leader does not respond, its topic's `problem` says so.
+// Like fetch_mirror_topics(), but adds the status from the leaders. If a leader does not respond, its topic's `problem`
+// says so.
 Future<std::vector<MirrorTopic>> fetch_mirror_status(Admin admin);
 
 }  // namespace ottla::admin

@@ -36,7 +36,7 @@ struct SettingInfo {
 // Fetches the named settings, or all if none is named. Fails if a named setting does not exist. This and
 // change_settings() throw an Error at once if the owner is malformed.
 Future<std::vector<SettingInfo>> fetch_settings(Admin admin, SettingsOwner owner, std::vector<std::string> names);
-// The same for many topics. Those that are gone or that the user may not describe are left out.
+// Like fetch_settings(), for many topics. Topics that are gone or that the user may not describe are left out.
 Future<std::vector<SettingInfo>> fetch_topic_settings(Admin admin, const std::vector<std::string>& topics,
                                                       std::vector<std::string> names);
 

@@ -66,7 +66,7 @@ void check_leader(const PartitionInfo& partition);
 
 // Fetches the named topics, or all if none is named. Fails if a named topic has an error.
 Future<Metadata> fetch_metadata(Admin admin, std::vector<std::string> topics);
-// The same, but the errors of topics are in the result.
+// Like fetch_metadata(), but returns the errors of topics in the result instead of failing.
 Future<Metadata> fetch_metadata_with_errors(Admin admin, std::vector<std::string> topics);
 // Asks the broker to create a topic that does not exist, if auto.create.topics.enable allows that.
 Future<Metadata> find_or_create_topic(Admin admin, std::string topic);
@@ -107,7 +107,8 @@ struct OffsetQuery {
 };
 // Sends one request to each leader for each timestamp. An offset is -1 if all records are older than its timestamp.
 Future<Metadata> fetch_offsets(Admin admin, OffsetQuery query);
-// The same for the partitions that `metadata` has, with one attempt. None is required, and the query's topics are ignored.
+// Like fetch_offsets(), but makes one attempt for the partitions in `metadata`. No partition is required to respond,
+// and the query's topics are ignored.
 Future<Metadata> add_offsets(Admin admin, Metadata metadata, OffsetQuery query);
 
 // Returns the last stable offset of each partition of these topics that has records to read.

@@ -14,8 +14,9 @@ struct TransactionDescription {
   int64_t producer = -1;
   int16_t epoch = -1;
   int64_t timeout_ms = 0;
-  int64_t began_ms = -1;                   // since 1970; -1: none is open
-  std::vector<TopicPartition> partitions;  // of the open transaction
+  int64_t began_ms = -1;  // since 1970; -1: none is open
+  // The partitions that the open transaction includes.
+  std::vector<TopicPartition> partitions;
 
   [[nodiscard]] bool is_open() const { return !partitions.empty(); }
   [[nodiscard]] Fields fields() const;
@@ -40,13 +41,13 @@ struct TransactionList {
 };
 // It is retried while the list is incomplete, as fetch_groups() is.
 Future<TransactionList> fetch_transactions(Admin admin);
-// The same for committed transactions that still lack some of their markers.
+// Like fetch_transactions(), but lists the committed transactions that still lack some of their markers.
 Future<TransactionList> fetch_committing_transactions(Admin admin);
 // Fails if there is no such id.
 Future<TransactionDescription> fetch_transaction(Admin admin, std::string id);
 // Fences the producer of this id, and aborts its open transaction. Fails if there is no such id.
 Future<Done> fence_producer(Admin admin, std::string id);
-// The same, but it fails if no transaction is open.
+// Like fence_producer(), but fails if no transaction is open.
 Future<Done> abort_transaction(Admin admin, std::string id);
 
 // The producers with open transactions in these partitions, or in all. Partitions without a leader are left out.

@@ -14,9 +14,10 @@
 namespace ottla::mirror {
 namespace {
 
-constexpr size_t kBackedUpAtOnceMax = 256;            // partitions; they are of few topics, so that objects fill
-constexpr size_t kProblemsMax = 20;                   // in a manifest
-constexpr int64_t kRenewalIntervalMinMs = 3'600'000;  // of a compacted topic that is copied anew by itself
+constexpr size_t kBackedUpAtOnceMax = 256;  // partitions; they are of few topics, so that objects fill
+constexpr size_t kProblemsMax = 20;         // in a manifest
+// A compacted topic is automatically copied again at most once in this interval.
+constexpr int64_t kRenewalIntervalMinMs = 3'600'000;
 constexpr int kRoundsMax = 10;
 constexpr size_t kOtherTopicIdsMax = 8;  // in a manifest
 
@@ -86,7 +87,8 @@ Error nothing_to_back_up(const TopicCatalog& catalog) {
 struct Newest {
   Manifest manifest{};
   ArchivedState state{};
-  std::vector<std::string> damage{};  // of newer backups, which are passed over
+  // Describes the damage in newer backups, which were skipped.
+  std::vector<std::string> damage{};
 };
 
 // One backup. It is a safe cut: what an application has made of a record is in it, if the record counts as processed or
@@ -291,7 +293,8 @@ class BackupPass {
     return fetched;
   }
 
-  // The same holds for topics. One that counted as deleted would leave the archive after --keep.
+  // A cluster also need not list a topic that the user may not describe. If such a topic counted as deleted, it would
+  // leave the archive after --keep.
   std::set<std::string> denied_topics() {
     std::vector<std::string> unlisted;
     for (const auto& [name, archived] : state_.topics) {
@@ -574,11 +577,12 @@ class BackupPass {
   ClusterIdentity identity_;
   ArchivedState state_;
   std::optional<Part> schemas_;
-  int64_t generation_;  // of the topics that are copied from their beginning now
+  // The generation for the topics that this backup copies from their beginning.
+  int64_t generation_;
   Timestamp begun_;
   TopicCatalog catalog_;
   std::set<std::string> finished_;
-  // Of this round.
+  // The following members belong to the current round.
   PartitionOffsets starts_;
   std::optional<FetchedGroups> groups_;
   std::map<std::string, Uuid> failed_topics_;

@@ -17,7 +17,8 @@ struct Read : PartitionCall {
   using Response = wire::FetchResponse;
 
   Offset offset{0};
-  LeaderEpoch last_epoch = kNoLeaderEpoch;  // of the batch before it
+  // The leader epoch of the batch before `offset`.
+  LeaderEpoch last_epoch = kNoLeaderEpoch;
 
   Bytes batches{};
   Offset log_start{-1};  // BatchReader finds it also after OFFSET_OUT_OF_RANGE

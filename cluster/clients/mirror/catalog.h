@@ -74,7 +74,8 @@ struct TopicCatalog {
   std::map<std::string, SourceTopic> topics{};
   std::vector<std::string> other_topics{};  // that the filter leaves out, but not the internal ones
   Uuid founding{};                          // zero: the cluster does not name it
-  std::vector<Uuid> other_ids{};            // of all topics that are not in `topics`, the internal ones first
+  // The ids of all topics that are not in `topics`, with the internal ones first.
+  std::vector<Uuid> other_ids{};
 };
 Future<TopicCatalog> fetch_catalog(const Cluster& cluster, std::function<bool(const std::string&)> is_wanted);
 // Like the function above, but it wants no topic. That is enough to recognize the cluster.

@@ -19,7 +19,8 @@ struct ComparedRange {
   Offset position;
   Offset end;
   Bytes source_batches{};
-  Offset source_end{};  // of these
+  // The offset at which source_batches end.
+  Offset source_end{};
   int32_t empty_count = 0;
 };
 

@@ -78,9 +78,12 @@ class SourceCursor {
   [[nodiscard]] bool may_have_lost_tombstones(const Read& read) const;
 
   Offset end_;
-  Offset first_;                               // of the next step: end_, or the source's log start if that is higher
-  LeaderEpoch epoch_ = kNoLeaderEpoch;         // of the last batch
-  LeaderEpoch sender_epoch_ = kNoLeaderEpoch;  // of the leader that has sent it
+  // The first offset of the next step. It is end_, or the source's log start if that is higher.
+  Offset first_;
+  // The leader epoch of the last batch.
+  LeaderEpoch epoch_ = kNoLeaderEpoch;
+  // The epoch of the leader that sent the last batch.
+  LeaderEpoch sender_epoch_ = kNoLeaderEpoch;
   std::optional<BatchDigest> unchecked_;
   Completion completion_;
   int32_t empty_count_ = 0;  // responses in a row that had nothing, although the source's end is higher

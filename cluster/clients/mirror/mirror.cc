@@ -28,7 +28,7 @@ class Periodic {
     due_ = host_.now() + (problem.empty() ? std::max(interval_, std::min(before, took_) * 9) : interval_);
     lasting_problem_ = std::exchange(has_failed_, !problem.empty()) ? std::move(problem) : "";
   }
-  // Of the last attempt, if the one before has failed too.
+  // Returns the problem of the last attempt, if the attempt before it failed too.
   [[nodiscard]] const std::string& lasting_problem() const { return lasting_problem_; }
 
  private:
@@ -95,8 +95,9 @@ class Copier {
   Replicator replicator_;
   std::set<std::string> mirrored_;  // topics that have been mirrors of this source while it ran
   std::set<std::string> promoted_;
-  std::vector<std::string> refusals_;  // of the last look at the topics
-  bool is_own_source_ = false;         // two clusters may have the same id, but their topics have not
+  // The refusals from the last time that the topics were checked.
+  std::vector<std::string> refusals_;
+  bool is_own_source_ = false;  // two clusters may have the same id, but their topics have not
   bool may_create_ = false;
   Groups copied_groups_;
   Instant groups_copied_since_ = host_.now();

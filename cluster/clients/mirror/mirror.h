@@ -26,7 +26,8 @@ void run_mirror(Host& host, const Cluster& source, const Cluster& target, const 
 
 struct Promotion {
   std::vector<std::string> topics;
-  std::map<std::string, int64_t> aborted_counts{};  // of transactions, by topic
+  // The number of aborted transactions in each topic.
+  std::map<std::string, int64_t> aborted_counts{};
   size_t group_count = 0;
 };
 

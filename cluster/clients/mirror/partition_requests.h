@@ -131,7 +131,8 @@ class PartitionRequests {
   }
 
   void send(BrokerId broker, Lane& lane) {
-    constexpr wire::Version kLastWithTopicNames = 12;  // of Fetch
+    // Later versions of Fetch identify topics by id.
+    constexpr wire::Version kLastWithTopicNames = 12;
     const size_t size_max = std::max(size_max_ / std::max<size_t>(lanes_.size(), 3), std::min(size_max_, limits::kMiB));
     const auto exchange = lane.exchange = std::make_shared<Exchange>();
     wire::Version highest = wire::kVersionLast;

@@ -4,7 +4,8 @@ namespace ottla::mirror {
 namespace {
 
 constexpr Duration kReportInterval = Duration::from_ms(wire::MirrorAppendRequest::kReportAgeMaxMs / 6);
-constexpr Duration kProblemAfter = Duration::from_s(10);  // of retriable errors, which a failover of either side causes
+// Retriable errors count as a problem only after this time, because a failover in either cluster causes them too.
+constexpr Duration kProblemAfter = Duration::from_s(10);
 constexpr Duration kProblemBackoff = Duration::from_s(1);
 constexpr Duration kClockSkewMax = Duration::from_s(60);
 

@@ -62,13 +62,17 @@ class Replicator {
     Offset source_end{-1};
     Offset checkpoint_start{0};
     std::optional<Offset> checkpoint_end{};
-    Offset start_max{0};      // of the last checkpoint that was reached, or after a gap
-    Completion completion{};  // of the last cursor
-    Instant read_at{};        // when the last read began that the source has answered
+    // The target's log start may rise up to this offset. It is the start of the last checkpoint that was reached, or
+    // the first offset after a gap.
+    Offset start_max{0};
+    // The completion is kept from the partition's last cursor.
+    Completion completion{};
+    Instant read_at{};  // when the last read began that the source has answered
     Instant reported_at{};
     std::string problem{};
     bool is_stopped = false;
-    bool has_reported_end = false;  // of the source
+    // True once the source's log end has been reported to the target.
+    bool has_reported_end = false;
 
     // Whether records below the source's log start are known to have been deleted while the mirror existed.
     [[nodiscard]] bool has_history() const { return end > Offset(0) || source_start == Offset(0); }

@@ -26,7 +26,8 @@ struct LostOffsets {
 };
 
 struct Restoration {
-  Timestamp time;     // of the backup, or `until`
+  // The time of the backup, or `until` if that was given.
+  Timestamp time;
   Timestamp as_of{};  // it has the records up to here: the beginning of the backup, or `until`
   std::vector<std::string> topics{};
   int64_t record_count = 0;  // that this call has read; markers are not counted
@@ -35,8 +36,9 @@ struct Restoration {
   // These are only of a restore.
   bool was_continued = false;
   size_t group_count = 0;
-  std::map<std::string, int64_t> aborted_counts{};  // of transactions, by topic
-  std::map<std::string, int64_t> retentions{};      // the topics' retention.ms at the source, where it was not -1
+  // The number of aborted transactions in each topic.
+  std::map<std::string, int64_t> aborted_counts{};
+  std::map<std::string, int64_t> retentions{};  // the topics' retention.ms at the source, where it was not -1
   // These are only of a check or a salvage.
   std::vector<std::string> errors{};  // why an ordinary restore fails
   std::vector<LostOffsets> lost{};

@@ -17,7 +17,8 @@ int32_t fetch_id_floor(const Cluster& cluster);
 std::string separate_schema_ids(const Cluster& target, const std::string& exported, int32_t source_floor);
 
 struct SchemaComparison {
-  size_t same_count = 0;  // of ids
+  // The number of ids that have the same schema in both registries.
+  size_t same_count = 0;
   std::vector<std::string> missing{};
   std::vector<std::string> different{};
 };

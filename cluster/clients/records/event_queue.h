@@ -20,9 +20,11 @@ namespace ottla {
 // Results as columns: event i has tags[i], codes[i] and offsets[i].
 struct Events {
   std::vector<uint64_t> tags;
-  std::vector<int32_t> codes;       // of ErrorCode
+  // Each code is the value of an ErrorCode.
+  std::vector<int32_t> codes;
   std::vector<int32_t> partitions;  // the record's partition; -1 if the event is not about a record
-  std::vector<int64_t> offsets;     // of the stored record; -1 if it is not known
+  // The offset at which the record was stored, or -1 if it is not known.
+  std::vector<int64_t> offsets;
   // The next two hold indexes of events, in ascending order. The records of a failed batch share their text.
   std::vector<std::pair<size_t, std::shared_ptr<const std::string>>> texts;
   std::vector<size_t> in_doubt;

@@ -59,7 +59,8 @@ class GroupEnd : public std::enable_shared_from_this<GroupEnd> {
   const Duration poll_interval_max_;
   const Warn warn_;
   std::optional<Offsets> ends_;  // that the group has not committed yet
-  Offsets committed_;            // of the unfinished partitions
+  // The group's committed offsets in the unfinished partitions.
+  Offsets committed_;
   std::optional<Instant> unchanged_since_;
   Instant next_request_;
   bool is_requesting_ = false;

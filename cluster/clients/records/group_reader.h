@@ -146,9 +146,10 @@ class GroupReader final : SharedClient::Observer {
   std::shared_ptr<GroupEnd> end_;     // null if it is unbounded
   TakeoverIds::Held takeover_id_;     // until it is closed
   std::optional<ClientError> error_;  // for the next poll
-  Ends ends_;                         // of the last poll
-  Waiters waiting_;                   // for notify_readable()
-  bool is_waiting_ = false;           // as the consumer was told
+  // The end offsets that were passed to the last poll.
+  Ends ends_;
+  Waiters waiting_;          // for notify_readable()
+  bool is_waiting_ = false;  // as the consumer was told
   Waiters close_waiters_;
   Instant close_deadline_;
   const std::shared_ptr<ErrorCode> last_commit_ = std::make_shared<ErrorCode>(ErrorCode::none);

@@ -77,7 +77,8 @@ Result<Offset, ClientError> read_first_columns(const CompletedFetch& fetched, Of
   if (fetched.error != ErrorCode::none) return Failure(error_of(fetched));
   records.partition = fetched.partition;
   const BytesView all = fetched.records.view();
-  size_t size = 0;   // of the batches that may be needed
+  // The total size of the batches that may be needed.
+  size_t size = 0;
   size_t count = 0;  // their records, at most
   size_t skipped_size = 0;
   Offset next = fetched.position;

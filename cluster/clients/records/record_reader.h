@@ -36,7 +36,7 @@ class RecordReader final : SharedClient::Observer {
 
   const std::shared_ptr<SharedClient> client_;
   std::mutex poll_mutex_;  // one thread at a time decodes; it is taken before the client's lock
-  // Of the ranges that are not read yet. A change needs both locks.
+  // The ends of the ranges that are not completely read yet. Changing them requires both locks.
   std::map<TopicPartition, std::optional<Offset>> ends_;
   // Guarded by the client's lock:
   Fetcher* fetcher_;

@@ -42,7 +42,8 @@ class RecordWriter final : SharedClient::Observer {
   void notify_writable(Waiter waiter);
   // Sends everything without waiting for linger.ms.
   void flush();
-  // The same, and waits until every record has its delivery report in the queue. False if the deadline has passed.
+  // Like flush(), but waits until every record has its delivery report in the queue. Returns false if the deadline has
+  // passed.
   bool await_flush(Instant deadline);
   // For a caller that stops waiting: appends the last error of the records that wait, if there is one.
   std::string with_last_error(std::string text);
@@ -61,7 +62,7 @@ class RecordWriter final : SharedClient::Observer {
   // Commits or aborts the open transaction. An event with the tag reports the result. After a failed commit, the
   // transaction must be aborted.
   Result<void, ClientError> end_transaction(bool commit, uint64_t tag);
-  // The same with an event in another queue.
+  // Like the overload above, but reports the result with an event in another queue.
   void end_transaction(bool commit, Waiter waiter);
 
  private:
@@ -125,15 +126,17 @@ class RecordWriter final : SharedClient::Observer {
   const ClientNetwork* network_ = nullptr;
   ClientMetadata* metadata_ = nullptr;
   ClientAdmin* admin_ = nullptr;
-  uint64_t seen_failure_count_ = 0;  // of the metadata
+  // The metadata's failure_count() when the writer last looked at it.
+  uint64_t seen_failure_count_ = 0;
   TopicStates topics_;
   std::shared_ptr<bool> is_alive_ = std::make_shared<bool>(true);  // for responses that arrive after destruction
   std::vector<Delivery> deliveries_;
-  std::string blocked_topic_;         // the topic of the last record that was refused with queue_full
-  std::vector<Waiter> waiters_;       // for notify_writable()
-  TransactionOffsets offsets_;        // that the open transaction commits
-  std::optional<uint64_t> init_tag_;  // of the pending notify_initialized()
-  std::optional<Delivery> failed_;    // the first record of the open transaction that has failed by itself
+  std::string blocked_topic_;    // the topic of the last record that was refused with queue_full
+  std::vector<Waiter> waiters_;  // for notify_writable()
+  TransactionOffsets offsets_;   // that the open transaction commits
+  // The tag of the pending notify_initialized() call.
+  std::optional<uint64_t> init_tag_;
+  std::optional<Delivery> failed_;  // the first record of the open transaction that has failed by itself
   // The waiters and results of end_transaction(). on_turn() reports them, when it knows why a record has failed.
   struct TransactionEnd {
     Waiter waiter;

@@ -59,8 +59,9 @@ using ClientSchemaPtr = std::shared_ptr<const ClientSchema>;
 
 struct RegistryClientLimits {
   size_t response_size_max = limits::kHttpResponseSizeMax;
-  size_t json_values_max = limits::kJsonValuesMax;          // in a response
-  size_t schemas_size_max = limits::kClientSchemasSizeMax;  // of one with its references, and of the cache
+  size_t json_values_max = limits::kJsonValuesMax;  // in a response
+  // This limit applies to one schema with its references, and also to the whole cache.
+  size_t schemas_size_max = limits::kClientSchemasSizeMax;
   // The memory of a parsed schema with its references. If set, it limits the cache instead of the texts' size, the work
   // of parsing is limited too, and a schema that is too large fails with policy_violation.
   std::optional<size_t> parsed_size_max{};
@@ -97,7 +98,7 @@ class RegistryClient {
   // Any request. A response is no error, whatever its status.
   Result<HttpResponse, ClientError> request(std::string_view method, const std::string& target, std::string_view body,
                                             Instant deadline);
-  // The same, but a refusal is an error, and the body is parsed.
+  // Like request(), but treats a refusal as an error, and parses the body as JSON.
   Result<JsonValue, ClientError> call(std::string_view method, const std::string& target, std::string_view body,
                                       Instant deadline);
 
@@ -130,7 +131,7 @@ class RegistryClient {
   // Parses the schema in a response, and caches it.
   Result<ClientSchemaPtr, ClientError> load(const CacheKey& key, std::string_view subject, const JsonValue& response,
                                             Instant deadline);
-  // The same for a response with an id and perhaps a version.
+  // Like load(), for a response that has an id and perhaps a version.
   Result<ClientSchemaPtr, ClientError> load_version(std::string_view subject, const JsonValue& response,
                                                     Instant deadline);
   ClientSchemaPtr find_cached(const CacheKey& key);

@@ -33,7 +33,8 @@ class Deserializer {
   struct Options {
     std::string subject{};     // chooses the context of ids
     ClientSchemaPtr reader{};  // all values are resolved to it; if it is null, each is as its writer's schema has it
-    std::string message{};     // of a Protobuf reader
+    // The name of the message to read, if the reader's schema is Protobuf.
+    std::string message{};
     size_t json_size_base = limits::kValueJsonSizeBase;  // what to_json() may make of a value, and more for each byte
   };
 

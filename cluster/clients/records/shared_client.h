@@ -65,7 +65,8 @@ class SharedClient final : ClientHost::LockHooks {
     void wake() const { shared_.wake(); }
     // Wakes the client, and releases the lock until it has taken a turn. False if the deadline has passed.
     bool await_turn(Instant deadline);
-    // The same for a long wait. It does not wake the client, so a loop of these calls costs nothing while that is idle.
+    // Like await_turn(), but for a long wait. It does not wake the client, so a loop of these calls costs nothing while
+    // the client is idle.
     bool await_activity(Instant deadline);
     // See explain_denial().
     [[nodiscard]] ClientError explain(ClientError error, const WantedAccess& wanted = {}) const {

@@ -9,9 +9,11 @@ namespace ottla::avro {
 class Encoder {
  public:
   enum class Input : uint8_t {
-    plain,             // data_type.h
-    default_value,     // as in a schema: without logical types, and with a character for each byte
-    default_to_check,  // the same, but any string passes for bytes, a fixed or an enum, as in Java; the output is useless
+    plain,          // data_type.h
+    default_value,  // as in a schema: without logical types, and with a character for each byte
+    // Like default_value, but any string is accepted for bytes, a fixed or an enum, as in Java. The output is not
+    // usable.
+    default_to_check,
   };
 
   explicit Encoder(Input input, SchemaBudget* budget = nullptr) : input_(input), budget_(budget) {}

@@ -127,7 +127,7 @@ class Parser {
 
  private:
   static constexpr size_t kTypeSize = sizeof(Type) + 3 * kAllocationOverhead;
-  // Of a field, a branch or the items. Vectors may be half empty.
+  // The memory that a field, a branch or an item type takes. The estimate allows for vectors that are half empty.
   static constexpr size_t kChildSize = kMapEntrySize + 2 * sizeof(DataType::Child);
 
   struct Place {

@@ -65,7 +65,7 @@ class PayloadReader {
     return is_ascii(bytes) || is_utf8(value) || fault_.set("is not text; expects UTF-8");
   }
 
-  // Of a symbol or a branch.
+  // Reads the index of an enum's symbol or of a union's branch.
   bool read_index(const Type& type, size_t& index) {
     int64_t number = 0;
     if (!read_long(number)) return false;
@@ -87,7 +87,8 @@ class PayloadReader {
     if (!enter()) return false;
     for (uint64_t index = 0;;) {
       int64_t signed_count = 0;
-      int64_t size = 0;  // of the block; only a negative count has one
+      // The block's size in bytes is present only after a negative count.
+      int64_t size = 0;
       if (!read_long(signed_count) || (signed_count < 0 && !read_long(size))) return false;
       if (signed_count == 0) break;
       const uint64_t count = signed_count < 0 ? 0 - static_cast<uint64_t>(signed_count) : signed_count;

@@ -134,7 +134,8 @@ class Planner {
     }
   }
 
-  // The same type comes before another name or a promotion, wherever it is in the union.
+  // A branch of the writer's exact type wins over one that matches by another name or by a promotion, wherever it is in
+  // the union.
   void resolve_branch(Step& step) {
     const std::vector<const Type*>& branches = step.reader->children;
     const Type& writer = *step.writer;

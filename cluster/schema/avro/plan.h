@@ -29,7 +29,8 @@ struct Step {
   };
   struct Part {
     const Step* step = nullptr;  // null: the reader lacks this field or symbol
-    size_t index = 0;            // of the reader's field, symbol or branch
+    // The index of the reader's field, symbol or branch.
+    size_t index = 0;
   };
 
   Action action = Action::fail;

@@ -8,7 +8,7 @@ namespace ottla::avro {
 // As Java's Schema.toString() writes it. The root of a reference stays a name, and any other type is defined where it
 // is first used. An error: that text is too large or too deep to be parsed again.
 Result<std::string, std::string> print_canonical(const Document& document);
-// The same with sorted properties and aliases. print_canonical() must have succeeded.
+// Like print_canonical(), but sorts properties and aliases. print_canonical() must have succeeded for the document.
 std::string print_normalized(const Document& document);
 // Every type that the root leads to, wherever it is defined.
 std::string print_meaning(const Document& document);

@@ -52,16 +52,18 @@ struct Field {
 
 struct Type {
   Kind kind = Kind::null;
-  uint32_t size = 0;                  // of a fixed
-  std::vector<Field> fields;          // of a record
+  // Only a fixed has a size, and only a record has fields.
+  uint32_t size = 0;
+  std::vector<Field> fields;
   std::vector<const Type*> children;  // an array's items, a map's values, or a union's branches
   std::vector<std::string_view> symbols;
   const std::string* default_symbol = nullptr;
-  std::map<std::string_view, size_t> indexes;  // of the fields, symbols or branches, by name
-  std::string name;                            // the full name, if it is a named type
-  std::vector<std::string> aliases;            // full names
-  const JsonValue* json = nullptr;             // its definition, for the doc and the properties
-  std::string_view logical_type;               // empty unless it is known and valid
+  // Maps the name of each field, symbol or branch to its index.
+  std::map<std::string_view, size_t> indexes;
+  std::string name;                  // the full name, if it is a named type
+  std::vector<std::string> aliases;  // full names
+  const JsonValue* json = nullptr;   // its definition, for the doc and the properties
+  std::string_view logical_type;     // empty unless it is known and valid
   DataType data;
 
   [[nodiscard]] bool is_named() const { return !name.empty(); }

@@ -53,7 +53,7 @@ std::string_view stricter_rule_type(const Rule& rule, const std::vector<const Ru
   }
 }
 
-// The same for a kind of values that the reader lacks.
+// Returns Confluent's name for the incompatibility when the reader does not accept a kind of value.
 std::string_view missing_kind_type(Kinds kind, const Node& reader) {
   if (kind == kFraction && (reader.kinds & kInteger) != 0) return "TYPE_NARROWED";
   const bool is_union = reader.kinds != kNumber && std::popcount(static_cast<unsigned>(reader.kinds)) > 1;

@@ -171,7 +171,8 @@ class JsonDecoder final : public Decoder {
   const JsonValue null_;
   ValueSink* sink_ = nullptr;
   Steps steps_{0};
-  std::vector<const JsonValue*> fields_;  // of all open records
+  // The field values of all records that are being decoded.
+  std::vector<const JsonValue*> fields_;
   std::string text_;
   std::string error_;
 };

@@ -22,7 +22,7 @@ enum class Keyword : uint8_t {
   type,                    // count: the Kinds. The schema `false` allows none
   enumeration,             // names: the value_key() of each of the values. Also `const`
   minimum,                 // number, is_exclusive
-  maximum,                 // the same
+  maximum,                 // number, is_exclusive
   multiple_of,             // number
   min_length,              // count
   max_length,              // count

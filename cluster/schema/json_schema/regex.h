@@ -31,8 +31,9 @@ class Regex {
 
  private:
   std::string text_;
-  std::string prefix_;  // of all that matches
-  size_t width_ = 0;    // how many positions of the pattern a search may be at
+  // Every match begins with this prefix.
+  std::string prefix_;
+  size_t width_ = 0;  // how many positions of the pattern a search may be at
   std::string why_not_running_;
   std::unique_ptr<re2::RE2> program_;
 };

@@ -27,7 +27,7 @@ Draft draft_of(const JsonValue& json, Draft otherwise) {
   return otherwise;
 }
 
-// Of "https:", or 0.
+// Returns the length of a URL's scheme with its colon, as in "https:", or 0 if it has none.
 size_t scheme_size(std::string_view url) {
   const size_t at = url.find_first_of(":/?");
   return at != kNowhere && url[at] == ':' ? at + 1 : 0;

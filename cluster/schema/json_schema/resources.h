@@ -55,7 +55,8 @@ class Resources {
   std::deque<File> files_;
   std::deque<Resource> resources_;
   std::map<const JsonValue*, const Resource*> by_root_;
-  std::map<const JsonValue*, std::map<std::string_view, const JsonValue*>> members_;  // of what pointers pass through
+  // An index by name of the members of each object that a JSON pointer has passed through.
+  std::map<const JsonValue*, std::map<std::string_view, const JsonValue*>> members_;
   size_t value_count_ = 0;
   bool has_long_url_ = false;
 };

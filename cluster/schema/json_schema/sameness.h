@@ -20,7 +20,8 @@ class Sameness {
 
   Steps& steps_;
   std::map<Pair, bool> known_;
-  size_t visit_count_max_ = 0;  // of any call; their memory has been charged
+  // The largest number of visits in any call so far. The memory for that many has already been charged.
+  size_t visit_count_max_ = 0;
 };
 
 }  // namespace ottla::json_schema

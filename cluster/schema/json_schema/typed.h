@@ -19,7 +19,7 @@ namespace ottla::json_schema {
 
 // All types in a Types are of this kind. A choice has the branches null and the value, in this order.
 struct Type : DataType {
-  // Of a record.
+  // Only a record has field indexes and defaults.
   std::map<std::string_view, size_t> field_indexes{};
   std::vector<const JsonValue*> defaults{};  // null where there is none
 };

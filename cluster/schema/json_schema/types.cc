@@ -182,7 +182,7 @@ class TypeMaker {
           record.children.push_back({member.name, nullptr});
           record.defaults.push_back(nullptr);
         }
-        // Of several declarations the first counts that says more than json.
+        // If a property is declared several times, the first declaration that is more specific than json wins.
         const DataType*& type = record.children[field->second].type;
         if (is_new || type == json_ || type == or_null(json_)) {
           type = required.contains(member.name) ? type_of(property) : or_null(type_of(property));

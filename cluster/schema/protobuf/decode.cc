@@ -37,12 +37,14 @@ class MessageDecoder final : public Decoder {
     BytesView bytes{};
     bool is_packed = false;
   };
-  struct Span {  // of notes
+  // A range of indexes in notes_.
+  struct Span {
     size_t begin;
     size_t end;
   };
   struct Entry {
-    uint64_t bits;  // of its key
+    // `bits` and `text` hold the key of the map entry.
+    uint64_t bits;
     std::string_view text;
     size_t note;
   };
@@ -160,7 +162,7 @@ class MessageDecoder final : public Decoder {
     sink_->end_list();
   }
 
-  // Of entries with the same key, the last one counts.
+  // If several map entries have the same key, the last one wins.
   void map(Pair field, Span values, size_t depth) {
     const MessageLayout& entry = *field.read.message;
     const Pair key = pair_of(entry.fields[0], field.written.message);
@@ -251,8 +253,10 @@ class MessageDecoder final : public Decoder {
   const FileLayout& writer_;
   ValueSink* sink_ = nullptr;
   size_t fields_left_ = 0;
-  std::vector<Note> notes_;     // of the messages that are being read, outermost first
-  std::vector<Entry> entries_;  // the same for maps
+  // The notes of the messages that are being read, outermost first.
+  std::vector<Note> notes_;
+  // The entries of the maps that are being read, outermost first.
+  std::vector<Entry> entries_;
 };
 
 }  // namespace

@@ -190,7 +190,8 @@ class MessageEncoder {
   }
 
   BytesBuffer& out_;
-  std::vector<Member> members_;  // of the messages that are being written, outermost first
+  // The members of the messages that are being written, outermost first.
+  std::vector<Member> members_;
 };
 
 }  // namespace

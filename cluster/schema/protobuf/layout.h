@@ -22,7 +22,8 @@ struct MessageLayout;
 
 struct FieldLayout {
   const pb::FieldDescriptor* descriptor = nullptr;
-  const MessageLayout* message = nullptr;  // of a message, a group or a map's entry
+  // The nested layout is set if the field is a message, a group or a map.
+  const MessageLayout* message = nullptr;
   FieldType type = FieldType::TYPE_INT32;
   int number = 0;
   uint32_t index = 0;  // in its message

@@ -374,7 +374,8 @@ class OptionDecoder {
     std::vector<Option> options;
     for (const auto& [number, occurrences] : numbered) {
       const pb::FieldDescriptor* field = find(message, static_cast<int>(number));
-      if (field == nullptr && depth == 0 && number < kUninterpretedNumber) continue;  // of a newer Protobuf
+      // An unknown built-in option comes from a newer Protobuf release, and is skipped.
+      if (field == nullptr && depth == 0 && number < kUninterpretedNumber) continue;
       if (field == nullptr) {
         refuse({"an option in ", scope_.empty() ? "the file" : scope_, " has the field ", std::to_string(number),
                 " of ", message.full_name(), ", which no import declares"});

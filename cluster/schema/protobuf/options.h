@@ -19,7 +19,8 @@ struct Option {
 
 // `options` is a FileOptions or one of its like, as read_text() makes them.
 std::vector<Option> written_options(const pb::Message& options);
-// The same for binary options, of an element in the message or package `scope`. Equal options give equal results.
+// Like written_options(), but for the binary options of an element in the message or package `scope`. Equal options
+// give equal results.
 std::vector<Option> linked_options(const pb::Message& options, const pb::DescriptorPool& pool,
                                    const std::string& scope);
 

@@ -129,7 +129,8 @@ class NestedMessages {
   std::map<const FieldProto*, const pb::DescriptorProto*> declared_;
   std::map<int, Oneof> pinned_;  // by the place of their first group
   int next_ = 0;
-  int written_count_ = 0;  // of fields' messages whose places next() has not passed
+  // The number of messages that were written as part of a field, and that next() has not skipped yet.
+  int written_count_ = 0;
 };
 
 class Printer {

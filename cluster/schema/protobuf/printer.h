@@ -8,10 +8,10 @@
 
 namespace ottla::protobuf {
 
-// Of a file from read_text() that has been linked without an error.
+// Prints a file that came from read_text(), and that has been linked without an error.
 std::string print_written(const FileProto& file);
-// Of a file with full names and binary options, which are in `pool`. A normalized text has all in order whose order
-// means nothing.
+// Prints a file with full names and binary options, which are defined in `pool`. With `normalizes`, everything whose
+// order has no meaning is sorted.
 std::string print_linked(const FileProto& file, const pb::DescriptorPool& pool, bool normalizes);
 
 }  // namespace ottla::protobuf

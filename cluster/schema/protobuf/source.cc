@@ -157,7 +157,8 @@ class TokenCheck {
   std::string earlier_[2];  // the tokens before previous(), the nearest first
   bool has_syntax_ = false;
   size_t name_size_ = 0;
-  size_t range_count_ = 0;  // of the current `extensions` statement
+  // The number of ranges in the current `extensions` statement.
+  size_t range_count_ = 0;
   size_t range_depth_ = 0;
   size_t copied_size_ = 0;
   bool is_in_optional_field_ = false;  // between its label and its number

@@ -79,7 +79,7 @@ inline std::string integer_text(Integer value) {
   return value < 0 ? std::to_string(static_cast<int64_t>(value)) : std::to_string(static_cast<uint64_t>(value));
 }
 
-// The same for a float or a double.
+// Returns the value of a float or a double from its bits on the wire.
 constexpr double real_of(FieldType type, uint64_t bits) {
   return type == FieldType::TYPE_FLOAT ? std::bit_cast<float>(static_cast<uint32_t>(bits))
                                        : std::bit_cast<double>(bits);
@@ -94,7 +94,8 @@ struct WireField {
   uint32_t number = 0;
   WireType type = WireType::varint;
   uint64_t bits = 0;
-  BytesView bytes{};  // of a group: what lies between its tags
+  // For a group, the bytes are what lies between its start and end tags.
+  BytesView bytes{};
 };
 
 // Reads the fields of a message, or the numbers of a packed field. Errors begin with `name`.

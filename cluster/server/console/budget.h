@@ -21,12 +21,13 @@ struct Budget {
   size_t idle_clients_size_max = size / 4;
   size_t operation_size = size / threads_max;
 
-  // Of one operation:
+  // The following limits apply to each operation.
   size_t received_size_max = operation_size / 8;  // the cluster's responses to one step
   size_t batch_size_max = std::min(operation_size / 4, limits::kBatchUncompressedSizeMax);
   size_t schemas_size_max = std::min(operation_size / 16, limits::kClientSchemasSizeMax);  // as text
   size_t parsed_size_max = operation_size / 2;
-  size_t decoded_size_max = std::min(operation_size / 16, limits::kConsoleRecordsSizeMax);  // of a key or value
+  // The maximum size of one decoded key or value.
+  size_t decoded_size_max = std::min(operation_size / 16, limits::kConsoleRecordsSizeMax);
   size_t json_values_max = std::min(operation_size / 256, limits::kJsonValuesMax);
   size_t matches_max = operation_size / 256;
   size_t page_size = std::min(operation_size / 32, limits::kConsoleRecordsSizeMax);  // then no further record is chosen

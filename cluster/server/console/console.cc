@@ -34,7 +34,8 @@ HttpResponse refusal(int32_t status, std::string_view why) {
 
 // What an operation is about, for the log. Other arguments may be secret, or large.
 std::string subject_of(const JsonValue& arguments) {
-  constexpr size_t kSizeMax = 300;  // of each
+  // This limit applies to each argument separately.
+  constexpr size_t kSizeMax = 300;
   JsonValue named = JsonValue::object();
   for (const char* name : {"topic", "partition", "group", "to", "id", "subject", "user", "operation", "type", "kind",
                            "name", "deny", "nodes", "node", "api"}) {

@@ -27,8 +27,9 @@ struct ApiOperation;
 struct Activity {
   std::string_view operation;  // "login", or one that changes something
   std::string_view user;       // empty if the listener has no SASL
-  std::string_view address;    // of the browser
-  std::string_view subject;    // a JSON object, or empty
+  // The network address of the browser.
+  std::string_view address;
+  std::string_view subject;  // a JSON object, or empty
   int32_t status = 0;
 };
 
@@ -62,7 +63,8 @@ class Console final : private EventHandler {
  private:
   struct Request {
     HttpCallId id;
-    std::string address;  // of the browser
+    // The network address of the browser.
+    std::string address;
     std::string operation{};
     std::string body{};  // a tree of JSON is far larger, so only an operation that runs has one
     std::string token{};
@@ -70,8 +72,9 @@ class Console final : private EventHandler {
     std::string owner{};  // whose turn it takes
     std::atomic<bool> is_cancelled = false;
     // Its thread sets these:
-    bool changes = false;   // under mutex_
-    std::string subject{};  // of the change
+    bool changes = false;  // under mutex_
+    // What the change is about, for the log.
+    std::string subject{};
     std::optional<Limit> limit{};
   };
   using RequestPtr = std::shared_ptr<Request>;

@@ -56,7 +56,9 @@ struct Options {
   enum class Link : uint8_t {
     open,      // whoever reaches the port may use it
     one_time,  // the URL has a token, which admits one browser
-    framed,    // the same for any number of browsers, and pages on loopback or of its origin may frame it
+    // The URL has a token that admits any number of browsers. Pages on loopback or from the console's origin may put
+    // the console in a frame.
+    framed,
   };
   Link link = Link::open;
   std::function<void(const std::string& url)> on_new_link = nullptr;  // when a one-time link has been used

@@ -88,7 +88,8 @@ class Call {
     const auto value = await([&](admin::Admin with) { return start(with).state(); });
     return std::move(*static_cast<Value*>(value.get()));
   }
-  // The same for what changes nothing. Each attempt chooses its broker anew, so one that has just died costs no time.
+  // Runs an admin call that changes nothing, and waits for its result. Each attempt chooses its broker again, so a
+  // broker that has just died costs no time.
   template <class Start>
   auto read(Start start) {
     using Value = typename std::invoke_result_t<Start&, admin::Admin>::Value;

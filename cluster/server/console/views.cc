@@ -40,7 +40,8 @@ Duration patience_after(Duration fetched_in) { return std::max(Duration::from_ms
 
 struct TopicRow : admin::TopicSummary {
   bool is_internal = false;
-  std::optional<int64_t> size{};     // of all replicas
+  // The size includes all replicas of the topic.
+  std::optional<int64_t> size{};
   std::optional<int64_t> records{};  // offsets between the starts and the ends
   std::optional<int64_t> end_sum{};
 

@@ -53,7 +53,8 @@ class EmbeddedCluster {
   // Opens the port of the schema registry at the first call. The text is valid also after the cluster is closed. Only
   // one thread at a time may call this.
   Result<const char*, ClusterError> schema_registry_url();
-  // The same for the web console. The URL has a token. `simulate` is as in cluster/server/console/options.h, and may be null.
+  // Like schema_registry_url(), for the web console. The URL contains a token. `simulate` is described in
+  // cluster/server/console/options.h, and may be null.
   Result<const char*, ClusterError> console_url(
       const std::function<std::string(const JsonValue&, const std::function<bool()>&)>& simulate);
 

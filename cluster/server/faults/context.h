@@ -38,7 +38,7 @@ class Context {
   [[nodiscard]] size_t node_count() const { return control_.node_count_; }
   // The number of the node that an argument names, or 0 if that is missing. Throws an Error if there is no such node.
   [[nodiscard]] size_t node(const Arguments& given, const char* name = "node") const;
-  // The same for a node's number or id.
+  // Returns the number of the node with this number or id. Throws an Error if there is no such node.
   [[nodiscard]] size_t number_of(int64_t node) const;
   [[nodiscard]] BrokerId id_of(size_t number) const;
 

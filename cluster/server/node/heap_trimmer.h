@@ -23,7 +23,8 @@ class HeapTrimmer final : public EventHandler {
  private:
   Loop& loop_;
   Instant next_check_;
-  Duration cpu_time_;  // of the process, at the last check
+  // The CPU time that the process had used at the last check.
+  Duration cpu_time_;
 };
 
 }  // namespace ottla

@@ -86,14 +86,16 @@ struct NodeOptions {
   std::function<bool()> awaits_ca_keys = nullptr;
   // Cancels the start of a node that still looks for its cluster.
   std::function<bool()> is_cancelled = nullptr;
-  std::vector<std::string> certificate_names{};  // of a secure node
-  bool is_embedded = false;                      // it opens no port for the schema registry until somebody asks
-  bool has_default_metrics_port = false;         // without it, only ottla.metrics.listener opens one
-  RegistryPort* registry = nullptr;              // LocalNodes makes it
+  // The host names that a secure node puts in its certificate.
+  std::vector<std::string> certificate_names{};
+  bool is_embedded = false;               // it opens no port for the schema registry until somebody asks
+  bool has_default_metrics_port = false;  // without it, only ottla.metrics.listener opens one
+  RegistryPort* registry = nullptr;       // LocalNodes makes it
   decltype(BrokerOptions::make_interceptor) make_interceptor = nullptr;
   // In place of `registry`: a node on another thread has the port of the process.
   std::optional<RegistryAddress> registry_elsewhere{};
-  std::function<void(PrometheusPage&)> write_metrics = nullptr;  // of what the process has beside its nodes
+  // The callback adds the metrics of the parts of the process that belong to no node.
+  std::function<void(PrometheusPage&)> write_metrics = nullptr;
   // LocalNodes calls it once for each node, to set the values that only this node has.
   std::function<void(size_t number, SettingValues&)> set_own_settings = nullptr;
 };
@@ -132,7 +134,7 @@ class Node {
     std::string name;
     std::string address;
   };
-  // The same for each client listener.
+  // Returns the advertised address of each client listener.
   [[nodiscard]] const std::vector<ListenerAddress>& client_addresses() const { return client_addresses_; }
   struct ClientListener {
     Endpoint endpoint;
@@ -151,7 +153,8 @@ class Node {
   [[nodiscard]] const std::string& metrics_address() const { return metrics_address_; }
   // Where this node serves the schema registry. It has no port if it does not, or not yet.
   [[nodiscard]] RegistryAddress registry_address() const;
-  // The same for the clients of the first listener: "http://127.0.0.1:8081", or empty.
+  // Returns the registry's URL for the clients of the first listener, such as "http://127.0.0.1:8081". It is empty if
+  // the registry has no port.
   [[nodiscard]] std::string registry_url() const;
   [[nodiscard]] const Broker& broker() const { return *broker_; }
   [[nodiscard]] const Host& host() const { return *host_; }
@@ -181,7 +184,8 @@ class Node {
   std::unique_ptr<Host> host_;
   std::unique_ptr<CertificateReloader> certificates_;
   std::vector<std::unique_ptr<JwksFetcher>> issuers_;
-  std::unique_ptr<AddressBook> addresses_;  // of the other nodes
+  // The address book has the addresses of the other nodes.
+  std::unique_ptr<AddressBook> addresses_;
   std::unique_ptr<MonitoringPort> monitoring_;
   RegistryPort* registry_ = nullptr;  // null: this node does not serve it
   std::vector<std::string> listeners_;

@@ -47,7 +47,8 @@ struct Process {
 struct FirstNode {
   std::string address;
   std::optional<SecretsDirectory> secrets;  // if it is secure
-  std::vector<std::string> names;           // of a secure node
+  // The certificate names that the user has given, if the node is secure.
+  std::vector<std::string> names;
   RegistryAddress registry;
 };
 

@@ -32,7 +32,7 @@ class RegistryPort {
   Result<RegistryAddress, StartError> open();
   // Has no port while it is not open.
   [[nodiscard]] const RegistryAddress& address() const { return address_; }
-  // The same for the clients of the first listener.
+  // Returns the registry's URL for the clients of the first listener.
   [[nodiscard]] std::string url() const { return address_.url(advertised_host_); }
   // Null while it is not open.
   [[nodiscard]] const HttpServer* server() const { return port_ == nullptr ? nullptr : &port_->server; }

@@ -246,10 +246,12 @@ class NodeRunner {
   PosixEntropy entropy_;
   JobThreads threads_;
   Loop loop_;
-  std::optional<StopSignals> signals_;             // unless there is a supervisor
-  std::optional<ServiceNotifier> notifier_;        // the same
-  std::optional<NetworkThreads> network_threads_;  // a cluster for tests has none
-  std::unique_ptr<Links> links_;                   // the same
+  // Under a supervisor, the process has neither stop signals nor a service notifier.
+  std::optional<StopSignals> signals_;
+  std::optional<ServiceNotifier> notifier_;
+  // A cluster for tests has neither network threads nor links.
+  std::optional<NetworkThreads> network_threads_;
+  std::unique_ptr<Links> links_;
   std::optional<NodeAuthenticator> authenticator_;
   std::unique_ptr<DevFaults> faults_;  // only a cluster for tests has them
   std::unique_ptr<LocalNodes> nodes_;

@@ -241,7 +241,7 @@ class HttpClient::Connection {
                         .headers = std::move(message.headers)};
   }
 
-  // Of the last exchange.
+  // These flags describe the last exchange.
   bool has_response_begun = false;
   bool is_reusable = false;
 

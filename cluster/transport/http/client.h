@@ -33,7 +33,8 @@ struct HttpUrl {
 
   // Takes http[s]://[user[:password]@]host[:port][/prefix]. The error does not repeat the password.
   static Result<HttpUrl, std::string> parse(std::string_view text);
-  // The same for the URL of one resource, which may have a query. Returns the server's URL and the request's target.
+  // Like parse(), for the URL of one resource, which may have a query. Returns the server's URL and the request's
+  // target.
   static Result<std::pair<HttpUrl, std::string>, std::string> parse_with_target(std::string_view text);
   // The host, and the port unless it is the scheme's: the value of the header Host.
   [[nodiscard]] std::string authority() const;
@@ -54,7 +55,7 @@ struct HttpError {
     rejected,     // one side refused the other in the TLS handshake. Trying again does not help
     broken,       // the connection ended, and the server may have carried out the request
     timed_out,    // the server may still carry it out
-    cancelled,    // the same
+    cancelled,    // the server may still carry out the request
     malformed,    // the request or the response is not HTTP, or the response is too large
   };
   Kind kind;

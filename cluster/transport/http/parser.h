@@ -56,7 +56,8 @@ class HttpParser {
   const std::unique_ptr<llhttp__internal_s> llhttp_;
   State state_ = State::empty;
   HttpRequest message_;
-  size_t size_ = 0;                // of the message so far, as it was sent
+  // The size on the wire of the part of the message that was parsed so far.
+  size_t size_ = 0;
   const char* checked_ = nullptr;  // check_lines() has seen the input up to here
   char last_checked_ = 0;
   bool is_in_name_ = false;

@@ -79,10 +79,11 @@ class HttpServer final : public ProtocolHandler {
     size_t connections = 0;
     size_t calls = 0;          // that their routes have not answered
     size_t buffered_size = 0;  // requests, and responses that are not sent
-    size_t memory_size = 0;    // the same, and the connections
-    uint64_t requests = 0;     // passed to routes
-    uint64_t refused = 0;      // answered by the server itself
-    uint64_t evicted = 0;      // connections that made room for others
+    // The buffered size, plus the memory of the connections themselves.
+    size_t memory_size = 0;
+    uint64_t requests = 0;  // passed to routes
+    uint64_t refused = 0;   // answered by the server itself
+    uint64_t evicted = 0;   // connections that made room for others
   };
   [[nodiscard]] Counts counts() const;
 
@@ -107,8 +108,9 @@ class HttpServer final : public ProtocolHandler {
     Stage stage = Stage::idle;
     Instant since;  // when the stage began
     Instant deadline;
-    std::string waiting;               // bytes that came after the request in progress
-    size_t unsent_size = 0;            // of its outputs
+    std::string waiting;  // bytes that came after the request in progress
+    // The number of bytes in the connection's outputs that are not sent yet.
+    size_t unsent_size = 0;
     std::vector<size_t> output_sizes;  // the host holds an output until its last byte is sent
     size_t outputs_size = 0;           // their sum
     MemoryAccount memory;
@@ -117,11 +119,12 @@ class HttpServer final : public ProtocolHandler {
     size_t request_count = 0;
     bool is_authenticated = false;
     bool is_reading = true;
-    // Of the request in progress:
+    // The remaining fields describe the request in progress.
     const HttpRoute* route = nullptr;
     std::optional<HttpCallId> call;  // until its route has responded
     size_t call_size = 0;
-    HttpResponse delayed;  // of a failed login
+    // The response to a failed login, which is held back for a while.
+    HttpResponse delayed;
     bool has_credentials = false;
     bool has_failed_login = false;
     bool is_head = false;
@@ -162,7 +165,8 @@ class HttpServer final : public ProtocolHandler {
 
   Options options_;
   const std::function<void()> request_turn_;
-  MemoryAccount memory_;  // of all connections
+  // This account covers the memory of all connections.
+  MemoryAccount memory_;
   std::unordered_map<uint64_t, Connection> connections_;
   std::map<std::string, size_t> unauthenticated_;  // connections by their address
   std::unordered_map<uint64_t, Call> calls_;
@@ -171,7 +175,8 @@ class HttpServer final : public ProtocolHandler {
   std::vector<uint8_t> buffer_;          // made when the first client comes
   Effects effects_;
   Counts counts_;
-  size_t abandoned_size_ = 0;  // of the calls whose connections have closed
+  // The memory of the running calls whose connections have closed.
+  size_t abandoned_size_ = 0;
   ConnectionId oversized_{0};  // the last one to get a response of more than half the memory
   uint64_t turn_ = 1;
   size_t turn_read_size_ = 0;

@@ -47,7 +47,7 @@ class ClientHost {
 
   // Why the last attempt to connect failed, as the system reports it; empty if none has failed since one succeeded.
   [[nodiscard]] const std::string& connect_error() const { return connect_error_; }
-  // The same for each address where the last attempt failed.
+  // Returns the reason for each address at which the last attempt to connect failed.
   [[nodiscard]] const std::map<ClientEndpoint, std::string>& connect_errors() const { return connect_errors_; }
 
  private:
@@ -83,7 +83,8 @@ class ClientHost {
   Client& client_;
   ClientEffects effects_;
   Sockets sockets_;
-  std::vector<ClientConnectionId> polled_ids_;  // of add_sockets()
+  // The connections whose sockets add_sockets() has added, in the same order.
+  std::vector<ClientConnectionId> polled_ids_;
   std::vector<uint8_t> buffer_;
   std::shared_ptr<TlsClient> tls_;
   std::string connect_error_;

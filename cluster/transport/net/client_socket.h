@@ -43,7 +43,8 @@ class ClientSocket final : public StreamSocket {
   bool may_be_peer = false;    // its first bytes will show whether it comes from another node
   bool is_over_quota = false;  // it may stay only if it comes from another node
   std::shared_ptr<const TlsServer> optional_tls;  // set until its first byte has shown whether it speaks TLS
-  std::string own_issuer;                         // of the certificate that it got in its handshake
+  // The issuer of the certificate that this node presented in the connection's handshake.
+  std::string own_issuer;
   std::optional<NetworkThreads::Registration> offloading;
 
  private:

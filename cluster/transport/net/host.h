@@ -61,7 +61,7 @@ class Host final : public EventHandler, private ClientSocket::Owner {
   // Nodes can still connect to this listener when clients have all their descriptors.
   void reserve_for_nodes(std::string listener) { quotas_.reserve_for(std::move(listener)); }
   void stop_listening() { listeners_.clear(); }
-  // The same, but the ports stay open: another host can take over the sockets.
+  // Stops listening, but keeps the ports open, so that another host can take over the sockets.
   std::vector<FileDescriptor> release_listeners();
   // From now on, every listener also accepts connections from other nodes. The transport must outlive the host.
   void connect_peers(PeerTransport& peers) { peers_ = &peers; }

@@ -65,7 +65,7 @@ class NetworkThreads final : private EventHandler {
 
   // Blocks until the threads have closed the sockets whose registrations are gone, and have released their outputs.
   void await_closes();
-  // Of the threads that have started.
+  // Returns the statistics of the threads that have started.
   [[nodiscard]] std::vector<NetworkThreadStats> stats() const;
 
  private:
@@ -107,11 +107,13 @@ class NetworkThreads final : private EventHandler {
   const Resources resources_;
   const bool is_eager_;
   LogSink& sink_;
-  Instant next_start_;  // of a thread, after a failure
+  // After a thread has failed to start, no other is started before this time.
+  Instant next_start_;
   std::deque<Worker> workers_;
   std::unordered_map<uint64_t, Connection> connections_;
   std::vector<NetworkReport> reports_;
-  size_t buffers_size_ = 0;  // of the offloaded connections
+  // The total size of the buffers of the offloaded connections.
+  size_t buffers_size_ = 0;
   uint64_t last_id_ = 0;
   uint64_t reviewed_id_ = 0;  // last_id_ at the last review
   Instant reviewed_at_;

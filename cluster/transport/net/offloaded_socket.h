@@ -72,7 +72,7 @@ class OffloadedSocket {
   // Passes all of `output` to the thread, and returns what the thread has sent since the last call.
   OutputQueue::Sent send(OutputQueue& output);
   [[nodiscard]] bool has_send_result() const { return sent_size_ != 0 || is_broken_; }
-  // Of the bytes that the thread has got, those that send() has not returned as sent.
+  // Returns the number of bytes that were passed to the thread, and that send() has not yet reported as sent.
   [[nodiscard]] size_t unsent_size() const { return unsent_size_; }
 
  private:

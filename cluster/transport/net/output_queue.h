@@ -35,7 +35,7 @@ class OutputQueue {
   [[nodiscard]] size_t size() const { return size_; }  // in bytes
   // Sends as much as the system takes, up to about `size_max` bytes.
   Sent send(int socket, size_t size_max);
-  // The same through TLS, for which slices of files have to be read first.
+  // Like the overload above, but sends through TLS. Slices of files have to be read into memory first.
   Sent send(TlsSession& tls, size_t size_max);
   // Passes each output to `take`, and leaves the queue empty. None of them may be sent in part.
   template <class Take>

@@ -6,7 +6,8 @@
 namespace ottla {
 namespace {
 
-constexpr size_t kP256Size = 32;  // of a coordinate, and of each half of a signature
+// The size of a P-256 coordinate, and of each half of a signature.
+constexpr size_t kP256Size = 32;
 constexpr int kRsaBitsMin = 2048;
 constexpr size_t kRsaSizeMax = 1024;
 

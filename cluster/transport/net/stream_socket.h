@@ -65,7 +65,7 @@ class StreamSocket {
   Handshake continue_handshake();
   [[nodiscard]] const TlsSession* tls() const { return tls_.get(); }  // null: plain text, or offloaded
 
-  // Of the reads and sends that have moved bytes.
+  // The number and the total size of the reads and sends that have moved bytes.
   struct Traffic {
     uint64_t size = 0;
     uint64_t count = 0;

@@ -91,7 +91,8 @@ class TlsSession {
   friend struct SocketBio;
 
   Wire wire_;
-  size_t unsent_plain_size_ = 0;  // of that write
+  // The plaintext size of the last write, whose end may still be in Wire::unsent.
+  size_t unsent_plain_size_ = 0;
   bool is_drained_ = false;
   std::optional<Outcome> end_;  // a read has seen it behind the bytes that it delivered
   ssl_st* ssl_;
@@ -109,7 +110,8 @@ class TlsServer {
     bool enable_tls_1_2 = true;  // beside TLS 1.3
     bool enable_tls_1_3 = true;
     std::optional<std::string> trusted{};  // PEM: clients are asked for a certificate that one of these CAs has signed
-    bool require_client_certificate = false;  // of every client
+    // If this is set, every client must present a certificate.
+    bool require_client_certificate = false;
     // By their IANA names; empty: OpenSSL's. A version of TLS for which there is none is not used.
     std::vector<std::string> cipher_suites{};
     size_t client_chain_size_max = limits::kClientChainSizeMax;

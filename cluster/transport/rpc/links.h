@@ -39,7 +39,8 @@ struct LinkStats {
   };
   size_t open = 0;
   uint64_t opened = 0;
-  uint64_t connects_failed = 0;    // of this node: unreachable, or rejected
+  // The number of this node's attempts to connect that found the peer unreachable, or were rejected.
+  uint64_t connects_failed = 0;
   uint64_t connects_rejected = 0;  // by this node
   Traffic control_sent;
   Traffic data_sent;

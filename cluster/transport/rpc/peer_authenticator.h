@@ -43,7 +43,8 @@ struct CertificateRequest {
     drop_client_ca,
   };
   What what = What::invite;
-  std::string secret{};  // of an invitation; to invite, its hash. For bootstrap the links fill in the proof
+  // The secret of an invitation, or its hash in an `invite` request. For `bootstrap`, the links fill in the proof.
+  std::string secret{};
   // To join, and for bootstrap:
   BrokerId id = kNoBroker;  // kNoBroker: any free one
   Incarnation incarnation{};

@@ -68,7 +68,7 @@ class PeerConnection final : private kj::TaskSet::ErrorHandler, private PeerStre
   Delivery begin_delivery(uint64_t number);
   // `size` is that of the message, for in_flight_size().
   void send(Delivery&& delivery, size_t size);
-  // Of the messages that were not acknowledged yet, or that the system has not even taken.
+  // Returns the size of the messages that are not acknowledged yet, or that the kernel has not even accepted.
   [[nodiscard]] size_t in_flight_size() const { return std::max(in_flight_size_, stream_.unsent_size()); }
   void add(kj::Promise<void> task) { tasks_.add(kj::mv(task)); }
   // The stream may move to one of these threads, which must outlive the connection.
@@ -77,10 +77,12 @@ class PeerConnection final : private kj::TaskSet::ErrorHandler, private PeerStre
   // State that the owner keeps here.
   BrokerId peer = kNoBroker;             // at the other end, once it is known
   std::optional<NodeIdentity> identity;  // in a secure cluster: the member that the other end has proved to be
-  std::string subject;                   // of the other end's certificate
-  std::string channel_binding;           // of the TLS session
-  bool is_closed = false;                // nothing that comes from it counts any more
-  bool is_listed = false;                // among the connections with work
+  // The subject of the other end's certificate.
+  std::string subject;
+  // The channel binding of the TLS session.
+  std::string channel_binding;
+  bool is_closed = false;  // nothing that comes from it counts any more
+  bool is_listed = false;  // among the connections with work
 
  private:
   void taskFailed(kj::Exception&&) override {}  // the end of the connection is reported by on_closed()
@@ -95,7 +97,8 @@ class PeerConnection final : private kj::TaskSet::ErrorHandler, private PeerStre
   std::optional<NetworkThreads::Registration> offloading_;
   capnp::TwoPartyVatNetwork network_;
   capnp::RpcSystem<capnp::rpc::twoparty::VatId> rpc_;
-  kj::Maybe<peer::MessageReceiver::Client> receiver_;  // of the other node
+  // The capability through which messages are sent to the other node.
+  kj::Maybe<peer::MessageReceiver::Client> receiver_;
   size_t in_flight_size_ = 0;
   kj::TaskSet tasks_;  // go first: they use everything above
 };

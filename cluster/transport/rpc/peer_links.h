@@ -53,7 +53,8 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
   static constexpr Duration kKeepaliveTimeout = Duration::from_s(7);
   // A saturated network may drop large packets for longer. The control connection notices a machine that is gone.
   static constexpr Duration kDataTimeout = Duration::from_s(30);
-  static constexpr Duration kHandshakeTimePerTurn = Duration::from_ms(2);  // of inbound connections
+  // A turn spends at most this much time on the handshakes of inbound connections.
+  static constexpr Duration kHandshakeTimePerTurn = Duration::from_ms(2);
   static constexpr Duration kTimeoutGrace = Duration::from_ms(200);
   static constexpr Duration kBackoffMin =
       Duration::from_ms(20);  // between attempts to connect; jitter takes up to half off
@@ -87,7 +88,8 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
     uint64_t last_delivered = 0;                  // and of the last one that was delivered
     std::map<uint64_t, OutOfOrder> out_of_order;  // those that have overtaken others, by number
     std::vector<OutOfOrder> early;                // messages without a number that came before the link was open
-    size_t out_of_order_size = 0;                 // of both
+    // The total size of the messages in out_of_order and early.
+    size_t out_of_order_size = 0;
 
     [[nodiscard]] bool has(const PeerConnection& connection) const {
       return &connection == control || &connection == data;
@@ -105,7 +107,8 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
     bool wants_link = false;           // an attempt is under way, or starts at `connect_at`
     Instant connect_deadline;          // no attempt begins later
     Instant connect_at;
-    size_t tried_count = 0;    // of addresses, since a link was wanted
+    // The number of addresses that were tried since a link was wanted.
+    size_t tried_count = 0;
     bool is_refused = false;   // by the machine at one of them
     Backoff backoff;           // before the next attempt
     std::string refusal;       // why the node refused the last attempt, if it did
@@ -210,7 +213,8 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
   Prng prng_;         // for the backoff
   BlockPool blocks_;  // for what the connections receive
   Instant next_trim_;
-  Instant ask_at_;  // of ask_for_addresses(); never while a request is in flight
+  // The time of the next ask_for_addresses(). It is never() while a request is in flight.
+  Instant ask_at_;
   size_t ask_count_ = 0;
   std::map<BrokerId, Peer> peers_;
   // A turn looks only at these. Both may list some that have no work any more.
@@ -224,7 +228,8 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
   uint64_t last_number_ = 0;
   std::vector<PeerEvent> events_;
   std::vector<PeerEvent> delivering_;
-  std::vector<Bytes> batches_;  // of the one-way message that is being written
+  // The batches of the one-way message that is being written.
+  std::vector<Bytes> batches_;
   LinkStats counts_;
 };
 

@@ -117,8 +117,9 @@ class PeerStream final : public capnp::MessageStream, public StreamSocket {
   size_t message_size_max_;
   size_t received_max_;  // in all, as long as the caller is unknown
   ReceiveBuffer input_;
-  size_t expected_size_ = 0;  // of the next message, by the last ones
-  bool has_ended_ = false;    // nothing follows the input
+  // The size of the next message, as estimated from the last ones.
+  size_t expected_size_ = 0;
+  bool has_ended_ = false;  // nothing follows the input
   BytesBuffer written_;
   bool has_urgent_ = false;  // not only acks were written
   Instant ack_flush_deadline_ = Instant::never();

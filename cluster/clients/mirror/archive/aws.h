@@ -36,7 +36,7 @@ class AwsEnvironment {
   explicit AwsEnvironment(std::function<bool()> is_cancelled);
 
   [[nodiscard]] const std::string& region() const { return region_; }
-  // Of another provider than AWS, or empty.
+  // Returns the configured endpoint URL, as for a provider other than AWS, or an empty string if there is none.
   [[nodiscard]] static std::string endpoint(std::string_view service);
   // A client that trusts AWS_CA_BUNDLE, if that is set.
   [[nodiscard]] static std::unique_ptr<HttpClient> connect(const std::string& url, bool may_use_proxy = true);

@@ -64,7 +64,8 @@ struct ArchivedTopic {
   // The generation in which it was first copied, or last with --anew. Generations with another origin are another log.
   int64_t origin = 0;
   int64_t renewed_at = 0;  // the last generation that was begun, also if that has failed
-  int64_t size = 0;        // of the batches of this generation
+  // The total size of the batches in this generation.
+  int64_t size = 0;
   int64_t first_size = 0;  // when it was first complete
   bool may_lack_tombstones = false;
   std::optional<Timestamp> missing_since{};  // at the source
@@ -89,7 +90,8 @@ struct IndexPart : Part {
 };
 
 struct Manifest {
-  std::string name{};  // of its file, which begins with the time when it was written
+  // The name of the manifest's file, which begins with the time when it was written.
+  std::string name{};
   std::string cluster_id{};
   Uuid founding{};  // zero: the source has never named it
   // Some topics that are not copied. They identify the source even if all those that are copied are created again.
@@ -99,7 +101,8 @@ struct Manifest {
   int64_t topic_count = 0;
   int64_t offset_count = 0;
   int64_t group_count = 0;
-  int64_t added_size = 0;               // of the batches since the manifest before
+  // The size of the batches that were added since the previous manifest.
+  int64_t added_size = 0;
   std::vector<std::string> problems{};  // why a restore may lack something, or make applications skip work
   std::vector<std::string> warnings{};  // what it leaves out on purpose, or for lack of permission
   Part state{};

@@ -37,7 +37,8 @@ class Pruner {
   std::deque<IndexPart> unread_indexes_;
   std::set<std::string> seen_indexes_;
   std::vector<size_t> named_;  // hashes of keys; a collision keeps a file
-  size_t sorted_count_ = 0;    // of these
+  // The number of leading entries of named_ that are sorted.
+  size_t sorted_count_ = 0;
   std::deque<std::string> unlisted_folders_{kObjectsFolder, kMetadataFolder};
   std::string listed_;  // the last name in the first of these
   size_t removed_count_ = 0;

@@ -23,12 +23,14 @@ using Ranges = std::map<TopicPartition, Range>;
 
 struct BoundsQuery {
   std::string topic;
-  size_t first = 0;  // of the partitions
+  // The query covers `count` partitions, beginning with the index `first`.
+  size_t first = 0;
   size_t count = 1;
   std::optional<Timestamp> since{};  // the ranges begin at this time
 };
 struct Bounds {
-  size_t partition_count = 0;          // of the topic
+  // The number of partitions in the whole topic.
+  size_t partition_count = 0;
   Ranges ranges{};                     // from the log start to the last stable offset
   std::vector<int32_t> unavailable{};  // partitions whose leaders have not responded
   Uuid topic_id{};

@@ -27,7 +27,8 @@ constexpr int64_t kSearchSpanMin = 1024;
 // Decoding and escapes make a record larger. These hold for one that is read in full.
 constexpr size_t kFullRecordSizeMax = 2 * limits::kConsoleRecordsSizeMax;
 constexpr size_t kFullHeadersMax = 10'000;
-constexpr Offset kUnknownEnd{INT64_MAX};  // of a partition that has been unavailable since the search began
+// Stands for the end of a partition that has been unavailable since the search began.
+constexpr Offset kUnknownEnd{INT64_MAX};
 constexpr int64_t kSpanMax = int64_t{1} << 24;
 
 // Its text is "span partition start end partition start end ...".
@@ -68,7 +69,7 @@ class Search {
     Timestamp timestamp;
     size_t size;
   };
-  // Of one partition in one round.
+  // The part of one partition that the search reads in one round.
   struct Window {
     Range range;
     std::deque<Match> matches{};  // at most as many as are still wanted, in the order of their offsets
@@ -97,12 +98,14 @@ class Search {
   RecordDecoder decoder_;
   bool is_backward_ = true;
   Bounds bounds_;
-  Ranges left_;     // what is still to be read
-  Cursor waiting_;  // the same for partitions that are unavailable
-  Cursor head_;     // where a tail goes on
+  Ranges left_;  // what is still to be read
+  // What is still to be read from the partitions that are unavailable.
+  Cursor waiting_;
+  Cursor head_;  // where a tail goes on
   int64_t span_ = 0;
   int64_t read_count_ = 0;  // offsets
-  size_t size_ = 0;         // of the records that are chosen
+  // The total size of the records that were chosen.
+  size_t size_ = 0;
   std::vector<std::string> records_;
 };
 

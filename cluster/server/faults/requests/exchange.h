@@ -68,7 +68,8 @@ class Exchange final : public RequestOwner, public std::enable_shared_from_this<
   RequestPool& pool_;
   RequestLog& log_;
   Request request_;
-  RequestContext& client_;  // of request_
+  // The reference points into request_.
+  RequestContext& client_;
   const std::vector<RulePtr> faults_;
   const bool has_errors_;
   const bool needs_connection_;  // its effect would belong to the connection: a SASL step or a share session

@@ -77,12 +77,14 @@ class RequestLog {
 class ClientErrors {
  public:
   struct Entry {
-    Timestamp time;  // of the last one
+    // The time of the last response with this error.
+    Timestamp time;
     BrokerId node;
     std::string client_id;
     int16_t api_key;
     ErrorCode error;
-    uint64_t count = 1;  // of responses
+    // The number of responses with this error.
+    uint64_t count = 1;
   };
 
   // Some responses must be decoded to find their errors, so nothing is kept before the first call of this.

@@ -14,7 +14,7 @@ namespace ottla::intercept {
 
 struct Target {
   std::string_view group;  // empty: none
-  std::string_view topic;  // the same
+  std::string_view topic;  // empty: none
   std::optional<int32_t> partition;
 
   // The path to it has `depth` levels. The elements are null if the request only implies the target.

@@ -38,7 +38,7 @@ Result<void, SettingError> check_may_differ(std::string_view name);
 // check_node_settings.
 Result<std::vector<SettingValues>, SettingError> divide_settings(const SettingValues& all, size_t node_count);
 
-// The same for nodes that have a thread each, and are linked like separate processes (node_threads.h):
+// Like divide_settings(), for nodes that each have a thread, and are linked like separate processes (node_threads.h):
 //
 //   node.id                            if it is set, the next one for each next node; otherwise the cluster chooses
 //   log.dirs, ottla.metrics.listener   as above

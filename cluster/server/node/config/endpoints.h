@@ -18,7 +18,8 @@ inline constexpr uint16_t kDefaultClientPort = 9092;
 inline constexpr int kPortStride = 2;
 
 struct Endpoint {
-  std::string name;  // of the listener
+  // The name of the listener.
+  std::string name;
   std::string host;  // to bind; empty: all addresses of the machine
   uint16_t port = 0;
   std::string advertised_host;          // empty: the machine's name

@@ -20,7 +20,8 @@ struct SettingsSource {
   std::string token_file{};
   // The variables of the process, if those that name settings apply (environment.h).
   std::optional<std::map<std::string, std::string>> environment{};
-  std::optional<uint16_t> port{};  // of the default listener for clients. That for other nodes has the next one
+  // The port of the default listener for clients. The listener for other nodes gets the next port.
+  std::optional<uint16_t> port{};
 };
 
 struct LoadedSettings {

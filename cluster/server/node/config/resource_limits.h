@@ -11,7 +11,7 @@ namespace ottla {
 
 // The lowest memory limit of this process's cgroup and of those above it, in version 1 or 2. SIZE_MAX if there is none.
 size_t cgroup_memory_limit(const std::filesystem::path& root = "/");
-// The same for its CPU quota, in cores and rounded up.
+// Like cgroup_memory_limit(), but returns the CPU quota in cores, rounded up.
 size_t cgroup_core_limit(const std::filesystem::path& root = "/");
 
 // The setting, or else a part of the memory.

@@ -62,7 +62,7 @@ class LocalNodes {
   [[nodiscard]] Node* node(size_t number) const;
   // Kills the node, like kill -9. This also removes one that has completed Node::stop().
   void kill(size_t number);
-  // Of a node that does not run: whether it had completed Node::stop().
+  // Whether a node that is not running had completed Node::stop().
   [[nodiscard]] bool has_stopped_cleanly(size_t number) const;
   // Starts a node that has ended. It takes the same ports and directories as before.
   Result<void, StartError> start(size_t number);

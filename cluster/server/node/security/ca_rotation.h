@@ -20,8 +20,9 @@ namespace ottla {
 class CaRotation {
  public:
   struct Member : RotationState::Member {
-    std::string problem{};    // why it has not described its state; empty: the rest is valid
-    NodeIdentity identity{};  // of the certificate with which it has responded
+    std::string problem{};  // why it has not described its state; empty: the rest is valid
+    // The identity in the certificate that the node responded with.
+    NodeIdentity identity{};
     RotationState state{};
   };
   using Members = std::vector<Member>;

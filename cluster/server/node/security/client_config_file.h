@@ -15,13 +15,14 @@ struct ClientConfigFile {
   std::string password;
   std::string address;  // "host:port,host:port"
   bool is_encrypted = true;
-  std::string trusted{};      // the PEM file with the CA of the nodes; empty: the system's trust store
-  std::string trusted_pem{};  // the same as text, which the file for Java contains instead of the path
-  std::string settings{};     // further lines
+  std::string trusted{};  // the PEM file with the CA of the nodes; empty: the system's trust store
+  // The content of the `trusted` file. The configuration for Java contains it instead of the path.
+  std::string trusted_pem{};
+  std::string settings{};  // further lines
 };
 // In the syntax of Java's clients, which `ottla --command-config` reads, too.
 std::string text_of(const ClientConfigFile& config);
-// The same for librdkafka and what is built on it, such as kcat.
+// Returns the configuration in the syntax of librdkafka, and of the tools that are built on it, such as kcat.
 std::string librdkafka_text_of(const ClientConfigFile& config);
 
 // The text of a file for Java's clients with other certificates to trust; nothing if it does not contain any.

@@ -18,7 +18,8 @@ namespace ottla {
 
 struct Invitation {
   std::string token;
-  std::string address;  // of the controller, where the token is redeemed
+  // The address of the controller, where the token is redeemed.
+  std::string address;
 };
 // Requests an invitation from the node that runs with this secrets directory.
 Result<Invitation, std::string> invite(const SecretsDirectory& secrets, Entropy& entropy);

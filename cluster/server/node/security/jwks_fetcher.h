@@ -62,7 +62,8 @@ class JwksFetcher final : private EventHandler {
   void begin_request(Instant now);
   Keys request();  // on the thread
   void take_result(Instant now);
-  void end_waits(Instant last, const std::string& result);  // of those that wait since `last` or longer
+  // Ends the wait of every waiter that began at or before `last`.
+  void end_waits(Instant last, const std::string& result);
   void resume_some();
 
   Loop& loop_;
@@ -77,8 +78,9 @@ class JwksFetcher final : private EventHandler {
   Instant begun_at_;                                                           // the last request
   Instant due_at_;                                                             // the next one, unless somebody waits
   Backoff backoff_;
-  std::string key_ids_;  // as they were logged last
-  std::string error_;    // the same
+  // The key ids and the error that were logged last.
+  std::string key_ids_;
+  std::string error_;
   Timestamp fetched_at_;
   uint64_t failure_count_ = 0;
   std::optional<Keys> result_;  // the thread writes it before has_result_

@@ -102,8 +102,9 @@ class NodeAuthenticator final : public PeerAuthenticator, private EventHandler {
 
   NodeIdentity self_;
   NodeKeys keys_;
-  std::optional<NodeKeys> next_keys_;    // those of a step whose files are not durable yet
-  BrokerId step_requester_ = kNoBroker;  // of that step
+  std::optional<NodeKeys> next_keys_;  // those of a step whose files are not durable yet
+  // The node that requested the rotation step in next_keys_.
+  BrokerId step_requester_ = kNoBroker;
   KeyPair next_node_key_;
   Members members_;
   std::string removal_reason_;
@@ -119,7 +120,8 @@ class NodeAuthenticator final : public PeerAuthenticator, private EventHandler {
   Instant ca_keys_deadline_ = Instant::never();  // set when it first needs them
   SecretsDirectory::Files pending_writes_;
   bool is_writing_ = false;
-  std::string write_error_;  // of the last attempt
+  // The error of the last attempt to write the files.
+  std::string write_error_;
   JobThreads::Submitter submitter_;
   JobThreads::Submitter::Finished finished_;
 };

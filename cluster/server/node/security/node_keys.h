@@ -40,7 +40,7 @@ class NodeKeys {
   // These keys with some files replaced. It fails if they do not fit together.
   [[nodiscard]] Result<NodeKeys, std::string> with(Files changes) const;
 
-  // Of a file in secure_file; empty if the node does not have it.
+  // Returns the content of one of the files that secure_file lists, or an empty string if the node does not have it.
   [[nodiscard]] const std::string& text(std::string_view file) const;
   [[nodiscard]] bool holds_ca_keys() const;
   // Its id is kNoBroker until the node has a certificate. The calls below need one.

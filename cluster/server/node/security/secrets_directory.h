@@ -14,7 +14,7 @@ namespace secure_file {
 
 // For clients:
 inline constexpr std::string_view kClientCa = "authority.pem";      // with its key; only voters have it
-inline constexpr std::string_view kClientTruststore = "trust.pem";  // the same without the key: what clients trust
+inline constexpr std::string_view kClientTruststore = "trust.pem";  // that CA without its key, for clients to trust
 inline constexpr std::string_view kServerKeystore = "server.pem";   // the node's certificate and key, for a year
 inline constexpr std::string_view kNames = "names";                 // the node's host names, one on each line
 inline constexpr std::string_view kSaslSecret = "login.secret";     // as in BrokerOptions

@@ -62,7 +62,8 @@ class SecuritySetup {
   [[nodiscard]] Result<void, std::string> renew_certificate() const;
 
   SecretsDirectory directory_;
-  std::vector<std::string> directories_;  // of log.dirs
+  // The data directories from log.dirs.
+  std::vector<std::string> directories_;
   std::vector<std::string> given_names_;
   std::vector<std::string> names_;
   bool created_directory_ = false;

@@ -11,9 +11,10 @@
 namespace ottla {
 
 struct StartupSecurity {
-  LockedDirectory directory;               // the first one, if it had to be opened already
-  std::optional<SecuritySetup> files;      // none: the node is not secure
-  std::optional<Incarnation> incarnation;  // of a node that has just been admitted
+  LockedDirectory directory;           // the first one, if it had to be opened already
+  std::optional<SecuritySetup> files;  // none: the node is not secure
+  // The incarnation is set only if the node has just been admitted to the cluster.
+  std::optional<Incarnation> incarnation;
   // Not empty: the node is new, and its files wait for find_cluster_by_secret(), which asks these nodes.
   std::vector<std::string> contacts;
 };
