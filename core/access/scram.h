@@ -30,7 +30,8 @@ inline Sha2 hash_of(ScramMechanism mechanism) {
 std::optional<ScramMechanism> find_scram_mechanism(std::string_view name);
 
 inline constexpr size_t kUserNameSizeMax = 256;
-inline constexpr size_t kScramSaltSize = 24;  // of credentials that are made here
+// The salt size of the credentials that Ottla itself creates.
+inline constexpr size_t kScramSaltSize = 24;
 inline constexpr int32_t kScramIterationsMin = 4096;
 inline constexpr int32_t kScramIterationsMax = 16384;
 

@@ -84,8 +84,8 @@ class ClientAdmin {
   void call(Duration timeout, std::function<void(Request&, wire::Arena&, wire::Version)> build,
             std::function<void(ErrorCode, const Response&)> done, wire::Version highest = wire::kVersionLast,
             ClientTarget to = {});
-  // The same for a message that only the running program knows. build returns the request, which lies in the arena, or
-  // null if it cannot be expressed in this version. Then the error is invalid_argument.
+  // These callbacks serve a call whose message type is known only at run time. The builder returns the request, which
+  // lies in the arena, or null if it cannot be expressed in this version. The call then fails with invalid_argument.
   using RequestBuilder = std::function<const void*(wire::Version, wire::Arena&)>;
   using ResponseHandler = std::function<void(ErrorCode, const ClientResponse&)>;
   void call(const wire::Message& message, Duration timeout, RequestBuilder build, ResponseHandler done,

@@ -6,7 +6,8 @@
 namespace ottla {
 
 struct OffsetAndEpoch {
-  Offset offset{-1};  // of the next record
+  // The offset of the next record to read.
+  Offset offset{-1};
   // The leader epoch of the record before it, or a later one. A log in which this epoch ends below the offset was
   // truncated (KIP-320). A position without an epoch is not validated.
   LeaderEpoch epoch = kNoLeaderEpoch;

@@ -147,10 +147,12 @@ class MetadataDelta {
   ConfigsEditor configs_;
   std::map<std::string, MetadataImage::OpaqueRecordPtr> opaque_;  // null: removed
   std::shared_ptr<std::vector<Bytes>> transaction_;
-  std::shared_ptr<MetadataImage::SetsList> recent_sets_;  // the next image's list, while it can still change
-  std::shared_ptr<ClusterCounts> counts_;                 // the same for its counts
-  std::shared_ptr<JournalPositions> positions_;           // and for its positions
-  ReplicaSets sets_;                                      // of the record that is being applied
+  // The next image's list of replica sets, its counts and its journal positions, while they can still change.
+  std::shared_ptr<MetadataImage::SetsList> recent_sets_;
+  std::shared_ptr<ClusterCounts> counts_;
+  std::shared_ptr<JournalPositions> positions_;
+  // The replica sets of the record that is being applied.
+  ReplicaSets sets_;
   int64_t work_ = 0;
   bool shares_parts_ = true;
   bool features_changed_ = false;

@@ -36,7 +36,7 @@ struct ReplicaSets {
   }
 };
 
-// The same in one immutable allocation, which partitions with equal sets may share. It may be null.
+// Holds ReplicaSets in one immutable allocation, which partitions with equal sets may share. It may be null.
 class SharedReplicaSets {
  public:
   SharedReplicaSets() = default;

@@ -10,7 +10,7 @@ namespace ottla {
 // The image must not be in a transaction.
 RecordList snapshot(const MetadataImage& image);
 
-// The same records as batches of moderate size.
+// Returns the records of snapshot() as batches of moderate size.
 Bytes snapshot_batches(const MetadataImage& image, Timestamp timestamp);
 
 // Makes those batches one at a time, on any thread.
@@ -34,7 +34,8 @@ class SnapshotEncoder {
   size_t next_partition_ = 0;
   bool has_all_ = false;  // the last records were made
   RecordList records_;
-  size_t first_ = 0;  // of the records that are in no batch yet
+  // The index of the first record that is not in a batch yet.
+  size_t first_ = 0;
   Offset next_offset_{0};
   BatchBuilder builder_;
 };

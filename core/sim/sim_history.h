@@ -57,7 +57,8 @@ class SimHistory {
 
   size_t entries_max_;
   std::vector<Entry> entries_;  // a ring once it is full; its strings are reused
-  uint64_t number_ = 0;         // of entries ever
+  // The number of entries that were ever added.
+  uint64_t number_ = 0;
   SimCounters counters_;
   TraceHash hash_;
 };

@@ -127,8 +127,9 @@ class Fetcher {
     std::optional<Offset> end;
     bool resetting = false;
     bool was_requested = false;
-    bool needs_validation = false;  // of the assigned position: it is fetched once, even if it is at the end
-    bool has_failed = false;        // it has stopped with an error; the caller must assign or remove the partition
+    // True if the assigned position has to be validated. It is then fetched once, even if it is at the end.
+    bool needs_validation = false;
+    bool has_failed = false;  // it has stopped with an error; the caller must assign or remove the partition
     uint64_t generation = 0;
     Instant not_before;
     BrokerId preferred_replica = kNoBroker;  // as named by the leader

@@ -46,7 +46,8 @@ struct GroupConsumerOptions {
   FetcherOptions fetcher{};
   OffsetReset reset{};
   bool is_unbounded = true;  // false: it stops at the end offsets that its partitions had when they were assigned
-  bool auto_commit = true;   // of acknowledged offsets
+  // With auto_commit, the consumer commits acknowledged offsets by itself.
+  bool auto_commit = true;
   bool reports_rebalances = false;  // assignments and revocations wait for poll_rebalance()
   Duration commit_interval = Duration::from_s(5);
   Duration poll_interval_max = Duration::from_s(300);  // max.poll.interval.ms
@@ -66,7 +67,8 @@ class GroupConsumer {
 
   struct PollResult {
     CompletedFetch fetched;
-    std::optional<Offset> end;  // of a bounded read; records from here on are not to be delivered
+    // The end of a bounded read. Records from this offset on must not be delivered.
+    std::optional<Offset> end;
     // Changes with each assignment of the partition, and with a seek. Uncommitted records may then be delivered again.
     uint64_t assignment_id = 0;
   };
@@ -78,8 +80,8 @@ class GroupConsumer {
   // Marks the records at these offsets, the rest of the last poll(), as delivered to the caller. False: they were not
   // deliverable, so the caller must drop them.
   bool deliver(std::span<const int64_t> offsets);
-  // The same for those below `next`, which becomes the position. There may be none. The rest stays deliverable
-  // until the next poll(), which returns it without another fetch.
+  // Like deliver(), but only for the records below `next`, which becomes the position. There may be no such records.
+  // The rest stays deliverable until the next poll(), which returns it without another fetch.
   bool deliver_below(Offset next, std::span<const int64_t> offsets);
   // The caller could not decode the rest of the last poll(), so those records are fetched again.
   void fetch_again();
@@ -99,7 +101,8 @@ class GroupConsumer {
   ConsumerError take_error() { return std::exchange(error_, {}); }
   // max.poll.interval.ms has expired, so the member leaves the group. Reported once each time.
   struct PollTimeout {
-    std::optional<TopicPartition> partition;  // of the record that the caller is probably working on, if there is one
+    // The partition and the offset of the record that the caller is probably working on, if there is one.
+    std::optional<TopicPartition> partition;
     Offset offset{-1};
   };
   std::optional<PollTimeout> take_poll_timeout() { return std::exchange(poll_timeout_, std::nullopt); }
@@ -178,7 +181,7 @@ class GroupConsumer {
     std::optional<Offset> position;
     std::optional<Offset> end;  // see Fetcher::end_offset()
   };
-  // Of each assigned partition, as far as it is known. This sends no request.
+  // Returns the progress in each assigned partition, as far as it is known. This sends no request.
   [[nodiscard]] std::vector<Progress> progress() const;
   // Commits this offset, whatever was acknowledged.
   void commit(const TopicPartition& partition, Offset next, Duration timeout, std::function<void(ErrorCode)> done);
@@ -261,8 +264,9 @@ class GroupConsumer {
   PartitionStates partitions_;
   uint64_t next_assignment_id_ = 1;
   uint64_t times_lost_ = 0;
-  uint64_t times_fenced_ = 0;              // how often it has lost all partitions at once
-  uint64_t times_fenced_at_delivery_ = 0;  // the same at the last delivery
+  uint64_t times_fenced_ = 0;  // how often it has lost all partitions at once
+  // The value of times_fenced_ at the last delivery.
+  uint64_t times_fenced_at_delivery_ = 0;
   // What the last poll() returned.
   struct PolledPartition {
     TopicPartition partition;

@@ -35,7 +35,8 @@ class UnackedRecords {
   void drop_acked_prefix();
 
   std::deque<int64_t> delivered_;  // from the first unacknowledged one on
-  std::set<int64_t> acked_;        // of these
+  // The offsets in delivered_ that are already acknowledged.
+  std::set<int64_t> acked_;
   Offset next_;
 };
 

@@ -38,7 +38,8 @@ struct MemberOptions {
   std::optional<std::string> rack{};
   Duration rebalance_timeout = Duration::from_s(300);  // how long it may take to revoke a partition
 
-  std::optional<std::string> remote_assignor{};  // of the consumer protocol
+  // The server-side assignor applies only to the consumer protocol.
+  std::optional<std::string> remote_assignor{};
   bool may_fall_back = true;  // to the classic protocol, when the coordinator or the group supports no other
 
   bool classic = false;  // uses the classic protocol, which the rest is for

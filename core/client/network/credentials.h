@@ -29,7 +29,8 @@ class TokenSource {
   // With neither a token nor an error, a request is under way.
   struct State {
     std::string token{};  // empty: there is none that is still valid
-    std::string error{};  // of the last request
+    // The error of the last token request.
+    std::string error{};
   };
   virtual ~TokenSource() = default;
   // Never blocks.

@@ -82,7 +82,8 @@ class ClientNetwork {
     Duration backoff_max = Duration::from_s(1);
     Duration retry_backoff = Duration::from_ms(50);  // after a failed admin request, or one to a coordinator
     std::optional<Duration> idle_max{};              // a connection without requests is closed after this time
-    int32_t send_buffer_size = -1;                   // of the host's sockets; -1 leaves it to the system
+    // The buffer sizes of the host's sockets. With -1, the operating system chooses them.
+    int32_t send_buffer_size = -1;
     int32_t receive_buffer_size = -1;
     // For tracing.
     std::function<void(BrokerId, const wire::Message&, const void* request, wire::Version)> on_request{};
@@ -116,7 +117,8 @@ class ClientNetwork {
 
   // Whether requests can be sent to the broker now. If it is not connected, this call makes it connect. A broker is not ready during the throttle time of its last response.
   bool ready(BrokerId broker);
-  // The same, but a broker counts, too, that throttles this client, or with which it re-authenticates.
+  // Like ready(), but also accepts a broker that is throttling this client, or with which the client is
+  // re-authenticating.
   bool is_reachable(BrokerId broker);
   // Any ready broker, in round-robin order. An unresponsive one is returned only if no other can be reached. If none is
   // ready, it connects to one and returns kNoBroker.
@@ -180,8 +182,9 @@ class ClientNetwork {
   }
   void initiate_connect(Node& node);
   void dispatch_responses(Node& node);
-  void drop(Node& node);              // ends the connection, with a backoff before the next attempt
-  void fail(Node& node);              // the same, and counts a failure
+  void drop(Node& node);  // ends the connection, with a backoff before the next attempt
+  // Like drop(), but also counts a failure.
+  void fail(Node& node);
   void close_connection(Node& node);  // closes it, if there is one
   void close_failed_connections();
 

@@ -18,7 +18,7 @@ PartitionIndex partition_of_key(BytesView key, size_t partition_count);
 
 enum class Partitioning : uint8_t {
   by_key,       // records without a key stick to one partition until a batch is full (KIP-480)
-  by_crc32,     // the same with librdkafka's default hash, for which an empty key is no key
+  by_crc32,     // like by_key, but with librdkafka's default hash, which treats an empty key as no key
   ignore_keys,  // sticky, as if no record had a key
   round_robin,  // the next partition for each record, whatever its key
 };

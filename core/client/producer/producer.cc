@@ -51,7 +51,8 @@ struct Producer::PartitionQueue {
   BrokerId sent_to = kNoBroker;
   ProducerIdentity identity;  // the producer id of this partition's sequences
   Sequence next_sequence{0};
-  bool first_batch_acked = false;  // of this producer id
+  // True once a batch with the current producer id has been acknowledged.
+  bool first_batch_acked = false;
   // After a failure: to keep the order, nothing is sent before all in-flight batches have a response.
   bool muted = false;
   // The sequences have a gap. The partition gets a new producer id once nothing is in flight.

@@ -46,8 +46,8 @@ struct Delivery {
   ErrorCode error = ErrorCode::none;
   PartitionIndex partition{-1};
   Offset offset{-1};  // -1 without an error: the record is stored, but the broker does not know its offset any more
-  // Of a failure: what the broker has said about the record or its batch. If `error` only says that the producer gave
-  // up, this names the last error before that.
+  // After a failure, the reason is what the broker said about the record or its batch. If `error` only says that the
+  // producer gave up, the reason names the last error before that.
   std::shared_ptr<const std::string> reason{};
   bool may_be_stored = false;  // the record has failed, but an attempt to send it can have reached a log
 };
@@ -68,7 +68,8 @@ struct ProducerOptions {
   Duration retry_backoff_max{};  // if it is longer, the backoff doubles with each retry of a batch up to this
   Duration request_timeout = Duration::from_s(10);  // how long the broker may wait for replicas
   Duration delivery_timeout = Duration::from_s(120);
-  int32_t retries_max = INT32_MAX;  // of a batch
+  // The maximum number of retries per batch.
+  int32_t retries_max = INT32_MAX;
   // Sends the first batch alone. A broker lets an unknown producer begin with any sequence. So if the first batch got a
   // retriable error and the second was stored, the first could never be stored any more.
   bool first_batch_alone = true;
@@ -81,7 +82,8 @@ struct ProducerOptions {
 
 class Producer {
  public:
-  static constexpr size_t kRunSizeMax = limits::kBatchSizeMax / 2;  // of the records of one append()
+  // The maximum total size of the records in one append().
+  static constexpr size_t kRunSizeMax = limits::kBatchSizeMax / 2;
 
   Producer(ClientNetwork& network, ClientMetadata& metadata, ClientAdmin& admin, ProducerOptions options);
   ~Producer();
@@ -152,7 +154,8 @@ class Producer {
     Instant created;
     Instant waits_until;  // the end of the linger time if it is open, or of the backoff
     int32_t retry_count = 0;
-    ErrorCode last_error = ErrorCode::none;  // of its partition, since the batch was created
+    // The last error of the batch's partition since the batch was created.
+    ErrorCode last_error = ErrorCode::none;
   };
   // The batches that have no result yet. Those of a partition are together, the oldest first.
   [[nodiscard]] std::vector<BatchStatus> batches() const;

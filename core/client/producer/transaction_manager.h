@@ -26,14 +26,16 @@ struct ProducerIdentity {
 
 struct ConsumerGroupMetadata {
   std::string member;
-  int32_t epoch = -1;  // of the member, or the generation of a classic group
+  // The member epoch, or the generation in a classic group.
+  int32_t epoch = -1;
   std::optional<std::string> instance{};
 };
 
 // A group's offsets that a transaction commits.
 struct TransactionOffsets {
   std::string group;
-  std::function<ConsumerGroupMetadata()> group_metadata{};  // of the consumer, as it is when the request is sent
+  // The callback returns the consumer's group metadata at the moment when the request is sent.
+  std::function<ConsumerGroupMetadata()> group_metadata{};
   std::map<TopicPartition, OffsetAndEpoch> offsets{};
 };
 

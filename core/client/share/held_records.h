@@ -27,7 +27,8 @@ class HeldRecords {
     Offset first;
     Offset end;
     Outcome outcome;
-    std::string reason{};  // of a reject or a release
+    // Only a reject or a release has a reason.
+    std::string reason{};
   };
 
   // Replaces older locks on the same offsets.

@@ -134,14 +134,16 @@ class LeaderSession {
   Listener& listener_;
   const BrokerId leader_;
   std::map<TopicPartition, Partition> partitions_;
-  int32_t epoch_ = 0;  // of the next request; 0 opens a session
+  // The session epoch of the next request. Epoch 0 opens a session.
+  int32_t epoch_ = 0;
   std::optional<Request> in_flight_;
   uint64_t first_unsent_ = kNoSequence;
   uint64_t first_sent_ = kNoSequence;
   Duration lock_duration_ = Duration::from_s(30);  // as the leader last reported it
   Instant flush_at_ = Instant::never();
   Instant renew_at_ = Instant::never();
-  Instant not_before_;  // of the next fetch
+  // The next fetch is not sent before this time.
+  Instant not_before_;
 };
 
 }  // namespace ottla

@@ -94,14 +94,17 @@ class ShareConsumer final : LeaderSession::Listener {
   const ClientChannel channel_;
   std::map<BrokerId, LeaderSession> sessions_;  // by their ids on that channel
   bool has_started_ = false;
-  int32_t held_max_ = 0;  // of the open request
+  // The maximum number of records to hold for the caller's open request, or 0 if there is none.
+  int32_t held_max_ = 0;
   std::deque<AcquiredFetch> buffer_;
 
   BrokerId current_leader_ = kNoBroker;
-  Instant turn_ends_at_;      // of that leader, even if it has more records
+  // At this time the consumer moves on to the next leader, even if the current one has more records.
+  Instant turn_ends_at_;
   size_t empty_fetches_ = 0;  // in a row, with the one in flight
 
-  uint64_t sequence_ = 0;  // of the last acknowledgement
+  // The sequence number of the last acknowledgement.
+  uint64_t sequence_ = 0;
   std::deque<Commit> commits_;
   ErrorCode commit_error_ = ErrorCode::none;
   std::vector<LostRecords> lost_;

@@ -89,7 +89,8 @@ void inherit_metadata(const Operation& operation, SchemaContent& content) {
   if (find_member(operation.body, "ruleSet") == nullptr) content.rule_set = latest->content->rule_set;
 }
 
-// Of versions in their order: the latest that is live, or else the latest.
+// Returns the latest live version or, failing that and `with_deleted`, the latest one. `versions` must be in ascending
+// order.
 VersionPtr best_version(const Versions& versions, bool with_deleted) {
   VersionPtr best;
   for (const VersionPtr& version : versions) {

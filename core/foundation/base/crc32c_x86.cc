@@ -88,7 +88,7 @@ struct Streams {
   OTTLA_PCLMUL OTTLA_INLINE uint32_t join() const {
     return static_cast<uint32_t>(_mm_crc32_u64(0, moved<2 * kLane>(a) ^ moved<kLane>(b)) ^ c);
   }
-  // The same, if kMore bytes follow the lanes. `more` is the register of those bytes, started from zero.
+  // Like join(), for when kMore bytes follow the lanes. `more` is the CRC register of those bytes, started from zero.
   template <size_t kMore>
   OTTLA_PCLMUL OTTLA_INLINE uint32_t join(uint32_t more) const {
     return static_cast<uint32_t>(

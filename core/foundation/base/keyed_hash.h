@@ -60,7 +60,8 @@ class KeyedHash {
       std::apply([&](const auto&... field) { ((state = this->add(state, field)), ...); }, key.fields());
       return state;
     } else {
-      return add(state, std::hash<K>()(key));  // of a strong id or a pointer, that is its value
+      // The std::hash of a strong id or a pointer is just its value.
+      return add(state, std::hash<K>()(key));
     }
   }
 

@@ -18,9 +18,9 @@ struct PatternNode {
     line_end,
     word_boundary,
     no_word_boundary,
-    sequence,  // of its children
+    sequence,  // all of its children, in order
     choice,    // one of its children
-    repeat,    // of its only child
+    repeat,    // its only child, repeated
   };
   static constexpr uint32_t kNone = UINT32_MAX;
   static constexpr int kUnbounded = -1;

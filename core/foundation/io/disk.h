@@ -51,7 +51,8 @@ struct DirectoryEntry {
 
 struct FileStatus {
   bool is_directory = false;
-  int64_t size = 0;  // of a file; 0 for a directory
+  // The size is 0 for a directory.
+  int64_t size = 0;
 
   friend bool operator==(const FileStatus&, const FileStatus&) = default;
 };

@@ -76,7 +76,8 @@ class JsonValue {
 };
 
 struct JsonOptions {
-  size_t depth_max = limits::kJsonDepthMax;  // of arrays and objects; it makes recursion over a value safe
+  // The limit on the nesting of arrays and objects makes recursion over a value safe.
+  size_t depth_max = limits::kJsonDepthMax;
   size_t value_count_max = limits::kJsonValuesMax;
   bool allows_comments = false;
 };
@@ -84,7 +85,7 @@ struct JsonOptions {
 // The error says what is wrong and where. Of members with the same name, the last one's value takes the first one's
 // place. A number must be within the range of a double.
 Result<JsonValue, std::string> parse_json(std::string_view text, const JsonOptions& options = {});
-// The same without a tree, so the number of values has no limit.
+// Like parse_json(), but only validates the text. It builds no tree, so the number of values has no limit.
 Result<void, std::string> check_json(std::string_view text);
 
 }  // namespace ottla

@@ -25,8 +25,8 @@ enum class ErrorCode : int16_t {
 // committing for.
 enum class ErrorClass : uint8_t {
   success,
-  refused,    // the same request will fail again: change it or give up
-  retriable,  // the same request may succeed later, against the same node
+  refused,    // repeating the request will fail again, so change it or give up
+  retriable,  // repeating the request on the same node may succeed later
   refresh,    // retriable after a metadata refresh: the request went to the wrong node
   abortable,  // abort the transaction, and go on with the producer; without a transaction: refused
   fatal,      // the producer, member or connection cannot go on; make a new one

@@ -19,7 +19,7 @@ enum class MemoryShare : uint8_t {
   jobs,          // what the jobs of users need while they run
   schemas,       // stored and parsed schemas
   coordinators,  // groups, offsets and transactions
-  sessions,      // of consumers and share consumers
+  sessions,      // the fetch sessions of consumers and share consumers
   http,          // requests and responses at the HTTP ports
   replication,   // batches on their way to followers and to the disk
 };
@@ -42,7 +42,7 @@ enum class MemoryPart : uint8_t {
   console_operations,
   compaction_keys,
   metadata_cache,
-  network_buffers,  // of the connections on network threads
+  network_buffers,  // the buffers of the connections on network threads
 };
 
 namespace memory_table {

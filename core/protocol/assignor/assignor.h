@@ -100,7 +100,7 @@ Assignment sticky(const Group& group);
 // cause further moves.
 Assignment cooperative_sticky(const Group& group);
 
-// The same as range, but without racks: Kafka's coordinator ignores them.
+// Like range(), but ignores racks, as Kafka's coordinator does.
 Assignment coordinator_range(const Group& group);
 
 // The coordinator's counterpart of sticky, which is cheaper. With equal subscriptions, counts differ by at most one,

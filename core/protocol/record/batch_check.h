@@ -55,8 +55,9 @@ struct ValidatedBatchInfo {
   // instead of refusing the batch. We do the same when we append it (batch_patch.h, set_timestamp). For LogAppendTime
   // this is the header's.
   Timestamp max_timestamp = Timestamp::none();
-  int32_t max_timestamp_offset_delta = -1;  // of the first record with that timestamp
-  size_t records_size = 0;                  // uncompressed and without the header
+  // The offset delta of the first record that has max_timestamp.
+  int32_t max_timestamp_offset_delta = -1;
+  size_t records_size = 0;  // uncompressed and without the header
 };
 
 Result<ValidatedBatchInfo, BatchError> check_append(const BatchView& batch, const AppendConstraints& rules,

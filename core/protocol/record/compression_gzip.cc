@@ -53,7 +53,7 @@ class ZlibDecompressor final : public Decompressor {
     return out.size() - stream_.avail_out;
   }
 
-  // Of what was read of the present member.
+  // Returns the CRC of what has been read of the current gzip member.
   [[nodiscard]] uint32_t crc() const { return static_cast<uint32_t>(stream_.adler); }
 
  private:

@@ -30,7 +30,8 @@ class IsalInflater {
   // blocks. Then zlib must read it from its start.
   bool start(BytesView compressed);
   std::optional<size_t> read(std::span<uint8_t> out);
-  [[nodiscard]] uint32_t crc() const { return crc_; }  // of all that was read
+  // Returns the CRC of everything that has been read.
+  [[nodiscard]] uint32_t crc() const { return crc_; }
 
  private:
   bool start_block(size_t bit_position);

@@ -113,7 +113,8 @@ class RecordIterator {
 
   // Reads the next record into `out`; false after the last one.
   Result<bool, BatchError> next(RecordView& out);
-  // The same, but only the record's offset, timestamps and sequence may be used. It takes no memory for a large record.
+  // Like next(), but only the record's offset, timestamps and sequence may be used. It needs no memory for a large
+  // record.
   Result<bool, BatchError> skim(RecordView& out);
 
  private:

@@ -81,7 +81,8 @@ class Arena {
  private:
   struct Block {
     Block* next;
-    size_t size;  // of the bytes that follow
+    // The number of bytes that follow this header.
+    size_t size;
     std::byte* bytes() { return reinterpret_cast<std::byte*>(this + 1); }
   };
   static_assert(sizeof(Block) % kAlignment == 0);

@@ -41,7 +41,8 @@ struct Error {
   };
 
   Code code;
-  uint32_t position;      // of the wrong byte, counted from the start of the input
+  // The position of the invalid byte, counted from the start of the input.
+  uint32_t position;
   const char* structure;  // "Topic"; null if the error is not in a field
   const char* field;      // "topicId"
 

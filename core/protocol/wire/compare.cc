@@ -61,8 +61,8 @@ bool equal_member(const Field& field, const void* structure_a, const void* struc
 }
 
 bool equal(const Schema& schema, const void* a, const void* b) {
-  // The same bytes are the same value. Different bytes may be equal too, because of padding and of views to equal
-  // contents elsewhere.
+  // Structs with equal bytes are equal. Structs with different bytes may be equal too, because of padding and of views
+  // to equal contents elsewhere.
   if (std::memcmp(a, b, schema.size) == 0) return true;
   for (const Field& field : schema.all()) {
     if (!equal_member(field, a, b)) return false;

@@ -75,7 +75,8 @@ struct Schema {
   const char* name;  // "MetadataRequest", "Topic"
   const Field* fields;
   const void* prototype;
-  uint32_t size;  // of the struct in memory
+  // The size of the struct in memory.
+  uint32_t size;
   uint16_t field_count;
   uint16_t tags_begin;     // index of the first tagged field
   uint16_t min_wire_size;  // the fewest bytes that one can take on the wire in any version; at least 1

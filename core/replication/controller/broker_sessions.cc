@@ -76,7 +76,8 @@ void BrokerSessions::on_heartbeat(const BrokerHeartbeat& heartbeat) {
   if (heartbeat.wall != Timestamp::none()) session.clock_origin = heartbeat.wall + (Instant() - last_tick_);
 }
 
-// Of two brokers that differ, neither has a majority. A broker that has not reported may still agree.
+// If there are two brokers and their clocks differ, neither has a majority. A broker that has not reported may still
+// agree.
 ClockComparison BrokerSessions::compare_clock(BrokerId broker) const {
   const std::optional<Timestamp>& own = sessions_.at(broker).clock_origin;
   if (!own.has_value()) return {};

@@ -17,8 +17,9 @@ constexpr Duration kReconcileInterval = Duration::from_s(1);
 constexpr Duration kPositionsInterval = Duration::from_s(1);
 constexpr Duration kPropagationMax = Duration::from_s(20);  // until all brokers have a security change, or are fenced
 constexpr Duration kAnnouncementMax = Duration::from_ms(500);  // until all brokers know new partitions
-constexpr int64_t kReadSizeMax = 64 * limits::kKiB;            // of one read of the log
-constexpr int64_t kReadBytesPerWork = 16;                      // a record has at least twice as many
+// The maximum size of one read from the metadata log.
+constexpr int64_t kReadSizeMax = 64 * limits::kKiB;
+constexpr int64_t kReadBytesPerWork = 16;  // a record has at least twice as many
 // Publishing a changed partition frees a chunk of the image before, and the node's modules look at it.
 constexpr size_t kPublishingWork = 2;
 

@@ -10,7 +10,8 @@ namespace ottla {
 
 namespace {
 
-constexpr size_t kChunkSizeMax = 256 * limits::kKiB;  // of one partition, before the next has its turn
+// A partition sends at most this much before the next partition gets its turn.
+constexpr size_t kChunkSizeMax = 256 * limits::kKiB;
 // A new high watermark waits this long for the next records, which carry it. Otherwise it would take a message for
 // itself after each record of a slow producer.
 constexpr Duration kHighWatermarkDelay = Duration::from_ms(5);

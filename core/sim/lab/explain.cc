@@ -267,7 +267,7 @@ std::string duration_text(Duration time) {
   return time.ms() % 1000 == 0 ? std::to_string(time.ms() / 1000) + " s" : Step::text_of(time) + " ms";
 }
 
-// Of a member that does not run.
+// Describes what has happened to a member that is not running.
 std::string fate_of(const LabMember& member) {
   switch (member.state()) {
     case LabMember::State::paused: return "is paused";
@@ -285,7 +285,7 @@ std::string explain_coordinator(const GroupHistory& group) {
   return group.has_coordinating_node() ? "" : "The group has no coordinator at the moment.";
 }
 
-// Of a member that does not run.
+// Explains whether the group still counts a member that is not running.
 std::string explain_membership(const LabMember& member, const GroupHistory& group) {
   if (!group.has_coordinator()) return explain_coordinator(group);
   if (!std::ranges::contains(group.members(), member.name())) return "The group does not count it as a member.";
@@ -294,7 +294,7 @@ std::string explain_membership(const LabMember& member, const GroupHistory& grou
          " has not timed out.";
 }
 
-// Of a partition that no running member owns.
+// Explains why no running member owns a partition.
 std::string explain_unread(const TopicPartition& partition, const GroupHistory& group) {
   const std::string text = "Nobody in the group " + group.group() + " is reading " + partition.text() + ".";
   const LabMember* owner = group.last_owner(partition);

@@ -51,7 +51,8 @@ class Lab {
     Duration at;
     bool before_start;
     std::string line;
-    std::string resolved{};  // the same step, with numbers and names in place of roles
+    // The step's line with numbers and names in place of roles.
+    std::string resolved{};
   };
   // With these and now(), another lab can repeat this one.
   [[nodiscard]] const LabOptions& options() const { return options_; }

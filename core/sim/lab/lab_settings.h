@@ -13,7 +13,7 @@ enum class ClientKind : uint8_t { producer, consumer, worker };
 // check(), unless the step has an error.
 ClientSettings read_client_settings(Step& step, LabWorld& world, ClientKind kind);
 
-// The same for a topic. The controller checks the values.
+// Reads a topic's settings from the named values that are left in the step. The controller checks the values.
 std::map<std::string, std::string> read_topic_settings(Step& step);
 
 }  // namespace ottla::sim

@@ -20,7 +20,8 @@ class LabWorker final : public LabMember {
   enum class Commit : uint8_t { transaction, last, first };
   struct Options {
     std::string target;
-    int32_t partition_count = 1;  // of the target
+    // The number of partitions of the target topic.
+    int32_t partition_count = 1;
     Commit commit = Commit::transaction;
     Duration every{};  // between two of its steps
     ProducerOptions producer{};
@@ -55,10 +56,12 @@ class LabWorker final : public LabMember {
     GroupConsumer* consumer = nullptr;
     Producer* producer = nullptr;
     Phase next = Phase::read;
-    std::deque<ProcessedRecord> pending{};  // of the last poll
-    size_t unacknowledged = 0;              // records that it has written, and that have no delivery report yet
-    std::optional<ErrorCode> outcome{};     // of the last commit
-    bool is_busy = false;                   // with a commit, or with a pause between two steps
+    // The records from the last poll that are still pending.
+    std::deque<ProcessedRecord> pending{};
+    size_t unacknowledged = 0;  // records that it has written, and that have no delivery report yet
+    // The outcome of the last commit.
+    std::optional<ErrorCode> outcome{};
+    bool is_busy = false;  // with a commit, or with a pause between two steps
     bool is_finished = false;
   };
   void poll(Process& process);

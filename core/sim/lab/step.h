@@ -40,7 +40,7 @@ class Step {
   std::string word(const char* what);
   std::optional<std::string> optional_word();
   Duration ms_word();  // that word as milliseconds
-  // The same word that the next call returns; empty if there is none.
+  // Returns the next word without consuming it, or an empty string if there is none.
   [[nodiscard]] std::string peek_word() const { return next_word_ < words_.size() ? words_[next_word_] : ""; }
   [[nodiscard]] size_t words_left() const { return words_.size() - next_word_; }
   // Named values, or `default_value` if they are not given.

@@ -27,7 +27,8 @@ class Table {
     std::vector<int64_t> integers{};
     std::vector<double> decimals{};
     std::vector<uint8_t> booleans{};
-    std::string text{};  // of all rows, each up to its bound
+    // The texts of all rows are concatenated, and `bounds` has the position at which each ends.
+    std::string text{};
     std::vector<int64_t> bounds{0};
   };
 

@@ -27,7 +27,8 @@ class TransactionHistory {
  private:
   struct State {
     TransactionStatus status = TransactionStatus::empty;
-    Offset first{-1};  // of the transaction that is open there; -1: none is
+    // The first offset of the transaction that is open in the partition, or -1 if none is.
+    Offset first{-1};
     Offset log_end{0};
     Offset high_watermark{0};
     Offset last_stable_offset{0};

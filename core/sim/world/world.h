@@ -47,7 +47,8 @@ class SimClient {
     wakeup();
   }
   std::function<void()> on_turn;
-  Principal principal = Principal::anonymous();  // of its next connections
+  // The client uses this principal for the connections that it opens from now on.
+  Principal principal = Principal::anonymous();
   // Pauses the client: it reads nothing and sends nothing.
   void pause(Duration duration);
   void resume() { pause_until(Instant()); }  // before the time is up

@@ -188,7 +188,8 @@ bool Compactor::completed(JobId id, Job& job, Instant at) {
 
 bool Compactor::handle_result(Log& log, CompactionJob& done, Instant at) {
   // If the log was truncated or has failed, the result is of no use, and a later pass or startup removes its file.
-  // The same holds once a shutdown has begun, because the description of the log's files is not written again then.
+  // The result is also dropped once a shutdown has begun, because the description of the log's files is not written
+  // again then.
   if (log.state() != LogState::ready || log.generation() != generation_ || is_stopping_) return false;
   std::unique_ptr<CompactionPass> pass = done.take_pass();
   resume_at_ = throttler_.resume_time(job_started_at_, done.io_size());

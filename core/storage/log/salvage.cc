@@ -221,7 +221,8 @@ class IntactBatches {
     last_epoch_ = view_of(found.batch).leader_epoch();
     return std::move(found.batch);
   }
-  [[nodiscard]] Offset end() const { return end_; }  // of the batches so far
+  // Returns the offset after the batches that were read so far.
+  [[nodiscard]] Offset end() const { return end_; }
   // The bytes that the last call has skipped.
   [[nodiscard]] int64_t skipped_size() const { return skipped_.second - skipped_.first; }
   [[nodiscard]] bool has_skipped() const { return skipped_size() > 0; }

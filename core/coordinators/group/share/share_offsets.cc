@@ -16,7 +16,8 @@ class ShareOffsets::Write {
 
   // For one more record. The call may change the hard state.
   CoordinatorRecords& records() {
-    constexpr size_t kRecordSizeMax = 512;  // of a tombstone, or of a state without ranges
+    // This size is enough for a tombstone, or for a state without ranges.
+    constexpr size_t kRecordSizeMax = 512;
     if (records_.size() >= limits::kMaxMessageBytesDefault / kRecordSizeMax) (void)finish();
     return records_;
   }

@@ -23,7 +23,8 @@ struct GroupMetadataValue {
 
   struct MemberMetadata {
     String member_id;
-    Nullable<String> group_instance_id;  // of a static member
+    // Only a static member has an instance id.
+    Nullable<String> group_instance_id;
     String client_id;
     String client_host;
     int32_t rebalance_timeout = -1;  // ms; -1: as the session timeout

@@ -22,8 +22,9 @@ struct ConsumerGroupMetadataKey {
 struct ConsumerGroupMetadataValue {
   static constexpr Record kRecord{RecordFamily::group_value, 3, only(0), always};
 
-  int32_t epoch = 0;          // counts changes of members and subscriptions
-  int64_t metadata_hash = 0;  // of the subscribed topics; 0: none
+  int32_t epoch = 0;  // counts changes of members and subscriptions
+  // The hash of the subscribed topics' metadata, or 0 if there is none.
+  int64_t metadata_hash = 0;
 
   static constexpr auto fields() {
     using M = ConsumerGroupMetadataValue;
@@ -113,7 +114,8 @@ struct ConsumerGroupMemberMetadataValue {
     }
   };
 
-  Nullable<String> instance_id = "";  // of a static member
+  // Only a static member has an instance id.
+  Nullable<String> instance_id = "";
   Nullable<String> rack_id = "";
   String client_id;
   String client_host;

@@ -48,8 +48,10 @@ struct OffsetCommitKey {
 struct OffsetCommitValue {
   static constexpr Record kRecord{RecordFamily::group_value, 1, between(0, 4), since(4)};
 
-  int64_t offset = 0;         // of the next record to read
-  int32_t leader_epoch = -1;  // of the last record read; -1: unknown
+  // The offset of the next record to read.
+  int64_t offset = 0;
+  // The leader epoch of the last record that was read, or -1 if it is unknown.
+  int32_t leader_epoch = -1;
   String metadata;
   int64_t commit_timestamp = 0;   // ms since 1970
   int64_t expire_timestamp = -1;  // ms since 1970; -1: as offsets.retention.minutes says

@@ -31,9 +31,10 @@ struct ProducerSnapshot {
     int16_t epoch = 0;
     int32_t last_sequence = 0;  // -1: none
     int64_t last_offset = 0;
-    int32_t offset_delta = 0;              // last_offset - offset_delta: the first offset of its last batch
-    int64_t timestamp = 0;                 // ms since 1970, of its last batch
-    int32_t coordinator_epoch = 0;         // of its last marker; -1: none
+    int32_t offset_delta = 0;  // last_offset - offset_delta: the first offset of its last batch
+    int64_t timestamp = 0;     // ms since 1970, of its last batch
+    // The coordinator epoch of the producer's last transaction marker, or -1 if it has none.
+    int32_t coordinator_epoch = 0;
     int64_t current_txn_first_offset = 0;  // -1: no open transaction
 
     static constexpr auto fields() {

@@ -34,7 +34,8 @@ struct RegisterBrokerRecord {
 
   int32_t broker_id = 0;
   bool is_migrating_zk_broker = false;
-  Uuid incarnation_id;  // of the process
+  // The incarnation id identifies one run of the broker's process.
+  Uuid incarnation_id;
   int64_t broker_epoch = 0;
   Array<Endpoint> end_points;
   Array<Feature> features;
@@ -154,7 +155,8 @@ struct RegisterControllerRecord {
   };
 
   int32_t controller_id = 0;
-  Uuid incarnation_id;              // of the process
+  // The incarnation id identifies one run of the controller's process.
+  Uuid incarnation_id;
   bool zk_migration_ready = false;  // no longer used
   Array<Endpoint> end_points;
   Array<Feature> features;

@@ -50,8 +50,9 @@ struct ShareGroupMetadataKey {
 struct ShareGroupMetadataValue {
   static constexpr Record kRecord{RecordFamily::group_value, 11, only(0), always};
 
-  int32_t epoch = 0;          // counts changes of members and subscriptions
-  int64_t metadata_hash = 0;  // of the subscribed topics
+  int32_t epoch = 0;  // counts changes of members and subscriptions
+  // The hash of the subscribed topics' metadata.
+  int64_t metadata_hash = 0;
 
   static constexpr auto fields() {
     using M = ShareGroupMetadataValue;

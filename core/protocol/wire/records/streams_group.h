@@ -30,8 +30,9 @@ struct StreamsGroupMetadataValue {
     }
   };
 
-  int32_t epoch = 0;                      // counts changes of members and topology
-  int64_t metadata_hash = 0;              // of the source topics
+  int32_t epoch = 0;  // counts changes of members and topology
+  // The hash of the source topics' metadata.
+  int64_t metadata_hash = 0;
   int32_t validated_topology_epoch = -1;  // the last topology whose topics were valid; -1: none
   // The settings that the last assignment was made with.
   Nullable<Array<LastAssignmentConfig>> last_assignment_configs = empty;
@@ -85,7 +86,8 @@ struct StreamsGroupMemberMetadataValue {
     }
   };
 
-  Nullable<String> instance_id = "";  // of a static member
+  // Only a static member has an instance id.
+  Nullable<String> instance_id = "";
   Nullable<String> rack_id = "";
   String client_id;
   String client_host;

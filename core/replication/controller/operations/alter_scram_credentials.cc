@@ -70,7 +70,8 @@ wire::UserScramCredentialRecord credential_record(std::string_view user, ScramMe
 }
 
 ScramResponse alter_scram_credentials(Operation& operation, const ScramRequest& request) {
-  std::map<std::string_view, int> changes;  // of each user
+  // Counts the requested changes for each user.
+  std::map<std::string_view, int> changes;
   for (const ScramRequest::Deletion& deletion : request.deletions) ++changes[deletion.name.view()];
   for (const ScramRequest::Upsertion& upsertion : request.upsertions) ++changes[upsertion.name.view()];
   std::set<std::string_view> handled;

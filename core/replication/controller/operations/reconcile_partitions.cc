@@ -113,7 +113,8 @@ void reconcile_partitions(Operation& operation, bool rebalance) {
   const LiveBrokers live = live_brokers(operation);
   ReplicaPlacer placer(operation);
   const auto default_factor = static_cast<size_t>(placer.effective_default_factor(operation.node));
-  size_t factor = 0;  // of the topic that is being visited
+  // The target replication factor of the topic that is being visited.
+  size_t factor = 0;
   const bool has_bad_disk = std::ranges::any_of(
       live, [](const LiveBroker& broker) { return !broker.full.empty() || !broker.stalled.empty(); });
   const auto wants = [&](const TopicImage& topic) {

@@ -26,7 +26,8 @@ class NodeMessages {
     ReplicaEnds reported{};
   };
   struct MetadataStream {
-    Offset shown_end{};  // of the last batches that were no pulse
+    // The end of the last batches that were shown as a message, and not just counted as a pulse.
+    Offset shown_end{};
     Offset synced_end{};
   };
 
@@ -44,7 +45,8 @@ class NodeMessages {
 
   LabWorld& world_;
   Recording& recording_;
-  BrokerId from_;  // of the current message
+  // The sender and the receiver of the current message.
+  BrokerId from_;
   BrokerId to_;
   std::map<std::tuple<BrokerId, BrokerId, std::string>, Stream> streams_;        // by leader, follower and partition
   std::map<std::pair<BrokerId, BrokerId>, MetadataStream> metadata_streams_;     // by controller and follower

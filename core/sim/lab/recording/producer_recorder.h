@@ -41,7 +41,8 @@ class ProducerRecorder {
   std::set<size_t> lost_;
   size_t rechecked_ = 0;  // the last of lost_ that was looked at again
   uint64_t log_revisions_ = 0;
-  ErrorCode last_error_ = ErrorCode::none;  // of the last event about a retry
+  // The error in the last event that reported a retry.
+  ErrorCode last_error_ = ErrorCode::none;
 };
 
 }  // namespace ottla::sim

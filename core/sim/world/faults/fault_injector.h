@@ -49,7 +49,8 @@ class FaultInjector {
   struct Machine {
     uint64_t power_cuts = 0;
     uint64_t io_errors_at_boot = 0;
-    std::vector<DiskImage> old_copy{};  // of its disks, from before the first fault
+    // A copy of the machine's disks from before the first fault.
+    std::vector<DiskImage> old_copy{};
     std::vector<DirectoryPosition> old_positions{};
     bool is_old_copy_blank = false;
     uint64_t io_errors_seen = 0;
@@ -127,7 +128,8 @@ class FaultInjector {
   std::optional<size_t> restarting_;  // the node that a rolling restart has stopped last
   std::optional<size_t> last_wiped_;  // the broker that has lost files last
   size_t losses_in_turn_ = 0;         // that are still to come
-  uint64_t lone_recovery_count_ = 0;  // of quorum recoveries after which all other nodes got empty disks
+  // The number of quorum recoveries after which all other nodes got empty disks.
+  uint64_t lone_recovery_count_ = 0;
   uint64_t restored_metadata_count_ = 0;
   uint64_t noticed_disk_failures_ = 0;
   Instant calm_until_;

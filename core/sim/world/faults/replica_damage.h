@@ -30,7 +30,8 @@ class ReplicaDamage {
  private:
   struct Damaged {
     BrokerId node;
-    uint32_t checksum = 0;  // of the intact batch
+    // The checksum of the batch before it was damaged.
+    uint32_t checksum = 0;
     bool is_compacted = false;
   };
 

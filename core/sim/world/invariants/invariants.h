@@ -65,7 +65,7 @@ class Invariants {
 
   // Fills in the next record of a producer. Its bytes stay valid until the next call.
   RecordNumber write(uint32_t producer, const TopicPartition& partition, RecordToAppend& record);
-  // The same where the client chooses the partition. choose(key) is called once.
+  // The next overload of write() lets the client choose the partition. It calls choose(key) once.
   using ChoosePartition = std::function<PartitionIndex(std::optional<BytesView> key)>;
   RecordNumber write(uint32_t producer, const std::string& topic, const ChoosePartition& choose, RecordToAppend& record,
                      TopicPartition& chosen);
@@ -103,7 +103,8 @@ class Invariants {
   [[nodiscard]] uint64_t acknowledged_count() const { return acknowledged_; }
   [[nodiscard]] uint64_t written_count() const { return records_.size(); }
   [[nodiscard]] uint64_t seen_count() const { return seen_; }
-  [[nodiscard]] std::vector<TopicPartition> partitions() const;  // of topics that are not gone
+  // Returns the partitions of the topics that still exist.
+  [[nodiscard]] std::vector<TopicPartition> partitions() const;
 
  private:
   static bool all_partitions(const TopicPartition&) { return true; }
@@ -122,7 +123,8 @@ class Invariants {
     TopicPartition name;
     TopicPolicy policy;
     bool deleted = false;
-    uint64_t kills = 0;          // of its process, since the topic was created
+    // How often a process with this partition was killed since the topic was created.
+    uint64_t kills = 0;
     bool had_power_cut = false;  // there was a power cut since
     bool had_full_disk = false;
     Content observed;  // read or acknowledged
@@ -134,9 +136,11 @@ class Invariants {
     Offset fetched_log_start{0};                            // the highest that a fetch has reported
     Offset delete_records_offset{0};                        // the highest offset up to which a deletion was requested
     Offset reported_log_start{0};                           // the highest that a response to a deletion has reported
-    Offset safe_log_start{0};          // the same, of the deletions that were requested after the last unclean election
+    // Like reported_log_start, but only for the deletions that were requested after the last unclean election.
+    Offset safe_log_start{0};
     bool is_deletion_at_risk = false;  // there was such an election since the last request
-    std::set<Offset> markers;          // of transactions, as far as they were read
+    // The offsets of the transaction markers that have been read so far.
+    std::set<Offset> markers;
 
     [[nodiscard]] bool may_lack_snapshot() const { return had_full_disk && kills > 0; }
   };

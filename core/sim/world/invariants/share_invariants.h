@@ -112,7 +112,8 @@ class ShareInvariants {
   struct Partition {
     std::map<Offset, History> offsets;
     std::vector<Reset> resets;
-    std::vector<Instant> failures;                             // of fetches
+    // The times at which fetches have failed.
+    std::vector<Instant> failures;
     std::map<LeaderEpoch, std::pair<Offset, Offset>> written;  // by the leader of each epoch: start and end
     Offset log_start{0};                                       // the highest of any leader
   };

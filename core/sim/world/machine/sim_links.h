@@ -54,7 +54,7 @@ class SimLinks {
   void heal_all();
   // One message in so many takes a hundred times as long; 0: none does.
   void set_slow_one_in(uint32_t count) { slow_one_in_ = count; }
-  // Of each channel, in each direction; 0: no limit.
+  // Limits the bandwidth of each channel in each direction. With 0 there is no limit.
   void set_bandwidth(int64_t bytes_per_second) { bytes_per_second_ = bytes_per_second; }
   // --- For observers. They must not call a machine, drop a link or send; they can schedule an event for that.
   std::function<void(BrokerId to, const PeerMessage& message)> on_send;
@@ -78,7 +78,8 @@ class SimLinks {
     Instant arrives;
     std::optional<PeerMessage> message;  // none: the end of the link
     bool was_observed = false;
-    uint64_t number = 0;  // of its message
+    // The number by which observers identify the packet's message.
+    uint64_t number = 0;
   };
   struct Endpoint {
     BrokerId node = kNoBroker;

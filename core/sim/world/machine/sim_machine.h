@@ -105,8 +105,9 @@ class SimMachine {
   // own. Until then the broker may still use the other disks, but nothing that it sends leaves the machine.
   void cut_power_after(uint64_t change_count, size_t disk = 0);
   std::function<void()> on_power_lost;
-  void replace_disks();                                      // by empty ones; the power is cut
-  void restore_disks(const std::vector<DiskImage>& copies);  // the same with these files
+  void replace_disks();  // by empty ones; the power is cut
+  // Like replace_disks(), but the new disks have the files of these copies.
+  void restore_disks(const std::vector<DiskImage>& copies);
   // running() becomes false when it is done.
   void stop(Duration drain, Broker::Stop what = Broker::Stop::one_node);
   void pause(Duration duration);  // the process is stopped and continued; what comes in meanwhile waits
@@ -118,7 +119,8 @@ class SimMachine {
   void slow_down_syncs(Duration delay, Duration duration);
   // The next start takes the node's id, its cluster and the voters from here, and not from the options.
   void set_cluster(FoundCluster found);
-  [[nodiscard]] const SettingValues& settings() const { return *settings_; }  // of the running process
+  // Returns the settings of the running process.
+  [[nodiscard]] const SettingValues& settings() const { return *settings_; }
   // Writes into the node's settings file, which is read at the next start.
   void write_setting(const std::string& name, const std::string& value) { options_.settings[name] = value; }
 
@@ -174,8 +176,9 @@ class SimMachine {
   }
   std::unique_ptr<SimDisk> make_disk();
   [[nodiscard]] bool may_open_file();
-  [[nodiscard]] Duration sync_time() const;  // of all syncs so far
-  [[nodiscard]] int64_t disk_work() const;   // of all calls so far
+  // These functions return the simulated cost of all syncs so far, and of all disk calls so far.
+  [[nodiscard]] Duration sync_time() const;
+  [[nodiscard]] int64_t disk_work() const;
   void wake();
   void reschedule_turn();
   void turn();

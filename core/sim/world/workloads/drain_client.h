@@ -42,7 +42,8 @@ class DrainClient {
   std::optional<Instant> cancel_at_;
   bool in_flight_ = false;
   bool is_done_ = false;
-  std::map<TopicPartition, size_t> factors_;  // of the partitions that were moved
+  // The replication factors that the moved partitions had before their moves.
+  std::map<TopicPartition, size_t> factors_;
   PeriodicTask task_;
 };
 

@@ -60,7 +60,8 @@ class GroupWorkload : public SimulationRun {
   void wait_until_stable();
 
   GroupInvariants groups_;
-  std::vector<std::string> names_;  // of the groups
+  // The names of the groups.
+  std::vector<std::string> names_;
   std::list<VerifiableProducer> producers_;
   std::vector<std::unique_ptr<GroupMember>> members_;
   std::optional<ProcessedRecords> handled_;  // by the members that use core/client

@@ -81,7 +81,8 @@ class TxnOffsetCommitter {
   Step step_ = Step::begins;  // the next step
   bool in_flight_ = false;
   bool quiescing_ = false;
-  TransactionRequestFields fields_;                   // of the request in flight
+  // The fields of the request that is in flight.
+  TransactionRequestFields fields_;
   std::set<Offset> possible_offsets_ = {Offset(-1)};  // the offsets that a lookup may find
   uint64_t operations_ = 0;
   PeriodicTask task_;

@@ -21,7 +21,8 @@ class ListOffsetsClient {
   struct Observed {
     Offset end;
     LeaderEpoch epoch = kNoLeaderEpoch;
-    size_t losses = 0;  // of the partition, when the request was sent
+    // The partition's Invariants::loss_count() when the request was sent.
+    size_t losses = 0;
   };
   void act();
   void on_response(const TopicPartition& partition, const Observed& now);

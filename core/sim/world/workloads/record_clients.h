@@ -154,7 +154,8 @@ struct PartitionContents {
 // With `read_committed` it is read with read_committed; it is then an error not to reach the high watermark.
 PartitionContents read_all(World& world, SimClient& client, Invariants& invariants, const TopicPartition& partition,
                            Duration at_most, bool read_committed = false);
-// The same for records that no client has written. `read` gets them, and the content stays empty.
+// Like read_all(), for records that no client has written. They are passed to `read`, and the returned content is
+// empty.
 PartitionContents fetch_all(World& world, SimClient& client, const TopicPartition& partition, Duration at_most,
                             bool read_committed, const std::function<void(const CompletedFetch&)>& read);
 

@@ -85,7 +85,8 @@ class RawShareConsumer {
   uint64_t incarnation_ = 0;                  // part of the member id
   BrokerId leader_ = kNoBroker;
   ShareInvariants::SessionNumber session_ = 0;
-  int32_t epoch_ = 0;                 // of the next request
+  // The session epoch of the next request.
+  int32_t epoch_ = 0;
   uint64_t connections_at_open_ = 0;  // that the client had ever made
   std::set<int32_t> fetched_;         // the partitions of the session
   std::map<int32_t, HeldRecords> held_;

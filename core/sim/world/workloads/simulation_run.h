@@ -84,7 +84,8 @@ class SimulationRun {
   Invariants invariants_;
   ClusterMonitor monitor_;
   FaultInjector faults_;
-  std::vector<TopicPartition> partitions_;  // of permanent topics
+  // The partitions of the permanent topics.
+  std::vector<TopicPartition> partitions_;
 
  private:
   WorldOptions world_options(const RunOptions& options, const DrawSettings& draw_settings);

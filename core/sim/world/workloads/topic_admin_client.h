@@ -39,7 +39,8 @@ class TopicAdminClient {
   std::string topic_;
   Operation operation_ = Operation::none;
   bool in_flight_ = false;
-  uint64_t connections_ = 0;  // of the client, when it sent the request
+  // The client's connection_count() when it sent the request.
+  uint64_t connections_ = 0;
   bool quiescing_ = false;
   uint64_t topic_count_ = 0;
   uint64_t operations_ = 0;

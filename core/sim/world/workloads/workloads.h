@@ -21,8 +21,9 @@ namespace ottla::sim {
 
 struct RunOptions {
   RunProfile profile;
-  TraceSink trace = nullptr;                      // gets one line an event (sim_trace.h)
-  std::map<std::string, std::string> settings{};  // of the nodes, in place of those that the seed has chosen
+  TraceSink trace = nullptr;  // gets one line an event (sim_trace.h)
+  // These node settings override those that the seed has chosen.
+  std::map<std::string, std::string> settings{};
 };
 
 struct RunOutcome {

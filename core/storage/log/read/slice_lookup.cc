@@ -12,7 +12,8 @@ namespace {
 
 struct Located {
   int64_t position = 0;
-  int64_t size = 0;  // of the batch found; 0: the segment ended before one was
+  // The size of the batch that was found, or 0 if the segment ended first.
+  int64_t size = 0;
   Offset base;
 };
 
