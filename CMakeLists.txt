@@ -17,8 +17,7 @@ endif()
 include(.cmake/modules.cmake)
 
 # These modules lie inside the folder of another module.
-set(OTTLA_INNER_MODULES core/broker/runtime core/broker/peers core/broker/connection core/broker/health
-                        core/broker/audit core/sim/world core/sim/lab)
+set(OTTLA_INNER_MODULES core/broker/runtime core/broker/peers core/broker/connection core/sim/world core/sim/lab)
 
 # Foundation
 ottla_module(core/foundation/base)
@@ -88,15 +87,10 @@ ottla_module(core/broker/peers
        core/replication/{raft,replica,controller} core/coordinators/{share,transaction} core/broker/runtime)
 ottla_module(core/broker/connection
   USES core/foundation/{base,model,io} core/protocol/wire core/metadata core/access core/broker/runtime)
-ottla_module(core/broker/health
-  USES core/foundation/{base,model,io} core/storage/{log,cleanup} core/metadata
-       core/replication/{raft,replica,controller} core/broker/{runtime,peers})
-ottla_module(core/broker/audit
-  USES core/foundation/{base,model,json,http} core/protocol/record core/access core/broker/runtime)
 ottla_module(core/broker
-  USES core/foundation/{base,model,json,http,io} core/protocol/{wire,record,assignor} core/storage/log core/metadata
-       core/access core/replication/{raft,replica,state_machine,controller}
-       core/coordinators/{share,group,transaction,registry} core/broker/{runtime,peers,connection,health,audit}
+  USES core/foundation/{base,model,json,http,io} core/protocol/{wire,record,assignor} core/storage/{log,cleanup}
+       core/metadata core/access core/replication/{raft,replica,state_machine,controller}
+       core/coordinators/{share,group,transaction,registry} core/broker/{runtime,peers,connection}
   TEST_USES core/foundation/os core/sim)
 
 # The simulator
@@ -104,7 +98,7 @@ ottla_module(core/sim USES core/foundation/{base,model,io} core/protocol/{wire,r
 ottla_module(core/sim/world
   USES core/foundation/{base,model,json,http,io} core/protocol/{wire,record,assignor} core/storage/log core/metadata
        core/replication/{raft,replica,state_machine,balance,controller}
-       core/coordinators/{share,group,transaction,registry} core/client core/broker/{runtime,peers,health}
+       core/coordinators/{share,group,transaction,registry} core/client core/broker/{runtime,peers}
        core/broker core/sim
   TEST_USES core/storage/cleanup)
 ottla_module(core/sim/lab
@@ -157,7 +151,7 @@ ottla_module(cluster/server/console
   LINKS ottla_re2)
 ottla_module(cluster/server/node
   USES core/foundation/{base,model,json,http,io,os} core/metadata core/access core/coordinators/registry core/client
-       core/broker/{runtime,audit} core/broker cluster/transport/{net,http,rpc} cluster/schema cluster/server/console
+       core/broker/runtime core/broker cluster/transport/{net,http,rpc} cluster/schema cluster/server/console
   LINKS spdlog::spdlog nlohmann_json::nlohmann_json ottla_re2
   TEST_USES core/protocol/wire core/sim core/sim/world cluster/server/faults)
 ottla_module(cluster/server/faults

@@ -175,7 +175,9 @@ LINUX_WORDS_IN = (
     *(f"cluster/cli/{name}.cc" for name in ("child_process", "output")),
 )
 # Handlers reach what a client names only through RequestAuthorizer, whose lookups require a permission.
-HANDLERS = ("core/broker/api/", "core/broker/fetch/fetch_read.", "core/broker/share/share_operation.")
+HANDLERS = "core/broker/api/"
+# The first implements the lookups. The second passes a result to a group that a handler has found already.
+NOT_HANDLERS = (HANDLERS + "request_authorizer.", HANDLERS + "streams_topics.")
 LOOK_UP = re.compile(
     r"(?:\.|->)\s*(?:find_topic|find_partition|for_each_topic)\s*\(|\bimage_?(?:\(\))?\s*(?:\.|->)\s*topic\s*\(|\b(?:groups|transactions)\s*->\s*(?:shards\(\)\.)?find\s*\("
 )
@@ -430,7 +432,7 @@ def check_words(layers):
 
 def check_look_ups(layers):
     for _, path, file in layers.sources():
-        if not path.startswith(HANDLERS):
+        if not path.startswith(HANDLERS) or path.startswith(NOT_HANDLERS):
             continue
         code = without_comments_and_strings(file.read_text(encoding="utf-8"))
         lines = code.splitlines()
@@ -444,7 +446,7 @@ def check_look_ups(layers):
                 find(
                     match,
                     "a handler finds topics, groups and transactions through RequestAuthorizer "
-                    "(core/broker/auth/request_authorizer.h), and names the operation",
+                    "(core/broker/api/request_authorizer.h), and names the operation",
                 )
         for match in re.finditer(r"\bPermission\s*::\s*(none|On)\b", code):
             find(

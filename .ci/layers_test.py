@@ -263,7 +263,7 @@ def test_a_handler_may_look_up_through_the_request_authorizer(tree):
     tree.file(
         "core/broker/api/99_new.cc", "auth.find_topic(\n    AclOperation::read, name); services.metrics->topic(name);\n"
     )
-    tree.file("core/broker/coordinators/markers.cc", "services.image->find_topic(name);\n")
+    tree.file("core/broker/transactions/markers.cc", "services.image->find_topic(name);\n")
     assert tree.findings() == []
 
 

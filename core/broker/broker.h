@@ -22,9 +22,9 @@
 
 #include "core/access/credentials.h"
 #include "core/broker/effects.h"
-#include "core/broker/monitoring/readiness.h"
+#include "core/broker/health/readiness.h"
 #include "core/broker/runtime/listener.h"
-#include "core/broker/start_error.h"
+#include "core/broker/runtime/start_error.h"
 #include "core/foundation/base/entropy.h"
 #include "core/foundation/base/log_sink.h"
 #include "core/foundation/base/result.h"

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "core/broker/coordinators/group_coordinators.h"
-#include "core/broker/coordinators/transaction_coordinators.h"
-#include "core/broker/produce/rejected_batches.h"
+#include "core/broker/groups/group_coordinators.h"
+#include "core/broker/partitions/rejected_batches.h"
+#include "core/broker/transactions/transaction_coordinators.h"
 
 namespace ottla {
 

@@ -20,7 +20,7 @@
 #include "cluster/clients/admin/diagnosis.h"
 #include "cluster/server/node/security/secrets_directory.h"
 #include "cluster/transport/net/socket.h"
-#include "core/broker/quorum_recovery.h"
+#include "core/broker/control/quorum_recovery.h"
 #include "core/foundation/os/posix_clock.h"
 #include "core/foundation/os/posix_disk.h"
 

@@ -1,4 +1,4 @@
-// The recent past of a cluster, as its brokers remember it (core/broker/monitoring/activity.h). Only Ottla has this.
+// The recent past of a cluster, as its brokers remember it (core/broker/health/activity.h). Only Ottla has this.
 #pragma once
 
 #include <map>

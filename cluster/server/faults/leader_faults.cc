@@ -6,7 +6,7 @@
 #include "cluster/clients/admin/groups.h"
 #include "cluster/clients/admin/transactions.h"
 #include "cluster/server/faults/node_faults.h"
-#include "core/broker/coordinators/coordinator_shards.h"
+#include "core/broker/partitions/coordinator_shards.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/foundation/os/posix_clock.h"
 #include "core/replication/replica/replica.h"

@@ -11,7 +11,7 @@
 #include "cluster/transport/net/protocol_handler.h"
 #include "cluster/transport/net/socket.h"
 #include "cluster/transport/rpc/links.h"
-#include "core/broker/membership/cluster_search.h"
+#include "core/broker/cluster_search.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/foundation/os/posix_clock.h"
 

@@ -1,7 +1,7 @@
 // The HTTP port at ottla.metrics.listener. It opens before the node has found its cluster.
 //
 //   /health/live    200 whenever the loop turns
-//   /health/ready   200 once the node has done its part (core/broker/monitoring/readiness.h), and otherwise 503
+//   /health/ready   200 once the node has done its part (core/broker/health/readiness.h), and otherwise 503
 //   /metrics        the page for Prometheus
 //
 // The probes need no authentication, and name nothing. If the node's first client listener has TLS and authentication,
@@ -28,7 +28,7 @@
 #include "cluster/transport/http/port.h"
 #include "cluster/transport/net/local_name.h"
 #include "core/broker/broker.h"
-#include "core/broker/start_error.h"
+#include "core/broker/runtime/start_error.h"
 #include "core/foundation/model/settings_values.h"
 
 namespace ottla {

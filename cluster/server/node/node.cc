@@ -18,7 +18,7 @@
 #include "cluster/server/node/security/security_setup.h"
 #include "cluster/transport/net/host.h"
 #include "cluster/transport/net/socket.h"
-#include "core/broker/feature_check.h"
+#include "core/broker/control/feature_check.h"
 #include "core/foundation/io/io_error.h"
 #include "core/foundation/model/settings/rules.h"
 #include "core/foundation/model/settings_handles.h"

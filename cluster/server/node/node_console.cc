@@ -8,7 +8,7 @@
 #include "cluster/server/node/http_limits.h"
 #include "cluster/server/node/local/local_nodes.h"
 #include "cluster/server/node/security/security_setup.h"
-#include "core/broker/audit/audit_entry.h"
+#include "core/broker/security/audit_entry.h"
 #include "core/foundation/model/settings/rules.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/settings_load.h"

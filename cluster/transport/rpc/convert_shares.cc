@@ -1,4 +1,4 @@
-// The requests of share-partitions' leaders (core/broker/share/share_router.h).
+// The requests of share-partitions' leaders (core/broker/shares/share_router.h).
 #include "cluster/transport/rpc/convert_parts.h"
 
 namespace ottla {

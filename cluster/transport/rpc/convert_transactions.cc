@@ -1,4 +1,4 @@
-// The requests between transaction coordinators and partition leaders (core/broker/coordinators/transaction_router.h).
+// The requests between transaction coordinators and partition leaders (core/broker/transactions/transaction_router.h).
 #include "cluster/transport/rpc/convert_parts.h"
 
 namespace ottla {

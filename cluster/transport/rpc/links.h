@@ -21,7 +21,7 @@
 #include "cluster/transport/net/loop.h"
 #include "cluster/transport/net/peer_transport.h"
 #include "cluster/transport/rpc/peer_authenticator.h"
-#include "core/broker/membership/node_description.h"
+#include "core/broker/node_description.h"
 #include "core/broker/peers/peer_message.h"
 #include "core/foundation/base/log_sink.h"
 #include "core/metadata/image.h"

@@ -675,7 +675,7 @@ struct ReplicationMessage @0xcaa209ed801bf966 {
   }
 }
 
-# --- Transactions. core/broker/coordinators/transaction_router.h says when a request ends.
+# --- Transactions. core/broker/transactions/transaction_router.h says when a request ends.
 
 struct TopicPartition {
   topic @0 :Text;

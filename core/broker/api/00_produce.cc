@@ -9,9 +9,9 @@
 // connection begins until its batches are appended. So a producer's batches keep their order, whatever they wait for.
 // That also holds when the request pauses because the turn's budget is used up.
 //
-// Small batches wait until the end of the turn, and share one write per log (produce/append_queue.h).
+// Small batches wait until the end of the turn, and share one write per log (api/append_queue.h).
 //
-// A topic may require that its records name registered schemas (produce/schema_check.h). A batch with a schema that
+// A topic may require that its records name registered schemas (partitions/schema_check.h). A batch with a schema that
 // this broker has not seen waits in the same way, until the broker has looked it up.
 //
 // A transaction's first batch in a partition is checked with the transaction coordinator (transaction_check.h). Up to
@@ -27,20 +27,20 @@
 #include <utility>
 #include <vector>
 
+#include "core/broker/api/append_queue.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/ready_wait.h"
-#include "core/broker/auth/request_authorizer.h"
+#include "core/broker/api/request_authorizer.h"
+#include "core/broker/api/services.h"
 #include "core/broker/connection/request_context.h"
-#include "core/broker/coordinators/transaction_check.h"
 #include "core/broker/health/foreign_nodes.h"
-#include "core/broker/partition_access.h"
-#include "core/broker/produce/append_queue.h"
-#include "core/broker/produce/batch_validator.h"
-#include "core/broker/produce/rejected_batches.h"
-#include "core/broker/produce/schema_lookup.h"
+#include "core/broker/partitions/batch_validator.h"
+#include "core/broker/partitions/partition_access.h"
+#include "core/broker/partitions/rejected_batches.h"
+#include "core/broker/registry/schema_lookup.h"
 #include "core/broker/runtime/metrics.h"
 #include "core/broker/runtime/purgatory.h"
-#include "core/broker/services.h"
+#include "core/broker/transactions/transaction_check.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/settings_handles.h"

@@ -27,15 +27,15 @@
 #include <utility>
 #include <vector>
 
+#include "core/broker/api/fetch_read.h"
 #include "core/broker/api/handlers.h"
+#include "core/broker/api/services.h"
 #include "core/broker/connection/client_throttle.h"
 #include "core/broker/connection/request_context.h"
-#include "core/broker/fetch/fetch_read.h"
-#include "core/broker/fetch/fetch_sessions.h"
-#include "core/broker/partition_access.h"
+#include "core/broker/partitions/fetch_sessions.h"
+#include "core/broker/partitions/partition_access.h"
 #include "core/broker/runtime/metrics.h"
 #include "core/broker/runtime/purgatory.h"
-#include "core/broker/services.h"
 #include "core/foundation/model/limits.h"
 #include "core/protocol/wire/messages/01_fetch.h"
 

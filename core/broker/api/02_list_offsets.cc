@@ -27,7 +27,7 @@
 
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/request_steps.h"
-#include "core/broker/services.h"
+#include "core/broker/api/services.h"
 #include "core/foundation/base/hash_map.h"
 #include "core/foundation/io/job.h"
 #include "core/foundation/model/limit_report.h"

@@ -13,7 +13,7 @@
 
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
-#include "core/broker/confirmation_wait.h"
+#include "core/broker/partitions/confirmation_wait.h"
 #include "core/coordinators/group/state/wire_values.h"
 #include "core/foundation/base/hash_map.h"
 #include "core/foundation/model/limit_report.h"

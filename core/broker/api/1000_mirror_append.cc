@@ -1,7 +1,7 @@
 // MirrorAppend, version 0: appends a copier's batches to a mirror topic, at the offsets that they have in the source
 // topic. It needs CLUSTER_ACTION on the cluster and WRITE on the topic. A query needs only DESCRIBE on the topic.
 //
-// A job checks all batches first (mirror/mirror_check.h). Then each step appends a slice of one partition's batches.
+// A job checks all batches first (partitions/mirror_check.h). Then each step appends a slice of one partition's batches.
 // Anything may happen between two steps, so each step checks the topic's source and the log end again. A partition may
 // fail after its first slices were appended, and the copier then continues from the log end.
 //
@@ -15,13 +15,13 @@
 #include <vector>
 
 #include "core/broker/api/handlers.h"
+#include "core/broker/api/request_authorizer.h"
 #include "core/broker/api/request_steps.h"
-#include "core/broker/auth/request_authorizer.h"
-#include "core/broker/confirmation_wait.h"
-#include "core/broker/mirror/mirror_check.h"
-#include "core/broker/mirror/mirror_reports.h"
-#include "core/broker/partition_access.h"
-#include "core/broker/produce/batch_validator.h"
+#include "core/broker/partitions/batch_validator.h"
+#include "core/broker/partitions/confirmation_wait.h"
+#include "core/broker/partitions/mirror_check.h"
+#include "core/broker/partitions/mirror_reports.h"
+#include "core/broker/partitions/partition_access.h"
 #include "core/broker/runtime/metrics.h"
 #include "core/metadata/mirror_topics.h"
 #include "core/protocol/record/batch_builder.h"

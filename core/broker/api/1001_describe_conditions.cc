@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "core/broker/api/handlers.h"
-#include "core/broker/auth/request_authorizer.h"
-#include "core/broker/conditions/condition_monitor.h"
+#include "core/broker/api/request_authorizer.h"
+#include "core/broker/health/condition_monitor.h"
 #include "core/broker/peers/peer_requests.h"
 #include "core/metadata/features.h"
 #include "core/protocol/wire/messages/1001_describe_conditions.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "core/broker/api/handlers.h"
-#include "core/broker/auth/request_authorizer.h"
+#include "core/broker/api/request_authorizer.h"
 #include "core/metadata/features.h"
 #include "core/protocol/wire/messages/1003_recopy_replica.h"
 #include "core/replication/replica/replica_manager.h"

@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "core/broker/api/handlers.h"
-#include "core/broker/auth/request_authorizer.h"
-#include "core/broker/partition_access.h"
-#include "core/broker/share/share_manager.h"
+#include "core/broker/api/request_authorizer.h"
+#include "core/broker/partitions/partition_access.h"
+#include "core/broker/shares/share_manager.h"
 #include "core/foundation/model/limits.h"
 
 namespace ottla::api::revive_records {

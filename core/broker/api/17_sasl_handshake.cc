@@ -5,9 +5,9 @@
 #include <algorithm>
 
 #include "core/broker/api/handlers.h"
-#include "core/broker/auth/sasl_servers.h"
+#include "core/broker/api/services.h"
 #include "core/broker/connection/sasl_authenticator.h"
-#include "core/broker/services.h"
+#include "core/broker/security/sasl_servers.h"
 
 namespace ottla::api::sasl_handshake {
 namespace {

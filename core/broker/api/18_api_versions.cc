@@ -15,8 +15,8 @@
 
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/served.h"
+#include "core/broker/api/services.h"
 #include "core/broker/connection/sasl_authenticator.h"
-#include "core/broker/services.h"
 #include "core/metadata/features.h"
 #include "core/protocol/wire/messages/18_api_versions.h"
 #include "core/protocol/wire/messages/71_get_telemetry_subscriptions.h"

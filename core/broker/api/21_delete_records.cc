@@ -15,9 +15,9 @@
 
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/request_steps.h"
-#include "core/broker/confirmation_wait.h"
+#include "core/broker/api/services.h"
+#include "core/broker/partitions/confirmation_wait.h"
 #include "core/broker/runtime/topic_log_config.h"
-#include "core/broker/services.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/metadata/mirror_topics.h"
 #include "core/protocol/wire/messages/21_delete_records.h"

@@ -7,8 +7,8 @@
 #include "core/protocol/wire/messages/22_init_producer_id.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/transaction_requests.h"
-#include "core/broker/coordinators/producer_ids.h"
 #include "core/broker/health/isolation_check.h"
+#include "core/broker/transactions/producer_ids.h"
 
 namespace ottla::api::init_producer_id {
 namespace {

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "core/broker/api/handlers.h"
+#include "core/broker/api/request_authorizer.h"
 #include "core/broker/api/request_steps.h"
-#include "core/broker/auth/request_authorizer.h"
-#include "core/broker/services.h"
+#include "core/broker/api/services.h"
 #include "core/protocol/wire/messages/23_offset_for_leader_epoch.h"
 
 namespace ottla::api::offset_for_leader_epoch {

@@ -8,7 +8,7 @@
 
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/transaction_requests.h"
-#include "core/broker/coordinators/transaction_check.h"
+#include "core/broker/transactions/transaction_check.h"
 #include "core/foundation/model/topic_name.h"
 
 namespace ottla::api::add_partitions_to_txn {

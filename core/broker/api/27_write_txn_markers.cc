@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "core/broker/api/handlers.h"
-#include "core/broker/auth/request_authorizer.h"
-#include "core/broker/coordinators/markers.h"
-#include "core/broker/services.h"
+#include "core/broker/api/request_authorizer.h"
+#include "core/broker/api/services.h"
+#include "core/broker/transactions/markers.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/topic_name.h"

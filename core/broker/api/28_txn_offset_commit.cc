@@ -16,7 +16,7 @@
 
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
-#include "core/broker/coordinators/transaction_check.h"
+#include "core/broker/transactions/transaction_check.h"
 #include "core/coordinators/group/offsets/offset_commit_response.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/topic_name.h"

@@ -7,7 +7,7 @@
 
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
-#include "core/broker/auth/request_authorizer.h"
+#include "core/broker/api/request_authorizer.h"
 
 namespace ottla::api::describe_acls {
 

@@ -2,7 +2,7 @@
 // for a replica that is in the directory already, and is POLICY_VIOLATION for one that is in another.
 #include "core/protocol/wire/messages/34_alter_replica_log_dirs.h"
 #include "core/broker/api/handlers.h"
-#include "core/broker/auth/request_authorizer.h"
+#include "core/broker/api/request_authorizer.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/replication/replica/replica_manager.h"
 

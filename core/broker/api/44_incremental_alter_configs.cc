@@ -5,7 +5,7 @@
 #include "core/broker/api/broker_loggers.h"
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
-#include "core/broker/auth/request_authorizer.h"
+#include "core/broker/api/request_authorizer.h"
 
 namespace ottla::api::incremental_alter_configs {
 namespace {

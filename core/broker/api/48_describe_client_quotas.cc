@@ -1,7 +1,7 @@
 // DescribeClientQuotas, versions 0 to 1: the quotas of this broker's image whose entities match a filter.
 #include "core/protocol/wire/messages/48_describe_client_quotas.h"
 #include "core/broker/api/handlers.h"
-#include "core/broker/auth/request_authorizer.h"
+#include "core/broker/api/request_authorizer.h"
 #include "core/broker/connection/request_context.h"
 #include "core/foundation/base/ip_address.h"
 #include "core/metadata/client_quotas.h"

@@ -8,8 +8,8 @@
 
 #include "core/access/credentials.h"
 #include "core/broker/api/handlers.h"
-#include "core/broker/auth/request_authorizer.h"
-#include "core/broker/services.h"
+#include "core/broker/api/request_authorizer.h"
+#include "core/broker/api/services.h"
 
 namespace ottla::api::describe_user_scram_credentials {
 

@@ -1,8 +1,8 @@
-// DescribeQuorum, versions 0 to 2: forwarded to the leader of the metadata quorum (peers/quorum_requests.cc).
+// DescribeQuorum, versions 0 to 2: forwarded to the leader of the metadata quorum (control/quorum_requests.cc).
 #include "core/protocol/wire/messages/55_describe_quorum.h"
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
-#include "core/broker/auth/request_authorizer.h"
+#include "core/broker/api/request_authorizer.h"
 
 namespace ottla::api::describe_quorum {
 

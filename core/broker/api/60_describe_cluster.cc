@@ -16,7 +16,7 @@
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/internal_topics.h"
-#include "core/broker/monitoring/activity.h"
+#include "core/broker/health/activity.h"
 #include "core/broker/registry/registry_times.h"
 #include "core/foundation/model/topic_name.h"
 

@@ -7,7 +7,7 @@
 
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/request_steps.h"
-#include "core/broker/services.h"
+#include "core/broker/api/services.h"
 #include "core/protocol/wire/messages/61_describe_producers.h"
 
 namespace ottla::api::describe_producers {

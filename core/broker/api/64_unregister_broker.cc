@@ -2,7 +2,7 @@
 #include "core/protocol/wire/messages/64_unregister_broker.h"
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
-#include "core/broker/auth/request_authorizer.h"
+#include "core/broker/api/request_authorizer.h"
 
 namespace ottla::api::unregister_broker {
 

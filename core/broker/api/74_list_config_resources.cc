@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "core/broker/api/handlers.h"
-#include "core/broker/auth/request_authorizer.h"
-#include "core/broker/services.h"
+#include "core/broker/api/request_authorizer.h"
+#include "core/broker/api/services.h"
 #include "core/protocol/wire/messages/74_list_config_resources.h"
 
 namespace ottla::api::list_config_resources {

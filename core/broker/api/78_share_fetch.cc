@@ -8,11 +8,11 @@
 #include <algorithm>
 
 #include "core/broker/api/handlers.h"
-#include "core/broker/auth/request_authorizer.h"
+#include "core/broker/api/request_authorizer.h"
+#include "core/broker/api/share_operation.h"
 #include "core/broker/connection/client_throttle.h"
 #include "core/broker/runtime/metrics.h"
-#include "core/broker/share/share_manager.h"
-#include "core/broker/share/share_operation.h"
+#include "core/broker/shares/share_manager.h"
 #include "core/foundation/model/limit_report.h"
 
 namespace ottla::api::share_fetch {

@@ -3,8 +3,8 @@
 #include "core/protocol/wire/messages/79_share_acknowledge.h"
 
 #include "core/broker/api/handlers.h"
-#include "core/broker/share/share_manager.h"
-#include "core/broker/share/share_operation.h"
+#include "core/broker/api/share_operation.h"
+#include "core/broker/shares/share_manager.h"
 
 namespace ottla::api::share_acknowledge {
 namespace {

@@ -1,8 +1,8 @@
-// AddRaftVoter, versions 0 and 1: forwarded to the leader of the metadata quorum (peers/quorum_requests.cc).
+// AddRaftVoter, versions 0 and 1: forwarded to the leader of the metadata quorum (control/quorum_requests.cc).
 #include "core/protocol/wire/messages/80_add_raft_voter.h"
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
-#include "core/broker/auth/request_authorizer.h"
+#include "core/broker/api/request_authorizer.h"
 
 namespace ottla::api::add_raft_voter {
 

@@ -1,8 +1,8 @@
-// RemoveRaftVoter, version 0: forwarded to the leader of the metadata quorum (peers/quorum_requests.cc).
+// RemoveRaftVoter, version 0: forwarded to the leader of the metadata quorum (control/quorum_requests.cc).
 #include "core/protocol/wire/messages/81_remove_raft_voter.h"
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
-#include "core/broker/auth/request_authorizer.h"
+#include "core/broker/api/request_authorizer.h"
 
 namespace ottla::api::remove_raft_voter {
 

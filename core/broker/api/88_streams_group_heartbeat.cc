@@ -3,7 +3,7 @@
 #include "core/protocol/wire/messages/88_streams_group_heartbeat.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
-#include "core/broker/coordinators/streams_topics.h"
+#include "core/broker/api/streams_topics.h"
 
 namespace ottla::api::streams_group_heartbeat {
 namespace {

@@ -12,7 +12,7 @@
 #include "core/broker/api/arena_list.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
-#include "core/broker/peers/log_bounds_router.h"
+#include "core/broker/partitions/log_bounds_router.h"
 #include "core/foundation/model/limits.h"
 
 namespace ottla::api::describe_share_group_offsets {

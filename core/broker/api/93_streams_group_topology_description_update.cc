@@ -3,7 +3,7 @@
 #include "core/protocol/wire/messages/93_streams_group_topology_description_update.h"
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
-#include "core/broker/auth/request_authorizer.h"
+#include "core/broker/api/request_authorizer.h"
 
 namespace ottla::api::streams_group_topology_description_update {
 

@@ -7,7 +7,7 @@
 #include "core/access/credentials.h"
 #include "core/broker/api/broker_loggers.h"
 #include "core/broker/api/served.h"
-#include "core/broker/audit/audit_log.h"
+#include "core/broker/security/audit_log.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/foundation/model/limits.h"
 #include "core/protocol/wire/json.h"

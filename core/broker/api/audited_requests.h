@@ -4,8 +4,8 @@
 
 #include <memory>
 
-#include "core/broker/audit/audit_entry.h"
-#include "core/broker/services.h"
+#include "core/broker/api/services.h"
+#include "core/broker/security/audit_entry.h"
 
 namespace ottla {
 

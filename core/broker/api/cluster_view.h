@@ -9,9 +9,9 @@
 #include <span>
 #include <string_view>
 
-#include "core/broker/auth/request_authorizer.h"
-#include "core/broker/peers/node_liveness.h"
-#include "core/broker/services.h"
+#include "core/broker/api/request_authorizer.h"
+#include "core/broker/api/services.h"
+#include "core/broker/control/node_liveness.h"
 #include "core/metadata/image.h"
 #include "core/protocol/wire/arena.h"
 

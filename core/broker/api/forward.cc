@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "core/broker/connection/mutation_charge.h"
 #include "core/broker/health/isolation_check.h"
-#include "core/broker/mutation_charge.h"
 #include "core/broker/runtime/metrics.h"
 #include "core/protocol/wire/messages/55_describe_quorum.h"
 

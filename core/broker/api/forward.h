@@ -10,7 +10,7 @@
 
 #include <string_view>
 
-#include "core/broker/services.h"
+#include "core/broker/api/services.h"
 
 namespace ottla {
 

@@ -8,10 +8,10 @@
 #include <utility>
 
 #include "core/broker/api/ready_wait.h"
-#include "core/broker/auth/request_authorizer.h"
+#include "core/broker/api/request_authorizer.h"
+#include "core/broker/api/services.h"
 #include "core/broker/connection/request_context.h"
-#include "core/broker/coordinators/group_coordinators.h"
-#include "core/broker/services.h"
+#include "core/broker/groups/group_coordinators.h"
 
 namespace ottla {
 

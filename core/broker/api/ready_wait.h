@@ -6,10 +6,10 @@
 #include <span>
 #include <utility>
 
+#include "core/broker/api/services.h"
 #include "core/broker/connection/request_context.h"
-#include "core/broker/coordinators/coordinator_shards.h"
+#include "core/broker/partitions/coordinator_shards.h"
 #include "core/broker/runtime/purgatory.h"
-#include "core/broker/services.h"
 
 namespace ottla {
 

@@ -12,11 +12,11 @@
 #include <vector>
 
 #include "core/broker/api/ready_wait.h"
-#include "core/broker/auth/request_authorizer.h"
+#include "core/broker/api/request_authorizer.h"
+#include "core/broker/api/services.h"
 #include "core/broker/connection/request_context.h"
-#include "core/broker/partition_access.h"
+#include "core/broker/partitions/partition_access.h"
 #include "core/broker/runtime/purgatory.h"
-#include "core/broker/services.h"
 
 namespace ottla {
 

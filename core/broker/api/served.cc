@@ -5,7 +5,7 @@
 
 #include "core/broker/api/audited_requests.h"
 #include "core/broker/api/handlers.h"
-#include "core/broker/services.h"
+#include "core/broker/api/services.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/foundation/model/limits.h"
 

@@ -7,11 +7,11 @@
 #include <utility>
 
 #include "core/broker/api/ready_wait.h"
-#include "core/broker/auth/request_authorizer.h"
-#include "core/broker/confirmation_wait.h"
+#include "core/broker/api/request_authorizer.h"
+#include "core/broker/api/services.h"
 #include "core/broker/connection/request_context.h"
-#include "core/broker/coordinators/transaction_coordinators.h"
-#include "core/broker/services.h"
+#include "core/broker/partitions/confirmation_wait.h"
+#include "core/broker/transactions/transaction_coordinators.h"
 
 namespace ottla {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/broker/peers/registration.h"
+#include "core/broker/control/registration.h"
 #include "core/foundation/model/node_event.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/metadata/features.h"

@@ -1,5 +1,5 @@
 // A group coordinator uses these messages to learn the end offsets of partitions that other nodes lead
-// (peers/log_bounds_router.h). They require feature level ottla_version::kEndOffsets.
+// (partitions/log_bounds_router.h). They require feature level ottla_version::kEndOffsets.
 #pragma once
 
 #include <vector>

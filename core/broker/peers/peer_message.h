@@ -27,7 +27,7 @@
 
 namespace ottla {
 
-// A partition's leader checks a transaction with its coordinator (core/broker/coordinators/transaction_check.h).
+// A partition's leader checks a transaction with its coordinator (core/broker/transactions/transaction_check.h).
 struct TransactionCheck {
   std::string id;
   ProducerIdAndEpoch producer;

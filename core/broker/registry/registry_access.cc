@@ -2,7 +2,7 @@
 
 #include "core/access/authorizer.h"
 #include "core/access/denial_log.h"
-#include "core/broker/audit/audit_log.h"
+#include "core/broker/security/audit_log.h"
 
 namespace ottla {
 

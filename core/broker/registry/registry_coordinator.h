@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "core/broker/coordinators/coordinator_shards.h"
+#include "core/broker/partitions/coordinator_shards.h"
 #include "core/broker/registry/registry_access.h"
 #include "core/broker/registry/registry_router.h"
 #include "core/broker/registry/schema_jobs.h"

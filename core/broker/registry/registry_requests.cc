@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <optional>
 
-#include "core/broker/audit/audit_log.h"
-#include "core/broker/audit/registry_writes.h"
 #include "core/broker/registry/registry_access.h"
 #include "core/broker/registry/registry_times.h"
+#include "core/broker/security/audit_log.h"
+#include "core/broker/security/registry_writes.h"
 
 namespace ottla {
 namespace {

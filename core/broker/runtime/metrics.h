@@ -1,5 +1,5 @@
 // The metrics of a broker are plain counters that only the event loop writes, and histograms with fixed buckets.
-// Counting costs one addition, and whoever reads the metrics computes the rates. monitoring/metrics_page.h writes them
+// Counting costs one addition, and whoever reads the metrics computes the rates. runtime/metrics_page.h writes them
 // in Prometheus' text format.
 //
 // The numbers mean the same as Kafka's: bytes in are counted as clients sent them, bytes out as they were returned, and

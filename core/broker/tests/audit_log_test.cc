@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "core/access/plain.h"
-#include "core/broker/audit/audit_entry.h"
+#include "core/broker/security/audit_entry.h"
 #include "core/broker/tests/broker_testing.h"
 #include "core/foundation/base/base64.h"
 #include "core/foundation/model/topic_name.h"

@@ -1,4 +1,4 @@
-#include "core/broker/dynamic_settings.h"
+#include "core/broker/runtime/dynamic_settings.h"
 
 #include <gtest/gtest.h>
 

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "core/broker/file_budget.h"
+#include "core/broker/runtime/file_budget.h"
 
 namespace ottla {
 namespace {

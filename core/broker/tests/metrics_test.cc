@@ -5,7 +5,7 @@
 #include <set>
 #include <sstream>
 
-#include "core/broker/monitoring/metrics_page.h"
+#include "core/broker/metrics_page.h"
 #include "core/broker/runtime/prometheus_page.h"
 #include "core/broker/tests/broker_testing.h"
 

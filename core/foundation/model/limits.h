@@ -249,7 +249,7 @@ inline constexpr size_t kEndOffsetsPartitionsMax = 1000;                 // in a
 inline constexpr size_t kPeerInFlightSizeMax = 2 * kPeerMessageSizeMax;  // unacknowledged bytes sent to one node
 inline constexpr size_t kPeerOutOfOrderMax = 10'000;                     // messages of a node that arrived out of order
 
-// --- Replication (core/replication/replica/replication_traffic.h) and the appends of a turn (core/broker/produce/append_queue.h)
+// --- Replication (core/replication/replica/replication_traffic.h) and the appends of a turn (core/broker/api/append_queue.h)
 
 inline constexpr size_t kReplicationPartitionsMax = 1'000;  // in one message
 inline constexpr size_t kLeaderTailsSizeMax = 16 * kMiB;    // batches that a node keeps in memory for its followers

@@ -44,7 +44,7 @@ struct ForwardedRequest {
 // A broker registers its new incarnation when it starts. It stays fenced until a heartbeat shows that its image
 // includes the registration. A running broker registers again when a directory becomes full, stalls, recovers or fails.
 struct RegisterBroker {
-  // A new node sends kNoBroker, and is given a free id (core/broker/peers/quorum_requests.cc).
+  // A new node sends kNoBroker, and is given a free id (core/broker/control/quorum_requests.cc).
   BrokerId id = kNoBroker;
   Incarnation incarnation;
   std::optional<std::string> rack;

@@ -7,7 +7,7 @@
 //   version=1
 //
 // A node that has joined a running cluster has the line `ottla.joined=true`, too. After a forced recovery of the
-// metadata quorum, `ottla.recovery` is the id of that recovery (core/broker/quorum_recovery.h).
+// metadata quorum, `ottla.recovery` is the id of that recovery (core/broker/control/quorum_recovery.h).
 // `ottla.founding.id` tells two clusters with one cluster id apart.
 //
 // A node that has lost its metadata log has forgotten its votes, and is a different voter from then on. It votes under

@@ -59,7 +59,7 @@ DurabilityPolicies::DurabilityPolicies(const MetadataImage& image, const Setting
     const auto own = is_set ? node.describe(*find_setting(SettingScope::node, name)).value : std::nullopt;
     if (own) (void)cluster_wide_.set(name, *own, ConfigSource::static_broker);
     if (cluster_defaults == nullptr) continue;
-    // A value that only another implementation takes is left out, as by every broker (core/broker/dynamic_settings.h).
+    // A value that only another implementation takes is left out, as by every broker (core/broker/runtime/dynamic_settings.h).
     if (const auto at = cluster_defaults->find(name); at != cluster_defaults->end()) {
       (void)cluster_wide_.set(name, at->second, ConfigSource::dynamic_default_broker);
     }

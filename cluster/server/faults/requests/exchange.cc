@@ -5,7 +5,7 @@
 
 #include "cluster/server/faults/requests/injected_errors.h"
 #include "cluster/server/faults/requests/messages.h"
-#include "core/broker/services.h"
+#include "core/broker/api/services.h"
 #include "core/protocol/wire/throttle_time.h"
 
 namespace ottla::intercept {

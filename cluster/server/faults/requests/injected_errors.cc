@@ -9,11 +9,11 @@
 #include <utility>
 
 #include "cluster/server/faults/requests/messages.h"
-#include "core/broker/partition_access.h"
-#include "core/broker/produce/append_queue.h"
-#include "core/broker/produce/rejected_batches.h"
-#include "core/broker/services.h"
-#include "core/broker/share/share_manager.h"
+#include "core/broker/api/append_queue.h"
+#include "core/broker/api/services.h"
+#include "core/broker/partitions/partition_access.h"
+#include "core/broker/partitions/rejected_batches.h"
+#include "core/broker/shares/share_manager.h"
 #include "core/protocol/wire/frame.h"
 #include "core/protocol/wire/messages/00_produce.h"
 #include "core/protocol/wire/messages/01_fetch.h"

@@ -8,8 +8,8 @@
 
 #include "cluster/server/faults/requests/exchange.h"
 #include "cluster/server/faults/requests/messages.h"
+#include "core/broker/api/services.h"
 #include "core/broker/connection/request_interceptor.h"
-#include "core/broker/services.h"
 #include "core/foundation/model/limits.h"
 
 namespace ottla::intercept {

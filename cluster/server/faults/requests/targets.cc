@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "cluster/server/faults/requests/messages.h"
-#include "core/broker/auth/request_authorizer.h"
-#include "core/broker/fetch/fetch_sessions.h"
-#include "core/broker/services.h"
-#include "core/broker/share/share_manager.h"
+#include "core/broker/api/request_authorizer.h"
+#include "core/broker/api/services.h"
+#include "core/broker/partitions/fetch_sessions.h"
+#include "core/broker/shares/share_manager.h"
 #include "core/protocol/wire/messages/00_produce.h"
 #include "core/protocol/wire/messages/01_fetch.h"
 #include "core/protocol/wire/messages/03_metadata.h"

@@ -8,7 +8,7 @@
 #include <memory>
 #include <string>
 
-#include "core/broker/start_error.h"
+#include "core/broker/runtime/start_error.h"
 #include "core/foundation/base/result.h"
 #include "core/foundation/io/disk.h"
 #include "core/foundation/model/ids.h"

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "core/broker/membership/node_description.h"
+#include "core/broker/node_description.h"
 #include "core/foundation/model/ids.h"
 #include "core/foundation/model/settings_values.h"
 

@@ -9,7 +9,7 @@
 #include "cluster/server/node/config/endpoints.h"
 #include "cluster/server/node/security/listener_keys.h"
 #include "cluster/transport/net/socket.h"
-#include "core/broker/start_error.h"
+#include "core/broker/runtime/start_error.h"
 #include "core/foundation/base/log_sink.h"
 
 namespace ottla {

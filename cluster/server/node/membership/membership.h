@@ -1,4 +1,4 @@
-// Runs the search for this node's cluster (core/broker/membership/cluster_search.h) over its links.
+// Runs the search for this node's cluster (core/broker/cluster_search.h) over its links.
 //
 // A node keeps the id that its data directory names.
 #pragma once

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "cluster/transport/net/loop.h"
-#include "core/broker/membership/cluster_search.h"
+#include "core/broker/cluster_search.h"
 
 namespace ottla {
 

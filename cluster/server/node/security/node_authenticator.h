@@ -19,7 +19,7 @@
 #include "cluster/server/node/security/node_keys.h"
 #include "cluster/server/node/security/security_setup.h"
 #include "cluster/transport/rpc/links.h"
-#include "core/broker/audit/audit_entry.h"
+#include "core/broker/security/audit_entry.h"
 #include "core/foundation/base/log_rate_limiter.h"
 
 namespace ottla {

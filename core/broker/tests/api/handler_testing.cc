@@ -1,8 +1,8 @@
 #include "core/broker/tests/api/handler_testing.h"
 
-#include "core/broker/confirmation_wait.h"
-#include "core/broker/coordinators/transaction_check.h"
-#include "core/broker/metadata_cache.h"
+#include "core/broker/control/metadata_cache.h"
+#include "core/broker/partitions/confirmation_wait.h"
+#include "core/broker/transactions/transaction_check.h"
 #include "core/metadata/tests/image_testing.h"
 #include "core/protocol/wire/frame.h"
 #include "core/protocol/wire/records/metadata_settings.h"

@@ -17,13 +17,13 @@
 #include <vector>
 
 #include "core/broker/api/served.h"
+#include "core/broker/api/services.h"
 #include "core/broker/connection/request_context.h"
-#include "core/broker/coordinators/group_coordinators.h"
-#include "core/broker/coordinators/producer_ids.h"
-#include "core/broker/coordinators/transaction_coordinators.h"
-#include "core/broker/peers/node_liveness.h"
+#include "core/broker/control/node_liveness.h"
+#include "core/broker/groups/group_coordinators.h"
 #include "core/broker/runtime/topic_log_config.h"
-#include "core/broker/services.h"
+#include "core/broker/transactions/producer_ids.h"
+#include "core/broker/transactions/transaction_coordinators.h"
 #include "core/metadata/records.h"
 #include "core/sim/seeded_entropy.h"
 #include "core/sim/sim_log.h"

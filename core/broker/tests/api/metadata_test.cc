@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "core/broker/api/cluster_view.h"
-#include "core/broker/metadata_cache.h"
+#include "core/broker/control/metadata_cache.h"
 #include "core/broker/tests/api/handler_testing.h"
 #include "core/protocol/wire/messages/03_metadata.h"
 #include "core/protocol/wire/messages/18_api_versions.h"

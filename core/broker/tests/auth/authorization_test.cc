@@ -1,5 +1,5 @@
 // With an authorizer, the super user creates ACLs, and alice tries what they allow.
-#include "core/broker/auth/request_authorizer.h"
+#include "core/broker/api/request_authorizer.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // What happens to requests before they reach a group coordinator.
-#include "core/broker/coordinators/group_coordinators.h"
+#include "core/broker/groups/group_coordinators.h"
 
 #include <gtest/gtest.h>
 

@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "core/broker/fetch/fetch_sessions.h"
+#include "core/broker/partitions/fetch_sessions.h"
 #include "core/broker/runtime/purgatory.h"
 #include "core/broker/tests/fetch/fetch_testing.h"
 

@@ -3,7 +3,7 @@
 
 #include <deque>
 
-#include "core/broker/peers/controller_router.h"
+#include "core/broker/control/controller_router.h"
 
 namespace ottla::controller_route_test {
 namespace {

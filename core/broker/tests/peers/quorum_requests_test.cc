@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "core/broker/peers/quorum_requests.h"
+#include "core/broker/control/quorum_requests.h"
 #include "core/replication/controller/tests/cluster_testing.h"
 #include "core/replication/raft/tests/cluster_testing.h"
 
@@ -134,7 +134,7 @@ TEST_F(Requests, note_a_second_voter) {
   EXPECT_EQ(why, "Node 1 is the only voter. Add others before you remove it.");
 }
 
-// It hands over first. The sender then retries at the next leader, as core/broker/peers/controller_router.h does.
+// It hands over first. The sender then retries at the next leader, as core/broker/control/controller_router.h does.
 TEST_F(Requests, to_remove_the_leader_go_to_the_next_one) {
   begin(3, 3);
   const Voter old = voter(leader);

@@ -1,4 +1,4 @@
-#include "core/broker/peers/registration.h"
+#include "core/broker/control/registration.h"
 
 #include <gtest/gtest.h>
 

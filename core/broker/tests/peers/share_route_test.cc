@@ -1,5 +1,5 @@
 // Share-partitions whose leader, coordinator and dead letters are on different nodes. The test plays the other nodes.
-#include "core/broker/share/share_router.h"
+#include "core/broker/shares/share_router.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,10 +1,10 @@
 // Transactions whose coordinator and whose partitions are on different nodes. The test plays the other node.
-#include "core/broker/coordinators/transaction_router.h"
+#include "core/broker/transactions/transaction_router.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "core/broker/coordinators/coordinator_shards.h"
+#include "core/broker/partitions/coordinator_shards.h"
 #include "core/broker/tests/peers/other_node_testing.h"
 #include "core/foundation/model/limits.h"
 

@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "core/broker/produce/batch_validator.h"
+#include "core/broker/partitions/batch_validator.h"
 #include "core/broker/tests/broker_testing.h"
 #include "core/replication/replica/replica.h"
 

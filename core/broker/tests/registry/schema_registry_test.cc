@@ -2,7 +2,7 @@
 // `schemas` tests the replication.
 #include <gtest/gtest.h>
 
-#include "core/broker/produce/batch_validator.h"
+#include "core/broker/partitions/batch_validator.h"
 #include "core/broker/tests/broker_testing.h"
 #include "core/coordinators/registry/toy_format.h"
 #include "core/foundation/base/base64.h"

@@ -4,7 +4,7 @@
 #include <numeric>
 
 #include "core/access/dead_letter_owner.h"
-#include "core/broker/share/dead_reasons.h"
+#include "core/broker/shares/dead_reasons.h"
 #include "core/broker/tests/share/share_testing.h"
 #include "core/foundation/base/tests/alloc_count_testing.h"
 #include "core/foundation/model/limits.h"

@@ -69,7 +69,7 @@ struct DescribeClusterResponse {
     }
   };
 
-  // As core/broker/monitoring/activity.h describes it.
+  // As core/broker/health/activity.h describes it.
   struct Event {
     int64_t timestamp = 0;
     String kind;

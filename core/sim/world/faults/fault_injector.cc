@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/broker/quorum_recovery.h"
+#include "core/broker/control/quorum_recovery.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/sim/world/invariants/stored_replica.h"
 #include "core/storage/log/files/checkpoints.h"

@@ -26,7 +26,7 @@
 #include <vector>
 
 #include "core/broker/broker.h"
-#include "core/broker/membership/cluster_search.h"
+#include "core/broker/cluster_search.h"
 #include "core/sim/disk_image.h"
 #include "core/sim/seeded_entropy.h"
 #include "core/sim/sim_disk.h"

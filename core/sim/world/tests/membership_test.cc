@@ -3,7 +3,7 @@
 
 #include <deque>
 
-#include "core/broker/membership/cluster_search.h"
+#include "core/broker/cluster_search.h"
 #include "core/foundation/base/tests/environment_testing.h"
 #include "core/sim/world/machine/sim_machine.h"
 #include "core/sim/world/tests/seeds_testing.h"

@@ -1,5 +1,5 @@
 // Tests of the forced recovery of the metadata quorum, after two of three voters were lost.
-#include "core/broker/quorum_recovery.h"
+#include "core/broker/control/quorum_recovery.h"
 
 #include <gtest/gtest.h>
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
-#include "core/broker/coordinators/coordinator_shards.h"
+#include "core/broker/partitions/coordinator_shards.h"
 #include "core/client/partitions_by_topic.h"
 #include "core/protocol/wire/messages/01_fetch.h"
 #include "core/sim/world/workloads/group_requests.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "core/broker/coordinators/coordinator_shards.h"
+#include "core/broker/partitions/coordinator_shards.h"
 #include "core/foundation/model/resource_pattern.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/protocol/wire/messages/01_fetch.h"

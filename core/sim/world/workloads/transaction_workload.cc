@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <list>
 
-#include "core/broker/coordinators/coordinator_shards.h"
+#include "core/broker/partitions/coordinator_shards.h"
 #include "core/coordinators/transaction/transaction_records.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/metadata/features.h"
