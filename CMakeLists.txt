@@ -17,7 +17,9 @@ endif()
 include(.cmake/modules.cmake)
 
 # These modules lie inside the folder of another module.
-set(OTTLA_INNER_MODULES core/broker/runtime core/broker/peers core/broker/connection core/sim/world core/sim/lab)
+set(OTTLA_INNER_MODULES core/sim/{world,lab}
+    core/broker/{runtime,peers,connection,partitions,control,security,groups,transactions,shares,registry,health,api})
+ottla_expand_braces(OTTLA_INNER_MODULES)
 
 # Foundation
 ottla_module(core/foundation/base)
@@ -80,31 +82,58 @@ ottla_module(core/coordinators/registry USES core/foundation/{base,model,json,ht
 ottla_module(core/client
   USES core/foundation/{base,model,json} core/protocol/{wire,record,assignor} core/metadata core/access)
 ottla_module(core/broker/runtime
-  USES core/foundation/{base,model,io} core/protocol/{wire,record} core/storage/log core/metadata
+  USES core/foundation/{base,model,io} core/protocol/{wire,record} core/storage/log core/metadata core/access
        core/replication/{replica,controller})
 ottla_module(core/broker/peers
-  USES core/foundation/{base,model} core/protocol/wire core/storage/log core/metadata
-       core/replication/{raft,replica,controller} core/coordinators/{share,transaction} core/broker/runtime)
+  USES core/foundation/{base,model} core/storage/log core/replication/{raft,replica,controller}
+       core/coordinators/{share,transaction})
 ottla_module(core/broker/connection
   USES core/foundation/{base,model,io} core/protocol/wire core/metadata core/access core/broker/runtime)
+ottla_module(core/broker/partitions
+  USES core/foundation/{base,model,io} core/protocol/{wire,record} core/storage/log core/metadata
+       core/replication/{replica,state_machine} core/coordinators/registry core/broker/{runtime,peers})
+ottla_module(core/broker/control
+  USES core/foundation/{base,model,io} core/protocol/{wire,record} core/storage/log core/metadata core/access
+       core/replication/{raft,replica,controller} core/broker/{runtime,peers,partitions})
+ottla_module(core/broker/security
+  USES core/foundation/{base,model,json,http} core/protocol/record core/metadata core/access
+       core/broker/{runtime,connection,partitions})
+ottla_module(core/broker/groups
+  USES core/foundation/model core/coordinators/group core/broker/{runtime,peers,partitions})
+ottla_module(core/broker/transactions
+  USES core/foundation/model core/protocol/record core/storage/log core/replication/{replica,controller}
+       core/coordinators/transaction core/broker/{runtime,peers,partitions,groups})
+ottla_module(core/broker/shares
+  USES core/foundation/{base,model,io} core/protocol/record core/storage/log core/metadata core/access
+       core/coordinators/{share,group} core/broker/{runtime,partitions,groups})
+ottla_module(core/broker/registry
+  USES core/foundation/{base,model,http} core/protocol/record core/access core/coordinators/registry
+       core/broker/{runtime,peers,partitions,security})
+ottla_module(core/broker/health
+  USES core/foundation/{base,model,io} core/storage/{log,cleanup} core/metadata
+       core/replication/{raft,replica,controller} core/broker/{runtime,peers,partitions,control,groups,transactions})
+ottla_module(core/broker/api
+  USES core/foundation/{base,model,io} core/protocol/{wire,record} core/storage/log core/metadata core/access
+       core/replication/{replica,controller} core/coordinators/group
+       core/broker/{runtime,peers,connection,partitions,control,security,groups,transactions,shares,registry,health})
 ottla_module(core/broker
-  USES core/foundation/{base,model,json,http,io} core/protocol/{wire,record,assignor} core/storage/{log,cleanup}
-       core/metadata core/access core/replication/{raft,replica,state_machine,controller}
-       core/coordinators/{share,group,transaction,registry} core/broker/{runtime,peers,connection}
-  TEST_USES core/foundation/os core/sim)
+  USES core/foundation/{base,model,http,io} core/storage/log core/metadata core/replication/controller
+       core/broker/{runtime,peers,connection,partitions,control,security,groups,transactions,shares,registry,health,api}
+  TEST_USES core/foundation/os core/protocol/{wire,record} core/replication/{raft,replica,state_machine}
+            core/coordinators/{group,transaction} core/sim)
 
 # The simulator
 ottla_module(core/sim USES core/foundation/{base,model,io} core/protocol/{wire,record,assignor})
 ottla_module(core/sim/world
   USES core/foundation/{base,model,json,http,io} core/protocol/{wire,record,assignor} core/storage/log core/metadata
        core/replication/{raft,replica,state_machine,balance,controller}
-       core/coordinators/{share,group,transaction,registry} core/client core/broker/{runtime,peers}
-       core/broker core/sim
+       core/coordinators/{share,group,transaction,registry} core/client
+       core/broker/{runtime,peers,partitions,control,health} core/broker core/sim
   TEST_USES core/storage/cleanup)
 ottla_module(core/sim/lab
   USES core/foundation/{base,model,json,io} core/protocol/{wire,record} core/storage/log core/metadata
-       core/replication/replica core/coordinators/{group,transaction} core/client core/broker/{runtime,connection,peers}
-       core/broker core/sim core/sim/world)
+       core/replication/replica core/coordinators/{group,transaction} core/client
+       core/broker/{peers,connection,partitions,control,groups,transactions,api} core/broker core/sim core/sim/world)
 
 # The lab in a browser. Emscripten compiles nothing below this.
 ottla_module(cluster/playground USES core/foundation/base core/protocol/record core/sim/{world,lab})
@@ -119,7 +148,7 @@ ottla_module(cluster/transport/net
   USES core/foundation/{base,model,io,os} core/client core/broker/{runtime,peers} core/broker
   LINKS ottla_capnp ottla_ssl)
 ottla_module(cluster/transport/http
-  USES core/foundation/{base,model,json,http,os} core/client core/broker cluster/transport/net
+  USES core/foundation/{base,model,json,http,os} core/client cluster/transport/net
   LINKS ottla_llhttp)
 ottla_module(cluster/transport/rpc
   USES core/foundation/{base,model,http,io,os} core/metadata core/broker/{peers,connection} core/broker
@@ -151,24 +180,25 @@ ottla_module(cluster/server/console
   LINKS ottla_re2)
 ottla_module(cluster/server/node
   USES core/foundation/{base,model,json,http,io,os} core/metadata core/access core/coordinators/registry core/client
-       core/broker/runtime core/broker cluster/transport/{net,http,rpc} cluster/schema cluster/server/console
+       core/broker/{runtime,control,security} core/broker cluster/transport/{net,http,rpc} cluster/schema
+       cluster/server/console
   LINKS spdlog::spdlog nlohmann_json::nlohmann_json ottla_re2
   TEST_USES core/protocol/wire core/sim core/sim/world cluster/server/faults)
 ottla_module(cluster/server/faults
   USES core/foundation/{base,model,json,http,os} core/protocol/wire core/metadata core/replication/replica
-       core/coordinators/registry core/client core/broker/connection core/broker cluster/transport/net
-       cluster/clients/admin cluster/server/{console,node}
+       core/coordinators/registry core/client core/broker/{connection,partitions,shares,api} core/broker
+       cluster/transport/net cluster/clients/admin cluster/server/{console,node}
   TEST_USES cluster/transport/http cluster/server/embedded)
 ottla_module(cluster/server/embedded
-  USES core/foundation/{base,model,json,io,os} core/broker cluster/transport/net cluster/clients/admin
+  USES core/foundation/{base,model,json,io,os} cluster/transport/net cluster/clients/admin
        cluster/server/{console,node,faults}
   TEST_USES core/client)
 
 # The program and the C library
 ottla_module(cluster/cli
   USES core/foundation/{base,model,json,http,io,os} core/protocol/{wire,record} core/storage/log core/access
-       core/coordinators/registry core/client core/broker/runtime core/broker cluster/transport/{net,http}
-       cluster/schema cluster/clients/{admin,records,mirror} cluster/server/{console,node,faults,embedded}
+       core/coordinators/registry core/client core/broker/{runtime,control} cluster/transport/{net,http} cluster/schema
+       cluster/clients/{admin,records,mirror} cluster/server/{console,node,faults,embedded}
   LINKS nlohmann_json::nlohmann_json CLI11::CLI11
   PROGRAM ottla)
 ottla_module(capi

@@ -179,7 +179,7 @@ HANDLERS = "core/broker/api/"
 # The first implements the lookups. The second passes a result to a group that a handler has found already.
 NOT_HANDLERS = (HANDLERS + "request_authorizer.", HANDLERS + "streams_topics.")
 LOOK_UP = re.compile(
-    r"(?:\.|->)\s*(?:find_topic|find_partition|for_each_topic)\s*\(|\bimage_?(?:\(\))?\s*(?:\.|->)\s*topic\s*\(|\b(?:groups|transactions)\s*->\s*(?:shards\(\)\.)?find\s*\("
+    r"(?:\.|->)\s*(?:find_topic|find_partition|for_each_topic)\s*\(|\bimage_?(?:\(\))?\s*(?:\.|->)\s*topic\s*\(|\bcoordinators\s*(?:\.|->)\s*(?:shards\(\)\.)?find\s*\("
 )
 WITH_PERMISSION = re.compile(
     r"\s*(?:AclOperation\s*::|Permission\s*::\s*on_cluster\b|(?:operation|permission|kPermission)\s*,|permission_for\s*\()"

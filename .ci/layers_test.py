@@ -248,8 +248,8 @@ def test_line_numbers_stay_right_after_a_continued_line(tree):
         ("view.image().find_topic(\n    request.topic_id);", "through RequestAuthorizer"),
         ("image.for_each_topic([&](const TopicImage& topic) { return true; });", "through RequestAuthorizer"),
         ("services.image->topic(name);", "through RequestAuthorizer"),
-        ("services.groups->find(id);", "through RequestAuthorizer"),
-        ("services_->transactions->find(id);", "through RequestAuthorizer"),
+        ("services.groups->coordinators.find(id);", "through RequestAuthorizer"),
+        ("services_->transactions->coordinators->find(id);", "through RequestAuthorizer"),
         ("auth.find_group(Permission::none(), id);", "without a permission"),
     ],
 )

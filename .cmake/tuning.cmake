@@ -16,8 +16,6 @@ function(ottla_second_batch target name pattern)
   set_source_files_properties(${sources} PROPERTIES UNITY_GROUP ${name})
 endfunction()
 
-# The broker is three times as large as any other module, and a parallel build would wait for it.
-ottla_second_batch(core_broker api "/api/")
 if(EMSCRIPTEN)  # It builds none of the targets below.
   return()
 endif()

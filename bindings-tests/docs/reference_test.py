@@ -60,9 +60,7 @@ def test_the_command_line_page_is_current():
 
 def test_the_metrics_page_is_current_and_has_every_metric_of_the_sources(tmp_path):
     assert_current("metrics.md", "the metrics of three nodes", reference_kafka, reference_kafka.metrics(tmp_path))
-    sources = [path for folder in ("core", "cluster") for path in (ROOT / folder).rglob("*metrics*.cc")]
-    sources += [ROOT / "core/broker/shares/share_manager.cc", ROOT / "core/broker/partitions/mirror_reports.cc"]
-    sources.append(ROOT / "core/broker/security/audit_log.cc")
+    sources = [*(ROOT / "core/broker").rglob("*.cc"), *(ROOT / "cluster").rglob("*metrics*.cc")]
     sources.remove(ROOT / "cluster/cli/admin/backup_metrics.cc")  # no node serves these
     text = "".join(path.read_text() for path in sources if "tests" not in path.parts[len(ROOT.parts) :])
     assert set(re.findall(r'"((?:ottla|process)_\w+)"', text)) == headings("metrics.md")

@@ -10,13 +10,10 @@
 #include "core/broker/peers/peer_message.h"
 #include "core/broker/runtime/listener.h"
 #include "core/broker/runtime/output.h"
-#include "core/foundation/base/strong_id.h"
 #include "core/foundation/http/message.h"
 #include "core/foundation/io/job.h"
 
 namespace ottla {
-
-using HttpCallId = StrongId<struct HttpCallIdTag, uint64_t>;
 
 struct Effects : ConnectionEffects {
   // Messages for other nodes. The host opens a link to a node when it has a message for it, and drops what it cannot

@@ -4,7 +4,7 @@
 #include <array>
 #include <utility>
 
-#include "core/broker/broker_parts.h"
+#include "core/broker/control/boot_file.h"
 #include "core/foundation/io/whole_file.h"
 #include "core/foundation/model/limits.h"
 #include "core/storage/log/files/segment_files.h"

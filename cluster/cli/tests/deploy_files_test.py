@@ -18,9 +18,8 @@ def read(path):
 
 @pytest.mark.parametrize("path", [RULES, DASHBOARD, RUNBOOK, "docs/reference/jmx.md", "docs/operating/backups.md"])
 def test_a_file_names_only_metrics_that_exist(path):
-    sources = read("core/broker/metrics_page.cc") + read("cluster/server/node/process_metrics.cc")
-    sources += read("core/broker/partitions/mirror_reports.cc") + read("cluster/cli/admin/backup_metrics.cc")
-    sources += read("core/broker/security/audit_log.cc")
+    sources = read("cluster/server/node/process_metrics.cc") + read("cluster/cli/admin/backup_metrics.cc")
+    sources += "".join(read(file) for file in ROOT.glob("core/broker/**/*.cc") if not file.match("*_test*.cc"))
     known = set(re.findall(f'"({METRIC})"', sources))
     named = {re.sub("(?<=_seconds)_(bucket|sum|count)$", "", name) for name in re.findall(METRIC, read(path))}
     assert named and named - known == set()

@@ -1,4 +1,4 @@
-// The requests of share-partitions' leaders (core/broker/shares/share_router.h).
+// The requests that a broker sends to a partition's leader (core/broker/partitions/leader_router.h).
 #include "cluster/transport/rpc/convert_parts.h"
 
 namespace ottla {

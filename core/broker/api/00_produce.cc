@@ -33,14 +33,12 @@
 #include "core/broker/api/request_authorizer.h"
 #include "core/broker/api/services.h"
 #include "core/broker/connection/request_context.h"
-#include "core/broker/health/foreign_nodes.h"
-#include "core/broker/partitions/batch_validator.h"
-#include "core/broker/partitions/partition_access.h"
-#include "core/broker/partitions/rejected_batches.h"
-#include "core/broker/registry/schema_lookup.h"
+#include "core/broker/health/health_module.h"
+#include "core/broker/partitions/partition_module.h"
+#include "core/broker/registry/registry_module.h"
 #include "core/broker/runtime/metrics.h"
 #include "core/broker/runtime/purgatory.h"
-#include "core/broker/transactions/transaction_check.h"
+#include "core/broker/transactions/transaction_module.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/settings_handles.h"
@@ -414,7 +412,8 @@ void ProduceOperation::append(PartitionStatus& part) {
   constexpr std::string_view kAdminClientId = "__admin_client";
   const TopicLookup found = find_topic(RequestAuthorizer(*services_, *context_), AclOperation::write, part);
   const TopicImage* topic = found.image;
-  const PartitionAccess access = services_->partitions->access_leader(topic, PartitionIndex(part.request->index));
+  const PartitionAccess access =
+      services_->partitions->lookup.access_leader(topic, PartitionIndex(part.request->index));
   part.log = access.number;
   if (access.error != ErrorCode::none) return fail(part, lookup_error(found, access.error));
   if (is_internal_topic(topic->name) && (context_->client_id() != kAdminClientId || is_protected_topic(topic->name))) {
@@ -429,11 +428,11 @@ void ProduceOperation::append(PartitionStatus& part) {
   if (request_->acks == kAcksAll && !access.replica->has_min_isr()) {
     return fail(part, ErrorCode::not_enough_replicas);
   }
-  if (services_->foreign_nodes->is_claimed()) {
+  if (services_->health->foreign_nodes.is_claimed()) {
     return fail(part, ErrorCode::not_enough_replicas,
                 "This node bootstrapped a new cluster, but nodes of another cluster claim it. See `ottla cluster`.");
   }
-  if (const std::string full = services_->replicas->full_disk_of(*access.replica); !full.empty()) {
+  if (const std::string full = services_->partitions->replicas.full_disk_of(*access.replica); !full.empty()) {
     return fail(part, ErrorCode::kafka_storage_error, context_->arena().copy(full).view());
   }
   // The request is woken when the log becomes ready.
@@ -443,8 +442,9 @@ void ProduceOperation::append(PartitionStatus& part) {
   }
 
   if (!check_transaction_start(part, *access.replica)) return;
-  const auto validated = services_->validator->validate(to_validate(part, topic), BatchValidator::Where::event_loop);
-  services_->budget.spend(services_->validator->last_work());
+  const auto validated =
+      services_->partitions->validator.validate(to_validate(part, topic), BatchValidator::Where::event_loop);
+  services_->budget.spend(services_->partitions->validator.last_work());
   if (validated.ok()) return append(part, *access.replica, *topic, *validated);
   on_not_validated(part, *topic, validated.error());
 }
@@ -458,7 +458,7 @@ BatchToValidate ProduceOperation::to_validate(const PartitionStatus& part, const
   if (topic == nullptr || !input.rules.schemas.is_on()) return input;
   input.topic = topic->name;
   input.image = services_->image;
-  input.schemas = part.has_schemas ? lookup_->answer.schemas : services_->schema_lookup->cached();
+  input.schemas = part.has_schemas ? lookup_->answer.schemas : services_->registry->lookup.cached();
   input.are_schemas_current = part.has_schemas && lookup_->answer.is_current &&
                               (lookup_->answer.are_parsed || !input.rules.schemas.needs_parsed_schemas());
   return input;
@@ -510,7 +510,7 @@ void ProduceOperation::look_up_schemas() {
   for (PartitionStatus& part : parts_) {
     if (part.stage == Stage::needs_schemas) set_stage(part, Stage::awaiting_schemas);
   }
-  services_->schema_lookup->look_up(
+  services_->registry->lookup.look_up(
       lookup_->query, std::shared_ptr<JobQueue::Handle>(lookup_, &lookup_->job),
       [&services = *services_, out = std::weak_ptr(lookup_)](SchemaLookup::Answer answer) {
         const std::shared_ptr<PendingLookup> pending = out.lock();
@@ -548,7 +548,8 @@ void ProduceOperation::append(PartitionStatus& part, Replica& replica, const Top
 void ProduceOperation::append_now(PartitionStatus& part, Replica& replica, const TopicImage& topic,
                                   const LeaderAppend& batch) {
   const BatchView view = BatchView::only(batch.batch).value();
-  if (const auto why = services_->rejected_batches->pending_error(replica.log(), view)) return fail(part, *why);
+  if (const auto why = services_->partitions->rejected_batches.pending_error(replica.log(), view))
+    return fail(part, *why);
   const auto appended = replica.append(batch);
   if (appended.ok()) return on_appended(part, replica, topic, batch, *appended);
   if (appended.error() == LogError::batch_too_large) {
@@ -568,7 +569,7 @@ void ProduceOperation::append_now(PartitionStatus& part, Replica& replica, const
 void ProduceOperation::on_appended(PartitionStatus& part, const Replica& replica, const TopicImage& topic,
                                    const LeaderAppend& batch, const AppendedBatch& appended) {
   const BatchView view = BatchView::only(batch.batch).value();
-  services_->rejected_batches->appended(replica.log(), view);
+  services_->partitions->rejected_batches.appended(replica.log(), view);
   TopicMetrics& counts = services_->metrics->topic(topic.name);
   counts.bytes_in += view.size();
   counts.records_in += static_cast<uint64_t>(view.record_count());
@@ -631,7 +632,7 @@ void ProduceQueue::write() {
 
 size_t ProduceQueue::write_first(std::span<const Entry> entries) {
   const Entry& first = entries.front();
-  Replica* const found = services_.replicas->find(first.part->log);
+  Replica* const found = services_.partitions->replicas.find(first.part->log);
   if (found == nullptr) {
     first.operation->fail(*first.part, ErrorCode::not_leader_or_follower);
     return 1;
@@ -641,7 +642,8 @@ size_t ProduceQueue::write_first(std::span<const Entry> entries) {
   if (entries.size() > 1) {
     for (const Entry& entry : entries) {
       const LeaderAppend& batch = batches_[entry.batch];
-      if (services_.rejected_batches->pending_error(replica.log(), BatchView::only(batch.batch).value())) break;
+      if (services_.partitions->rejected_batches.pending_error(replica.log(), BatchView::only(batch.batch).value()))
+        break;
       together_.push_back(batch);
     }
     count = replica.append_together(together_, appended_);
@@ -669,7 +671,7 @@ bool ProduceQueue::flush() {
 // --- Commit
 
 void ProduceOperation::check_committed(PartitionStatus& part) {
-  const Replica* replica = services_->replicas->find(part.log);
+  const Replica* replica = services_->partitions->replicas.find(part.log);
   if (replica == nullptr) return fail(part, ErrorCode::not_leader_or_follower);
   // The leader epoch is checked first. After a leader change the batch may have been truncated, and the high watermark
   // may still rise past its offset.
@@ -757,7 +759,7 @@ void ProduceOperation::send_check() {
   }
   if (check.partitions.empty()) return;
   check_ = std::make_shared<PendingVerification>();
-  services_->transaction_checks->check(
+  services_->transactions->checks.check(
       std::move(check), [&services = *services_, out = std::weak_ptr(check_)](const TransactionCheckResult& result) {
         const std::shared_ptr<PendingVerification> pending = out.lock();
         // The Produce request may have been answered in the meantime.
@@ -780,7 +782,7 @@ void ProduceOperation::take_verification_result() {
 }
 
 void ProduceOperation::append_verified(PartitionStatus& part) {
-  Replica* replica = services_->replicas->find(part.log);
+  Replica* replica = services_->partitions->replicas.find(part.log);
   const BatchView batch = batch_of(*part.request);
   const ErrorCode error =
       replica == nullptr ? verified_.errors[part.result]
@@ -805,7 +807,7 @@ void ProduceOperation::fail_verification(PartitionStatus& part, ErrorCode error)
 
 // Drops the verification guard when the coordinator has refused, or when the request stops waiting for the coordinator.
 void ProduceOperation::drop_guard(const PartitionStatus& part) {
-  Replica* replica = services_->replicas->find(part.log);
+  Replica* replica = services_->partitions->replicas.find(part.log);
   if (replica != nullptr) replica->log().appender.drop_verification(batch_of(*part.request).producer_id(), part.guard);
 }
 
@@ -889,7 +891,7 @@ std::vector<LogNumber> ProduceOperation::logs_loaded_meanwhile() const {
   std::vector<LogNumber> loaded;
   for (const PartitionStatus& part : parts_) {
     if (part.stage != Stage::needs_append) continue;
-    const Replica* replica = services_->replicas->find(part.log);
+    const Replica* replica = services_->partitions->replicas.find(part.log);
     if (replica == nullptr || !replica->is_leader() || replica->state() != ReplicaState::loading)
       loaded.push_back(part.log);
   }
@@ -941,7 +943,8 @@ void ProduceOperation::on_batches_validated(const BatchValidationJob& job) {
 void ProduceOperation::append_validated(PartitionStatus& part) {
   const auto& result = validated_[part.result];
   const TopicLookup topic = refresh_topic(part);
-  const PartitionAccess access = services_->partitions->access_leader(topic.image, PartitionIndex(part.request->index));
+  const PartitionAccess access =
+      services_->partitions->lookup.access_leader(topic.image, PartitionIndex(part.request->index));
   if (access.error != ErrorCode::none) {
     fail(part, lookup_error(topic, access.error));
   } else if (!result.ok()) {
@@ -1027,10 +1030,10 @@ std::span<wire::ProduceResponse::RecordError> ProduceOperation::list_record_erro
 void ProduceOperation::record_rejected_batch(const PartitionStatus& part, ErrorCode why) {
   // Queued batches are written first, because appending an earlier batch afterwards would clear the recorded rejection.
   ProduceQueue::of(*services_).write();
-  const Replica* replica = services_->replicas->find(part.log);
+  const Replica* replica = services_->partitions->replicas.find(part.log);
   if (replica == nullptr || part.request->records.is_null()) return;
   const auto batch = BatchView::only(part.request->records->view());
-  if (batch.ok()) services_->rejected_batches->refused(replica->log(), *batch, why);
+  if (batch.ok()) services_->partitions->rejected_batches.refused(replica->log(), *batch, why);
 }
 
 void ProduceOperation::fail_remaining(ErrorCode error) {
@@ -1062,7 +1065,7 @@ void ProduceOperation::add_leader_hints() {
     const TopicImage* topic = refresh_topic(part).image;
     if (topic == nullptr) continue;
     const CurrentLeader hint =
-        services_->partitions->current_leader(*topic, PartitionIndex(part.request->index), context_->listener());
+        services_->partitions->lookup.current_leader(*topic, PartitionIndex(part.request->index), context_->listener());
     part.response->current_leader = {.leader_id = hint.leader_id, .leader_epoch = hint.leader_epoch};
     endpoints.add(hint);
   }

@@ -32,8 +32,7 @@
 #include "core/broker/api/services.h"
 #include "core/broker/connection/client_throttle.h"
 #include "core/broker/connection/request_context.h"
-#include "core/broker/partitions/fetch_sessions.h"
-#include "core/broker/partitions/partition_access.h"
+#include "core/broker/partitions/partition_module.h"
 #include "core/broker/runtime/metrics.h"
 #include "core/broker/runtime/purgatory.h"
 #include "core/foundation/model/limits.h"
@@ -79,7 +78,9 @@ class FetchOperation {
   [[nodiscard]] bool abandoned() const { return !context_->open(); }
   [[nodiscard]] bool is_half_closed() const { return context_->is_half_closed(); }
   [[nodiscard]] bool is_past_deadline() const { return services_->now >= deadline(); }
-  FetchSession* session() { return session_id_ != 0 ? services_->fetch_sessions->find(session_id_) : nullptr; }
+  FetchSession* session() {
+    return session_id_ != 0 ? services_->partitions->fetch_sessions.find(session_id_) : nullptr;
+  }
 
  private:
   // Holds one partition's part of the response. It is allocated in the request's arena, while the file slice with its
@@ -178,7 +179,7 @@ bool FetchOperation::read_request() {
     return false;
   }
   items_ = read_items();
-  const FetchSession* named = services_->fetch_sessions->find(request_->session_id);
+  const FetchSession* named = services_->partitions->fetch_sessions.find(request_->session_id);
   const bool is_own = named != nullptr && named->owner == context_->principal();
   if (is_incremental && !is_own) {
     respond_with_error(ErrorCode::fetch_session_id_not_found);
@@ -187,7 +188,7 @@ bool FetchOperation::read_request() {
   if (is_incremental) return continue_session();
   if (is_own) {
     complete_delayed_fetch(request_->session_id);
-    services_->fetch_sessions->remove(request_->session_id);
+    services_->partitions->fetch_sessions.remove(request_->session_id);
   }
   begins_session_ = request_->session_epoch == kFirstEpoch;
   return true;
@@ -221,13 +222,13 @@ std::span<FetchPartition> FetchOperation::read_items() {
 // A session serves one fetch at a time, and a fetch that has lost its session would wait in vain. So the session's
 // parked fetch is answered now, which may remove the session.
 void FetchOperation::complete_delayed_fetch(int32_t session_id) {
-  const FetchSession* fetch_session = services_->fetch_sessions->find(session_id);
+  const FetchSession* fetch_session = services_->partitions->fetch_sessions.find(session_id);
   if (fetch_session == nullptr || fetch_session->parked == DelayedId(0)) return;
   services_->purgatory->wake(fetch_session->parked, DelayedOperation::Wake::completed);
 }
 
 bool FetchOperation::continue_session() {
-  FetchSessions& sessions = *services_->fetch_sessions;
+  FetchSessions& sessions = services_->partitions->fetch_sessions;
   complete_delayed_fetch(request_->session_id);
   FetchSession* fetch_session = sessions.find(request_->session_id);
   const auto refuse = [&](ErrorCode error) {
@@ -261,7 +262,7 @@ void FetchOperation::forget_partitions(FetchSession& session) {
       } else {
         key.name = topic.topic.view();
       }
-      services_->fetch_sessions->forget(session, key);
+      services_->partitions->fetch_sessions.forget(session, key);
     }
   }
 }
@@ -312,13 +313,13 @@ void FetchOperation::take_from_scratch() {
   const std::span<PartitionResult> parts = parts_.subspan(taken_count_, part_count_ - taken_count_);
   taken_count_ = part_count_;
   copy_small_slices(parts);
-  std::ranges::move(services_->fetch_scratch->slices, std::back_inserter(slices_));
+  std::ranges::move(services_->partitions->fetch_scratch.slices, std::back_inserter(slices_));
   for (PartitionResult& part : parts) {
     auto& aborted = part.response.aborted_transactions;
     if (aborted.is_null() || aborted->empty()) continue;
     aborted = wire::Array<wire::FetchResponse::AbortedTransaction>(context_->arena().copy_array(*aborted));
   }
-  services_->fetch_scratch->clear();
+  services_->partitions->fetch_scratch.clear();
 }
 
 // Returns the logs that have changed since the attempt read them, because a fetch without a session does not watch its
@@ -327,7 +328,7 @@ std::vector<LogNumber> FetchOperation::logs_changed_since_read() const {
   std::vector<LogNumber> changed;
   for (const PartitionResult& part : parts_.first(part_count_)) {
     if (part.item->log == LogNumber(0)) continue;
-    const Replica* replica = services_->replicas->find(part.item->log);
+    const Replica* replica = services_->partitions->replicas.find(part.item->log);
     if (replica == nullptr || !replica->is_leader() || part.item->totals.cold ||
         replica->high_watermark().value() != part.response.high_watermark) {
       changed.push_back(part.item->log);
@@ -342,7 +343,7 @@ bool FetchOperation::attempt(WaitPolicy wait_policy, bool may_pause) {
     respond_with_error(ErrorCode::fetch_session_id_not_found);
     return true;
   }
-  services_->fetch_scratch->clear();
+  services_->partitions->fetch_scratch.clear();
   FetchLimits limits = paused_.has_value() ? paused_->limits : request_limits();
   if (!std::exchange(paused_, std::nullopt).has_value()) begin_attempt(fetch_session);
   while (unread_count_ > 0) {
@@ -377,7 +378,7 @@ FetchRead FetchOperation::read_partition(FetchPartition& item, FetchLimits& limi
   // Returning records costs more, because it takes a search and a system call that copies or sends them.
   services_->budget.spend(read.records.size == 0 && !read.cold ? 1 : 8 + read.records.size / 4096);
   if (FetchSession* fetch_session = session()) {
-    services_->fetch_sessions->watch(*fetch_session, item, read.log);
+    services_->partitions->fetch_sessions.watch(*fetch_session, item, read.log);
   } else {
     item.log = read.log;
   }
@@ -407,7 +408,7 @@ bool FetchOperation::add(FetchPartition& item, FetchLimits& limits, bool always)
   part = {.item = &item, .response = read.response, .size = read.records.size};
   if (part.size == 0) return true;
   part.response.records = wire::Records::external(static_cast<size_t>(part.size));
-  services_->fetch_scratch->slices.push_back(std::move(read.records));
+  services_->partitions->fetch_scratch.slices.push_back(std::move(read.records));
   return true;
 }
 
@@ -430,7 +431,7 @@ bool FetchOperation::recheck(LogNumber log, WaitPolicy wait_policy) {
 }
 
 void FetchOperation::recheck(FetchPartition& item) {
-  services_->fetch_scratch->clear();
+  services_->partitions->fetch_scratch.clear();
   FetchLimits limits = request_limits();
   const int64_t others = accumulated_bytes_ - item.totals.size;
   limits.size_left = std::max<int64_t>(limits.size_left - others, 0);
@@ -585,7 +586,7 @@ void FetchOperation::respond() {
   constexpr wire::Version kLeaderHintsMinVersion = 16;
   const std::span<PartitionResult> parts = parts_.first(part_count_);
   copy_small_slices(parts.subspan(taken_count_));
-  std::vector<FileSlice>& slices = services_->fetch_scratch->slices;
+  std::vector<FileSlice>& slices = services_->partitions->fetch_scratch.slices;
   slices.insert(slices.begin(), std::make_move_iterator(slices_.begin()), std::make_move_iterator(slices_.end()));
   count_metrics(parts);
   services_->metrics->fetch_served(served_since_);
@@ -594,14 +595,14 @@ void FetchOperation::respond() {
   if (refused_ && context_->version() >= kLeaderHintsMinVersion) response.node_endpoints = add_leader_hints(parts);
   response.responses = group_by_topic(parts);
   context_->respond(response, slices);
-  if (response.session_id == 0 && session_id_ != 0) services_->fetch_sessions->remove(session_id_);
-  services_->fetch_scratch->clear();
+  if (response.session_id == 0 && session_id_ != 0) services_->partitions->fetch_sessions.remove(session_id_);
+  services_->partitions->fetch_scratch.clear();
 }
 
 // Small slices of records are copied into the response, because a system call per slice costs more than the copy. That
 // works only if the bytes are in memory, as recent ones are. The host reads the other slices.
 void FetchOperation::copy_small_slices(std::span<PartitionResult> parts) {
-  std::vector<FileSlice>& slices = services_->fetch_scratch->slices;
+  std::vector<FileSlice>& slices = services_->partitions->fetch_scratch.slices;
   auto next = slices.begin();
   for (PartitionResult& part : parts) {
     if (part.size == 0) continue;
@@ -662,7 +663,7 @@ int32_t FetchOperation::update_session(std::span<const PartitionResult> parts) {
   }
   if (missing_count > limits::kFetchSessionMissingMax) return 0;
   FetchSession* fetch_session =
-      begins_session_ ? services_->fetch_sessions->create(items_, by_id(), services_->now) : session();
+      begins_session_ ? services_->partitions->fetch_sessions.create(items_, by_id(), services_->now) : session();
   if (fetch_session == nullptr) return 0;
   if (begins_session_) fetch_session->owner = {context_->principal().type, context_->principal().name};
   fetch_session->responded();
@@ -697,7 +698,7 @@ std::span<wire::FetchResponse::NodeEndpoint> FetchOperation::add_leader_hints(st
     const TopicImage* topic = refresh_topic(part);
     if (topic == nullptr) continue;
     const CurrentLeader hint =
-        services_->partitions->current_leader(*topic, PartitionIndex(part.item->index), context_->listener());
+        services_->partitions->lookup.current_leader(*topic, PartitionIndex(part.item->index), context_->listener());
     part.response.current_leader = {.leader_id = hint.leader_id, .leader_epoch = hint.leader_epoch};
     endpoints.add(hint);
   }

@@ -28,6 +28,7 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/request_steps.h"
 #include "core/broker/api/services.h"
+#include "core/broker/partitions/partition_module.h"
 #include "core/foundation/base/hash_map.h"
 #include "core/foundation/io/job.h"
 #include "core/foundation/model/limit_report.h"
@@ -102,7 +103,7 @@ class DelayedSearch final : public DelayedOperation {
   bool job_ended(const Job& job) override {
     const auto& search = finished<OffsetForTime>(job);
     // If the log was truncated meanwhile, the record that was found may be gone. The search is repeated then.
-    const Replica* replica = operation_.services->replicas->find(operation_.searches[0].log);
+    const Replica* replica = operation_.services->partitions->replicas.find(operation_.searches[0].log);
     // A job that had to open the segment itself may find it deleted or compacted. That search is repeated once.
     const bool may_be_stale = search.damage().has_value() || (search.error() && *search.error() == IoError::not_found);
     const bool is_repeated = may_be_stale && !std::exchange(operation_.searches[0].has_failed, true);
@@ -147,7 +148,7 @@ LogResult<JobId> start(const Search& search, Log& log) {
 void continue_search(Operation&& operation) {
   while (!operation.searches.empty()) {
     const Search& next = operation.searches[0];
-    Replica* replica = operation.services->replicas->find(next.log);
+    Replica* replica = operation.services->partitions->replicas.find(next.log);
     const auto job = replica != nullptr && replica->ready() ? start(next, replica->log())
                                                             : LogResult<JobId>(Failure(LogError(LogError::not_ready)));
     if (job.ok()) {
@@ -325,8 +326,8 @@ class OffsetListing : public PartitionSteps<Request, Response> {
     const PartitionIndex index(partition.partition_index);
     const LeaderEpoch epoch(partition.current_leader_epoch);
     const PartitionAccess access = request_.replica_id == kDebuggingReplica
-                                       ? services_.partitions->access_replica(topic, index, epoch)
-                                       : services_.partitions->access_leader(topic, index, epoch);
+                                       ? services_.partitions->lookup.access_replica(topic, index, epoch)
+                                       : services_.partitions->lookup.access_leader(topic, index, epoch);
     if (const ErrorCode error = check_ready(true, access); error != ErrorCode::none) {
       OffsetLookup::fail(result, error);
     } else if (const auto search = OffsetLookup(request_, *context_).find(partition, *access.replica, result)) {

@@ -28,9 +28,10 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/request_authorizer.h"
 #include "core/broker/connection/mutation_charge.h"
-#include "core/broker/control/metadata_cache.h"
+#include "core/broker/control/control_module.h"
+#include "core/broker/partitions/partition_module.h"
 #include "core/broker/runtime/metrics.h"
-#include "core/broker/security/audit_log.h"
+#include "core/broker/security/security_module.h"
 #include "core/foundation/base/endian.h"
 #include "core/foundation/base/varint.h"
 #include "core/foundation/model/limits.h"
@@ -151,7 +152,7 @@ class ResponseBuilder {
         draft_(draft),
         view_(ClusterView::of(services, context)),
         auth_(services, context),
-        cache_(*services.metadata_cache) {}
+        cache_(services.control->metadata_cache) {}
 
   // Returns true once the response has been sent.
   bool step(bool must_finish) {
@@ -164,8 +165,7 @@ class ResponseBuilder {
     // The connection is closed only if the request names its topics. Tools that list all topics keep their connection.
     if (draft_.may_be_stale && draft_.wanted) context_.close_after_response();
     response_.cluster_id = std::string_view(services_.cluster_id);
-    if (request_.ottla_include_founding_id && services_.directories != nullptr)
-      response_.ottla_founding_id = services_.directories->founding;
+    if (request_.ottla_include_founding_id) response_.ottla_founding_id = services_.partitions->directories.founding;
     response_.controller_id = view_.is_isolated() ? kNoBroker.value() : view_.controller(services_.self).value();
     if (request_.include_cluster_authorized_operations)
       response_.cluster_authorized_operations = cluster_operations(auth_);
@@ -265,8 +265,8 @@ class ResponseBuilder {
     }
     encode_pending_topics();
     if (cached_ == nullptr) {
-      cached_ =
-          &cache_.view(context_.version(), context_.listener(), view_.image(), *services_.node_liveness, services_.now);
+      cached_ = &cache_.view(context_.version(), context_.listener(), view_.image(), services_.control->node_liveness,
+                             services_.now);
     }
     if (const Bytes* known = cached_->find(topic)) {
       draft_.pieces.push_back(*known);
@@ -410,7 +410,7 @@ class DelayedMetadata final : public DelayedOperation {
   // extend the wait beyond `limit`.
   static void respond_with_new_leaders(Services& services, RequestContextPtr context, const Request& request,
                                        Instant limit = Instant::never()) {
-    const Instant due = std::min(services.node_liveness->new_leaders_due(*services.image), limit);
+    const Instant due = std::min(services.control->node_liveness.new_leaders_due(*services.image), limit);
     if (due <= services.now) return UnfinishedMetadata::respond(services, std::move(context), request, {}, false);
     auto delayed = std::make_unique<DelayedMetadata>(services, std::move(context), request);
     delayed->due_ = due;
@@ -504,7 +504,7 @@ void handle(Services& services, RequestContextPtr context, const wire::MetadataR
   }
   if (!all && request.allow_auto_topic_creation && services.settings->get(settings::kAutoCreateTopicsEnable)) {
     std::optional<Bytes> body = make_auto_create_request(services, *context, request);
-    if (body && services.audit->is_within_rate(context->principal(), context->client_host())) {
+    if (body && services.security->audit.is_within_rate(context->principal(), context->client_host())) {
       ForwardedRequest creation;
       creation.api_key = wire::CreateTopicsRequest::kApi.key;
       creation.api_version = kCreateVersion;

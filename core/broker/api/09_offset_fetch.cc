@@ -13,7 +13,8 @@
 
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
-#include "core/broker/partitions/confirmation_wait.h"
+#include "core/broker/groups/group_module.h"
+#include "core/broker/partitions/partition_module.h"
 #include "core/coordinators/group/state/wire_values.h"
 #include "core/foundation/base/hash_map.h"
 #include "core/foundation/model/limit_report.h"
@@ -191,14 +192,14 @@ void handle(Services& services, RequestContextPtr context, const wire::OffsetFet
   for (const Request::Group& group : groups_of(*context, request, single)) {
     const GroupCoordinators::Access access = auth.find_group(AclOperation::describe, group.group_id.view());
     if (access.loading && context->may_retry())
-      return wait_until_loaded(services, services.groups->shards(), std::move(context), request, &handle);
+      return wait_until_loaded(services, services.groups->coordinators.shards(), std::move(context), request, &handle);
     if (std::ranges::find(probes, access.log, &LeadershipProbe::log) != probes.end()) continue;
-    Replica* replica = access.error == ErrorCode::none ? services.replicas->find(access.log) : nullptr;
+    Replica* replica = access.error == ErrorCode::none ? services.partitions->replicas.find(access.log) : nullptr;
     const uint64_t probe_number = replica == nullptr ? 0 : replica->request_leadership_check();
     if (probe_number == 0) continue;
     probes.push_back({access.log, replica->leader_epoch(), probe_number});
   }
-  services.confirmations->respond_when_confirmed(
+  services.partitions->confirmations.respond_when_confirmed(
       std::move(probes), kConfirmationWait, true,
       [&services, context = std::move(context), &request](std::span<const LeadershipStatus> outcomes) mutable {
         respond(services, std::move(context), request, !all_confirmed(outcomes));

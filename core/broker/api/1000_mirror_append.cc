@@ -17,11 +17,8 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/request_authorizer.h"
 #include "core/broker/api/request_steps.h"
-#include "core/broker/partitions/batch_validator.h"
-#include "core/broker/partitions/confirmation_wait.h"
 #include "core/broker/partitions/mirror_check.h"
-#include "core/broker/partitions/mirror_reports.h"
-#include "core/broker/partitions/partition_access.h"
+#include "core/broker/partitions/partition_module.h"
 #include "core/broker/runtime/metrics.h"
 #include "core/metadata/mirror_topics.h"
 #include "core/protocol/record/batch_builder.h"
@@ -119,21 +116,21 @@ class MirrorOperation {
       context->respond(response);
     };
     if (is_stopping) return respond(std::vector(probes_.size(), LeadershipStatus::lost));
-    services_.confirmations->respond_when_confirmed(std::move(probes_), timeout, false, std::move(respond));
+    services_.partitions->confirmations.respond_when_confirmed(std::move(probes_), timeout, false, std::move(respond));
   }
 
  private:
   ErrorCode serve(const TopicImage* topic, const Request::Topic& named, const Request::Partition& partition,
                   Response::Partition& result) {
     const PartitionIndex index(partition.index);
-    const PartitionAccess access = services_.partitions->access_leader(topic, index);
+    const PartitionAccess access = services_.partitions->lookup.access_leader(topic, index);
     if (access.error != ErrorCode::none) return access.error;
     Replica& replica = *access.replica;
     if (!replica.ready()) return ErrorCode::leader_not_available;
     ErrorCode error = ErrorCode::none;
     if (!request_.is_query) {
       error = change(replica, named, partition, result);
-    } else if (const MirrorReports::Report* report = services_.mirror_reports->find(topic->id, index)) {
+    } else if (const MirrorReports::Report* report = services_.partitions->mirror_reports.find(topic->id, index)) {
       result.report_age_ms = (services_.now - report->received).ms();
       result.source_end = report->source_end.value();
       result.problem = context_->arena().copy(report->problem);
@@ -153,7 +150,8 @@ class MirrorOperation {
     };
     if (topic.mirror_source.empty() || is_fenced_copier(*services_.image, topic.name, topic.mirror_source))
       return refuse(kMirrorRefusal, kFencedCopierMessage);
-    MirrorReports::Report& report = services_.mirror_reports->of(replica.topic_id(), PartitionIndex(partition.index));
+    MirrorReports::Report& report =
+        services_.partitions->mirror_reports.of(replica.topic_id(), PartitionIndex(partition.index));
     report.received = services_.now;
     report.problem = partition.problem.view().substr(0, limits::kMirrorProblemSizeMax);
     if (partition.source_end >= 0) report.source_end = Offset(partition.source_end);
@@ -174,7 +172,7 @@ class MirrorOperation {
     if (!replica.has_min_isr() && (appends || replica.high_watermark() < replica.log_end()))
       return ErrorCode::not_enough_replicas;
     if (appends) {
-      if (const std::string full = services_.replicas->full_disk_of(replica); !full.empty())
+      if (const std::string full = services_.partitions->replicas.full_disk_of(replica); !full.empty())
         return refuse(ErrorCode::kafka_storage_error, full);
     }
     LogResult<> done = batches.empty() ? LogResult<>() : append_slice(replica, batches);

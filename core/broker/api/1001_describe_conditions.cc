@@ -9,7 +9,7 @@
 
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/request_authorizer.h"
-#include "core/broker/health/condition_monitor.h"
+#include "core/broker/health/health_module.h"
 #include "core/broker/peers/peer_requests.h"
 #include "core/metadata/features.h"
 #include "core/protocol/wire/messages/1001_describe_conditions.h"
@@ -42,7 +42,7 @@ void handle(Services& services, RequestContextPtr context, const wire::DescribeC
   if (!RequestAuthorizer(services, *context).cluster(AclOperation::describe))
     return context->respond_with_error<Response>(ErrorCode::cluster_authorization_failed);
   const BrokerId node(request.node_id);
-  if (node == kNoBroker || node == services.self) return respond(*context, services.conditions->reports());
+  if (node == kNoBroker || node == services.self) return respond(*context, services.health->conditions.reports());
   if (services.image->find_broker(node) == nullptr)
     return context->respond_with_error<Response>(ErrorCode::broker_id_not_registered);
   if (services.image->feature(kOttlaVersion) < ottla_version::kSelfChecks)

@@ -9,7 +9,8 @@
 
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/request_steps.h"
-#include "core/broker/health/replica_comparisons.h"
+#include "core/broker/health/health_module.h"
+#include "core/broker/partitions/partition_module.h"
 #include "core/protocol/wire/messages/1002_scrub.h"
 #include "core/replication/replica/replica_manager.h"
 
@@ -50,7 +51,7 @@ class ScrubSteps {
   }
 
   void finish(bool) {
-    ReplicaManager& replicas = *services_->replicas;
+    ReplicaManager& replicas = services_->partitions->replicas;
     for (size_t directory = 0; directory < replicas.logs().directories().size(); ++directory) {
       response_.replicas_left += static_cast<int32_t>(replicas.scrubber(directory).requested_count());
       for (const auto& [partition, state, reason] : replicas.repair().reports(directory)) {
@@ -70,17 +71,17 @@ class ScrubSteps {
   }
 
   void start(const TopicImage& topic, PartitionIndex index) {
-    response_.comparison_count += services_->comparisons->request(topic, index) ? 1 : 0;
-    const Log* log = services_->replicas->logs().find(topic, index);
+    response_.comparison_count += services_->health->comparisons.request(topic, index) ? 1 : 0;
+    const Log* log = services_->partitions->replicas.logs().find(topic, index);
     if (log == nullptr) return;
     ++response_.replica_count;
     response_.size += log->size();
-    services_->replicas->scrubber(directory_of(log->number())).request(log->partition());
+    services_->partitions->replicas.scrubber(directory_of(log->number())).request(log->partition());
   }
 
   // Partitions whose replicas differ are listed first, because the length of the list is limited.
   void add_comparisons() {
-    ReplicaComparisons& comparisons = *services_->comparisons;
+    ReplicaComparisons& comparisons = services_->health->comparisons;
     comparisons.review_findings();
     response_.comparisons_left = static_cast<int32_t>(comparisons.left_count());
     size_t count = 0;

@@ -6,6 +6,7 @@
 
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/request_authorizer.h"
+#include "core/broker/partitions/partition_module.h"
 #include "core/metadata/features.h"
 #include "core/protocol/wire/messages/1003_recopy_replica.h"
 #include "core/replication/replica/replica_manager.h"
@@ -39,10 +40,10 @@ void handle(Services& services, RequestContextPtr context, const wire::RecopyRep
                    "Node " + std::to_string(id.value()) +
                        " is not in sync, so its records cannot be compared. Wait for it, or move its replica.");
   }
-  Replica* replica = services.replicas->find(*topic, index);
+  Replica* replica = services.partitions->replicas.find(*topic, index);
   if (replica == nullptr || !replica->ready())
     return respond(ErrorCode::invalid_request, node + " is loading or repairing that replica, or it is offline.");
-  services.replicas->repair().recopy(*replica);
+  services.partitions->replicas.repair().recopy(*replica);
   respond(ErrorCode::none, "");
 }
 

@@ -7,8 +7,8 @@
 
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/request_authorizer.h"
-#include "core/broker/partitions/partition_access.h"
-#include "core/broker/shares/share_manager.h"
+#include "core/broker/partitions/partition_module.h"
+#include "core/broker/shares/share_module.h"
 #include "core/foundation/model/limits.h"
 
 namespace ottla::api::revive_records {
@@ -68,7 +68,8 @@ void handle(Services& services, RequestContextPtr context, const wire::ReviveRec
   if (request.offsets.size() > limits::kRevivedOffsetsMax)
     return refuse_revival(*context, ErrorCode::invalid_request, "A request can name at most 500 offsets.");
   const PartitionIndex index(request.partition);
-  if (const ErrorCode error = services.partitions->access_leader(topic.image, index).error; error != ErrorCode::none)
+  if (const ErrorCode error = services.partitions->lookup.access_leader(topic.image, index).error;
+      error != ErrorCode::none)
     return refuse_revival(*context, error);
   SharePartitionLeader& partition = services.shares->partition(std::string(group), {request.topic_id, index});
   partition.pin();

@@ -4,6 +4,7 @@
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
+#include "core/broker/groups/group_module.h"
 
 namespace ottla::api::describe_groups {
 
@@ -13,7 +14,7 @@ using Response = wire::DescribeGroupsResponse;
 void handle(Services& services, RequestContextPtr context, const wire::DescribeGroupsRequest& request) {
   const RequestAuthorizer auth(services, *context);
   if (context->may_retry() && is_any_loading(auth, AclOperation::describe, request.groups))
-    return wait_until_loaded(services, services.groups->shards(), std::move(context), request, &handle);
+    return wait_until_loaded(services, services.groups->coordinators.shards(), std::move(context), request, &handle);
   wire::Arena& arena = context->arena();
   const std::span<wire::String> names = distinct(arena.copy_array(request.groups), arena);
   const auto groups = arena.array<Response::Group>(names.size());

@@ -9,6 +9,7 @@
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/request_steps.h"
+#include "core/broker/groups/group_module.h"
 #include "core/foundation/base/ascii.h"
 
 namespace ottla::api::list_groups {
@@ -27,7 +28,7 @@ bool passes(const wire::Array<wire::String>& filter, std::string_view value) {
 struct Listing {
   [[nodiscard]] bool done() const { return next == logs.size() || !context->open(); }
   int64_t step() {
-    const std::vector<GroupCoordinators::Access> all = services.groups->all();
+    const std::vector<GroupCoordinators::Access> all = services.groups->coordinators.all();
     const auto access = std::ranges::find(all, logs[next++], &GroupCoordinators::Access::log);
     const ErrorCode error = access == all.end() ? ErrorCode::coordinator_not_available : access->error;
     if (error != ErrorCode::none) {
@@ -68,10 +69,10 @@ struct Listing {
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::ListGroupsRequest& request) {
-  const std::vector<GroupCoordinators::Access> coordinators = services.groups->all();
+  const std::vector<GroupCoordinators::Access> coordinators = services.groups->coordinators.all();
   const bool loading = std::ranges::any_of(coordinators, &GroupCoordinators::Access::loading);
   if (loading && context->may_retry())
-    return wait_until_loaded(services, services.groups->shards(), std::move(context), request, &handle);
+    return wait_until_loaded(services, services.groups->coordinators.shards(), std::move(context), request, &handle);
   Listing listing{services, std::move(context), request};
   for (const auto& access : coordinators) listing.logs.push_back(access.log);
   DelayedSteps<Listing>::run(services, std::move(listing));

@@ -8,6 +8,7 @@
 #include "core/broker/api/services.h"
 #include "core/broker/connection/sasl_authenticator.h"
 #include "core/broker/security/sasl_servers.h"
+#include "core/broker/security/security_module.h"
 
 namespace ottla::api::sasl_handshake {
 namespace {
@@ -32,10 +33,10 @@ void handle(Services& services, RequestContextPtr context, const wire::SaslHands
     context->respond(response);
     return context->end_authentication(SaslStep::refuse("this listener does not offer the mechanism"));
   }
-  authenticator->begin(std::string(request.mechanism.view()),
-                       make_sasl_server(services, *services.password_checks, listener, request.mechanism.view()),
-                       *services.password_checks, context->version() < kSaslAuthenticateMinVersion,
-                       listener.session_max);
+  authenticator->begin(
+      std::string(request.mechanism.view()),
+      make_sasl_server(services, services.security->password_checks, listener, request.mechanism.view()),
+      services.security->password_checks, context->version() < kSaslAuthenticateMinVersion, listener.session_max);
   context->respond(response);
 }
 

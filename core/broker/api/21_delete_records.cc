@@ -16,7 +16,7 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/request_steps.h"
 #include "core/broker/api/services.h"
-#include "core/broker/partitions/confirmation_wait.h"
+#include "core/broker/partitions/partition_module.h"
 #include "core/broker/runtime/topic_log_config.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/metadata/mirror_topics.h"
@@ -53,7 +53,7 @@ class RecordDeletion : public PartitionSteps<Request, Response> {
       const Request::Partition& partition = topic.partitions[at];
       Response::Partition& result = results_[at];
       const PartitionAccess access =
-          services_.partitions->access_leader(image, PartitionIndex(partition.partition_index));
+          services_.partitions->lookup.access_leader(image, PartitionIndex(partition.partition_index));
       ErrorCode error = check_ready(allowed, access);
       if (error == ErrorCode::none)
         error = delete_records(services_, *image, *access.replica, Offset(partition.offset));
@@ -92,8 +92,8 @@ class RecordDeletion : public PartitionSteps<Request, Response> {
       context->respond(response);
     };
     if (is_stopping) return respond(std::vector(probes_.size(), LeadershipStatus::lost));
-    services_.confirmations->respond_when_confirmed(std::move(probes_), std::min(timeout, kConfirmationWait), false,
-                                                    std::move(respond));
+    services_.partitions->confirmations.respond_when_confirmed(std::move(probes_), std::min(timeout, kConfirmationWait),
+                                                               false, std::move(respond));
   }
 
  private:

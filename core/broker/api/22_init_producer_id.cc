@@ -7,8 +7,8 @@
 #include "core/protocol/wire/messages/22_init_producer_id.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/transaction_requests.h"
-#include "core/broker/health/isolation_check.h"
-#include "core/broker/transactions/producer_ids.h"
+#include "core/broker/health/health_module.h"
+#include "core/broker/transactions/transaction_module.h"
 
 namespace ottla::api::init_producer_id {
 namespace {
@@ -45,11 +45,11 @@ void handle(Services& services, RequestContextPtr context, const wire::InitProdu
     access = find_transaction_coordinator<Request>(services, id, context, request, &respond, &handle);
     if (access.coordinator == nullptr) return;
   }
-  ProducerIdManager& ids = *services.producer_ids;
+  ProducerIdManager& ids = services.transactions->producer_ids;
   if (ids.empty() && (!transactional || access.coordinator->needs_producer_id(id))) {
     // All clients retry after COORDINATOR_LOAD_IN_PROGRESS. An isolated broker cannot get a block of producer ids, so
     // it closes the connection to make them retry on another broker.
-    const bool is_isolated = services.isolation->is_isolated();
+    const bool is_isolated = services.health->isolation.is_isolated();
     if (is_isolated) context->close_after_response();
     if (!context->may_retry() || is_isolated)
       return respond(*context, request, {ErrorCode::coordinator_load_in_progress});

@@ -9,6 +9,7 @@
 #include "core/broker/api/request_authorizer.h"
 #include "core/broker/api/request_steps.h"
 #include "core/broker/api/services.h"
+#include "core/broker/partitions/partition_module.h"
 #include "core/protocol/wire/messages/23_offset_for_leader_epoch.h"
 
 namespace ottla::api::offset_for_leader_epoch {
@@ -34,8 +35,8 @@ class EpochLookup : public PartitionSteps<Request, Response> {
     for (size_t at = run.begin; at < run.end; ++at) {
       const Request::Partition& partition = topic.partitions[at];
       Response::Partition& result = results_[at];
-      const PartitionAccess access = services_.partitions->access_leader(image, PartitionIndex(partition.partition),
-                                                                         LeaderEpoch(partition.current_leader_epoch));
+      const PartitionAccess access = services_.partitions->lookup.access_leader(
+          image, PartitionIndex(partition.partition), LeaderEpoch(partition.current_leader_epoch));
       result.partition = partition.partition;
       const ErrorCode error = check_ready(allowed, access);
       result.error_code = static_cast<int16_t>(error);

@@ -8,7 +8,8 @@
 
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/transaction_requests.h"
-#include "core/broker/transactions/transaction_check.h"
+#include "core/broker/partitions/partition_module.h"
+#include "core/broker/transactions/transaction_module.h"
 #include "core/foundation/model/topic_name.h"
 
 namespace ottla::api::add_partitions_to_txn {
@@ -105,10 +106,10 @@ class AddPartitionsReply final : public TransactionReply {
       : services_(services), log_(log), shared_(std::move(shared)), transaction_(transaction) {}
   void prepare(const TransactionResult& result) override { error_ = result.error; }
   void send() override {
-    services_.confirmations->report_when_confirmed(log_, error_,
-                                                   [shared = shared_, transaction = transaction_](ErrorCode error) {
-                                                     shared->set_all_errors(transaction, error);
-                                                   });
+    services_.partitions->confirmations.report_when_confirmed(
+        log_, error_, [shared = shared_, transaction = transaction_](ErrorCode error) {
+          shared->set_all_errors(transaction, error);
+        });
   }
   void refuse(ErrorCode error) override { shared_->set_all_errors(transaction_, error); }
   [[nodiscard]] std::string user() const override { return shared_->user(); }
@@ -167,10 +168,10 @@ void act(Services& services, const RequestAuthorizer& auth, const Request::Trans
         };
       });
     };
-    return services.transaction_checks->check_locally({.id = std::string(transaction.transactional_id.view()),
-                                                       .producer = producer,
-                                                       .partitions = std::move(partitions)},
-                                                      on_verified);
+    return services.transactions->checks.check_locally({.id = std::string(transaction.transactional_id.view()),
+                                                        .producer = producer,
+                                                        .partitions = std::move(partitions)},
+                                                       on_verified);
   }
   access.coordinator->add_partitions(transaction.transactional_id.view(), producer, partitions,
                                      from_broker ? kTransactionsV2 : int16_t{0},
@@ -190,7 +191,8 @@ void handle(Services& services, RequestContextPtr context, const wire::AddPartit
     return auth.quiet().find_transaction(permission_for(from_broker), transaction.transactional_id.view()).loading;
   });
   if (loading && context->may_retry())
-    return wait_until_loaded(services, services.transactions->shards(), std::move(context), request, &handle);
+    return wait_until_loaded(services, services.transactions->coordinators->shards(), std::move(context), request,
+                             &handle);
   const auto shared = std::make_shared<SharedResponse>(std::move(context), transactions);
   // A request may change each transaction only once, because every change rewrites all its partitions.
   std::set<std::string_view> changed;

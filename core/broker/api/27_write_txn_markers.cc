@@ -10,7 +10,7 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/request_authorizer.h"
 #include "core/broker/api/services.h"
-#include "core/broker/transactions/markers.h"
+#include "core/broker/transactions/transaction_module.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/topic_name.h"
@@ -85,10 +85,11 @@ void handle(Services& services, RequestContextPtr context, const wire::WriteTxnM
         }
         const TopicPartition partition{std::string(marker.topics[j].name.view()), PartitionIndex(indexes[k])};
         ++shared->left;
-        services.markers->write(marker_of(marker), partition, [shared, result = &partitions[k]](ErrorCode error) {
-          result->error_code = static_cast<int16_t>(error);
-          shared->complete_one();
-        });
+        services.transactions->markers.write(marker_of(marker), partition,
+                                             [shared, result = &partitions[k]](ErrorCode error) {
+                                               result->error_code = static_cast<int16_t>(error);
+                                               shared->complete_one();
+                                             });
       }
     }
   }

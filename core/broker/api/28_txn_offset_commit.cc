@@ -16,7 +16,9 @@
 
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
-#include "core/broker/transactions/transaction_check.h"
+#include "core/broker/groups/group_module.h"
+#include "core/broker/partitions/partition_module.h"
+#include "core/broker/transactions/transaction_module.h"
 #include "core/coordinators/group/offsets/offset_commit_response.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/topic_name.h"
@@ -46,7 +48,7 @@ void commit(Services& services, RequestContextPtr context, const Request& reques
             std::optional<VerificationGuard> guard) {
   const auto access = RequestAuthorizer(services, *context).find_group(AclOperation::read, request.group_id.view());
   if (access.error != ErrorCode::none) return refuse(*context, request, access.error);
-  const ProducerState& producers = services.replicas->find(access.log)->log().producers();
+  const ProducerState& producers = services.partitions->replicas.find(access.log)->log().producers();
   const ProducerIdAndEpoch producer = producer_of(request);
   const auto verified =
       producers.check_verified(producer.producer, producer.epoch, guard.value_or(VerificationGuard(0)));
@@ -76,7 +78,7 @@ void handle(Services& services, RequestContextPtr context, const wire::TxnOffset
   if (producer.epoch < ProducerEpoch(0)) return refuse(*context, request, ErrorCode::invalid_producer_epoch);
   const GroupCoordinators::Access access = auth.find_group(AclOperation::read, request.group_id.view());
   if (access.loading && context->may_retry())
-    return wait_until_loaded(services, services.groups->shards(), std::move(context), request, &handle);
+    return wait_until_loaded(services, services.groups->coordinators.shards(), std::move(context), request, &handle);
   if (access.error != ErrorCode::none) return refuse(*context, request, access.error);
 
   const bool adds = context->version() >= kTransactionV2MinVersion;
@@ -86,12 +88,14 @@ void handle(Services& services, RequestContextPtr context, const wire::TxnOffset
   // With transactions v2 the marker raises the producer's epoch, so no verification guard is needed.
   std::optional<VerificationGuard> guard;
   if (!adds)
-    guard = services.replicas->find(access.log)->log().appender.start_verification(producer.producer, producer.epoch);
+    guard = services.partitions->replicas.find(access.log)
+                ->log()
+                .appender.start_verification(producer.producer, producer.epoch);
 
   const auto kept = std::make_shared<RequestContextPtr>(std::move(context));
   const auto on_checked = [&services, &request, kept, guard, id = producer.producer,
                            number = access.log](const TransactionCheckResult& result) {
-    const Replica* replica = services.replicas->find(number);
+    const Replica* replica = services.partitions->replicas.find(number);
     const ErrorCode error =
         replica == nullptr ? result.errors[0] : effective_error(result, 0, replica->log().producers(), id);
     if (error == ErrorCode::none) {
@@ -101,14 +105,14 @@ void handle(Services& services, RequestContextPtr context, const wire::TxnOffset
       refuse(**kept, request, error_for_producer(error, abortable, ErrorCode::coordinator_load_in_progress));
     }
     // The guard is dropped even if the group has refused the offsets, or it would count against the partition's limit.
-    if (Replica* guarded = services.replicas->find(number); guarded != nullptr && guard.has_value())
+    if (Replica* guarded = services.partitions->replicas.find(number); guarded != nullptr && guard.has_value())
       guarded->log().appender.drop_verification(id, *guard);
   };
-  services.transaction_checks->check({.id = std::string(request.transactional_id.view()),
-                                      .producer = producer,
-                                      .adds = adds,
-                                      .partitions = {{std::string(kOffsetsTopic), access.partition}}},
-                                     on_checked);
+  services.transactions->checks.check({.id = std::string(request.transactional_id.view()),
+                                       .producer = producer,
+                                       .adds = adds,
+                                       .partitions = {{std::string(kOffsetsTopic), access.partition}}},
+                                      on_checked);
 }
 
 }  // namespace ottla::api::txn_offset_commit

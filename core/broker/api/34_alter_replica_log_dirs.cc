@@ -3,6 +3,7 @@
 #include "core/protocol/wire/messages/34_alter_replica_log_dirs.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/request_authorizer.h"
+#include "core/broker/partitions/partition_module.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/replication/replica/replica_manager.h"
 
@@ -33,7 +34,7 @@ void handle(Services& services, RequestContextPtr context, const wire::AlterRepl
       TopicPartition partition{std::string(topic.name.view()), PartitionIndex(0)};
       for (size_t i = 0; i < partitions.size(); ++i) {
         partition.partition = PartitionIndex(topic.partitions[i]);
-        const ErrorCode error = allowed ? check_place(*services.replicas, partition, directory.path)
+        const ErrorCode error = allowed ? check_place(services.partitions->replicas, partition, directory.path)
                                         : ErrorCode::cluster_authorization_failed;
         partitions[i] = {topic.partitions[i], static_cast<int16_t>(error)};
       }

@@ -11,7 +11,8 @@
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/request_steps.h"
-#include "core/broker/health/directory_health.h"
+#include "core/broker/health/health_module.h"
+#include "core/broker/partitions/partition_module.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/protocol/wire/messages/35_describe_log_dirs.h"
 #include "core/replication/controller/replica_placer.h"
@@ -63,7 +64,7 @@ class DirectoryListing {
  public:
   DirectoryListing(Services& services, RequestContextPtr context, const Request& request)
       : services_(&services),
-        directories_(services.replicas->logs().directories()),
+        directories_(services.partitions->replicas.logs().directories()),
         context_(std::move(context)),
         wanted_(request, context_->arena()),
         results_(context_->arena().array<Response::LogDir>(directories_.size())) {}
@@ -114,7 +115,7 @@ class DirectoryListing {
       return;
     }
     result.total_bytes = space->capacity;
-    result.usable_bytes = services_->directory_health->is_set_full() ? 0 : space->available;
+    result.usable_bytes = services_->health->directories.is_set_full() ? 0 : space->available;
     result.topics = topics;
     result.is_cordoned = is_cordoned(*services_->image, services_->self);
   }

@@ -5,6 +5,7 @@
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/request_steps.h"
+#include "core/broker/groups/group_module.h"
 
 namespace ottla::api::delete_groups {
 namespace {
@@ -70,7 +71,7 @@ struct Deletion {
 void handle(Services& services, RequestContextPtr context, const wire::DeleteGroupsRequest& request) {
   const RequestAuthorizer auth(services, *context);
   if (context->may_retry() && is_any_loading(auth, AclOperation::remove, request.groups_names))
-    return wait_until_loaded(services, services.groups->shards(), std::move(context), request, &handle);
+    return wait_until_loaded(services, services.groups->coordinators.shards(), std::move(context), request, &handle);
   const std::span<wire::String> names = distinct(context->arena().copy_array(request.groups_names), context->arena());
   DelayedSteps<Deletion>::run(services, {auth, names, std::make_shared<SharedResponse>(std::move(context), names)});
 }

@@ -16,7 +16,7 @@
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/internal_topics.h"
-#include "core/broker/health/activity.h"
+#include "core/broker/health/health_module.h"
 #include "core/broker/registry/registry_times.h"
 #include "core/foundation/model/topic_name.h"
 
@@ -48,20 +48,20 @@ void refuse_mismatch(const Services& services, RequestContext& context, int8_t w
 
 void add_activity(const Services& services, RequestContext& context, wire::DescribeClusterResponse& response) {
   using Response = wire::DescribeClusterResponse;
-  const auto samples = context.arena().array<Response::Sample>(services.activity->samples().size() + 1);
+  const auto samples = context.arena().array<Response::Sample>(services.health->activity.samples().size() + 1);
   size_t count = 0;
   const auto add_sample = [&](const Activity::Sample& sample) {
     samples[count++] = {sample.at.ms(), static_cast<int64_t>(sample.bytes_in), static_cast<int64_t>(sample.bytes_out),
                         static_cast<int64_t>(sample.records_in)};
   };
-  std::ranges::for_each(services.activity->samples(), add_sample);
+  std::ranges::for_each(services.health->activity.samples(), add_sample);
   add_sample(Activity::sample_of(*services.metrics, services.wall));
   response.ottla_samples = samples;
 
   const RequestAuthorizer authorizer(services, context);
-  const auto events = context.arena().array<Response::Event>(services.activity->events().size());
+  const auto events = context.arena().array<Response::Event>(services.health->activity.events().size());
   count = 0;
-  for (const Activity::Event& recorded : services.activity->events()) {
+  for (const Activity::Event& recorded : services.health->activity.events()) {
     Response::Event& event = events[count++];
     event.timestamp = recorded.at.ms();
     event.kind = Activity::name_of(recorded.kind);
@@ -133,8 +133,8 @@ void handle(Services& services, RequestContextPtr context, const wire::DescribeC
   if (request.include_cluster_authorized_operations)
     response.cluster_authorized_operations = cluster_operations(RequestAuthorizer(services, *context));
   std::string registry_url;
-  if (request.ottla_include_schema_registry_url && services.registry_url && !listener.is_controller_listener)
-    registry_url = services.registry_url(context->listener(), std::string(context->client_host()));
+  if (request.ottla_include_schema_registry_url && services.options.registry_url && !listener.is_controller_listener)
+    registry_url = services.options.registry_url(context->listener(), std::string(context->client_host()));
   response.ottla_schema_registry_url = std::string_view(registry_url);
   response.ottla_has_schemas = has_schemas;
   if (request.ottla_include_activity) add_activity(services, *context, response);

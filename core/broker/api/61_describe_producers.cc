@@ -8,6 +8,7 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/request_steps.h"
 #include "core/broker/api/services.h"
+#include "core/broker/partitions/partition_module.h"
 #include "core/protocol/wire/messages/61_describe_producers.h"
 
 namespace ottla::api::describe_producers {
@@ -52,7 +53,8 @@ class ProducerLookup : public PartitionSteps<Request, Response> {
     Response::Partition& result = results_[described.partitions.size()];
     described.partitions = results_.first(described.partitions.size() + 1);
     result.partition_index = index;
-    const PartitionAccess access = services_.partitions->access_replica(image, PartitionIndex(index), kNoLeaderEpoch);
+    const PartitionAccess access =
+        services_.partitions->lookup.access_replica(image, PartitionIndex(index), kNoLeaderEpoch);
     const ErrorCode error = check_ready(allowed, access);
     result.error_code = static_cast<int16_t>(error);
     if (error == ErrorCode::none)

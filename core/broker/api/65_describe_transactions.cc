@@ -6,6 +6,7 @@
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/transaction_requests.h"
+#include "core/broker/transactions/transaction_module.h"
 
 namespace ottla::api::describe_transactions {
 namespace {
@@ -30,7 +31,8 @@ void handle(Services& services, RequestContextPtr context, const wire::DescribeT
     return auth.quiet().find_transaction(AclOperation::describe, id.view()).loading;
   });
   if (loading && context->may_retry())
-    return wait_until_loaded(services, services.transactions->shards(), std::move(context), request, &handle);
+    return wait_until_loaded(services, services.transactions->coordinators->shards(), std::move(context), request,
+                             &handle);
   wire::Arena& arena = context->arena();
   const std::span<wire::String> ids = distinct(arena.copy_array(request.transactional_ids), arena);
   const auto result = arena.array<Response::TransactionState>(ids.size());

@@ -11,6 +11,7 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/request_steps.h"
 #include "core/broker/api/transaction_requests.h"
+#include "core/broker/transactions/transaction_module.h"
 #include "core/foundation/base/pattern.h"
 #include "core/foundation/model/limits.h"
 
@@ -47,7 +48,7 @@ struct Listing {
   [[nodiscard]] bool done() const { return next == logs.size() || is_too_expensive || !context->open(); }
   int64_t step() {
     constexpr int64_t kStepWork = 500;
-    const std::vector<TransactionCoordinators::Access> all = services.transactions->all();
+    const std::vector<TransactionCoordinators::Access> all = services.transactions->coordinators->all();
     const auto access = std::ranges::find(all, logs[next], &TransactionCoordinators::Access::log);
     const ErrorCode error = access == all.end() ? ErrorCode::coordinator_not_available : access->error;
     const std::string first = std::exchange(from, {});
@@ -114,10 +115,11 @@ constexpr Pattern::Bounds kBounds{.text_size_max = limits::kPatternSizeMax,
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::ListTransactionsRequest& request) {
-  const std::vector<TransactionCoordinators::Access> coordinators = services.transactions->all();
+  const std::vector<TransactionCoordinators::Access> coordinators = services.transactions->coordinators->all();
   const bool loading = std::ranges::any_of(coordinators, &TransactionCoordinators::Access::loading);
   if (loading && context->may_retry())
-    return wait_until_loaded(services, services.transactions->shards(), std::move(context), request, &handle);
+    return wait_until_loaded(services, services.transactions->coordinators->shards(), std::move(context), request,
+                             &handle);
   std::optional<Pattern> wanted;
   if (const std::string_view text = request.transactional_id_pattern.or_empty().view(); !text.empty()) {
     auto compiled = Pattern::compile(text, kBounds);

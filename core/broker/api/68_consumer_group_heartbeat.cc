@@ -3,6 +3,7 @@
 #include "core/protocol/wire/messages/68_consumer_group_heartbeat.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
+#include "core/broker/groups/group_module.h"
 
 namespace ottla::api::consumer_group_heartbeat {
 
@@ -10,7 +11,7 @@ using Request = wire::ConsumerGroupHeartbeatRequest;
 using Response = wire::ConsumerGroupHeartbeatResponse;
 
 void handle(Services& services, RequestContextPtr context, const wire::ConsumerGroupHeartbeatRequest& request) {
-  if (!services.groups->serves(OptionalProtocol::consumer))
+  if (!services.groups->coordinators.serves(OptionalProtocol::consumer))
     return context->respond_with_error<Response>(ErrorCode::unsupported_version);
   handle_for_group<Request, &GroupCoordinator::consumer_heartbeat, refuse_whole<Response>>(services, std::move(context),
                                                                                            request);

@@ -12,7 +12,7 @@
 #include "core/broker/api/share_operation.h"
 #include "core/broker/connection/client_throttle.h"
 #include "core/broker/runtime/metrics.h"
-#include "core/broker/shares/share_manager.h"
+#include "core/broker/shares/share_module.h"
 #include "core/foundation/model/limit_report.h"
 
 namespace ottla::api::share_fetch {

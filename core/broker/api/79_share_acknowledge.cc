@@ -4,7 +4,7 @@
 
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/share_operation.h"
-#include "core/broker/shares/share_manager.h"
+#include "core/broker/shares/share_module.h"
 
 namespace ottla::api::share_acknowledge {
 namespace {

@@ -4,6 +4,7 @@
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/streams_topics.h"
+#include "core/broker/groups/group_module.h"
 
 namespace ottla::api::streams_group_heartbeat {
 namespace {
@@ -24,7 +25,7 @@ void act(GroupCoordinator& coordinator, const Request& request, RequestContext& 
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::StreamsGroupHeartbeatRequest& request) {
-  if (!services.groups->serves(OptionalProtocol::streams))
+  if (!services.groups->coordinators.serves(OptionalProtocol::streams))
     return context->respond_with_error<Response>(ErrorCode::unsupported_version);
   handle_for_group<Request, act, refuse_whole<Response>>(services, std::move(context), request);
 }

@@ -12,7 +12,8 @@
 #include "core/broker/api/arena_list.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
-#include "core/broker/partitions/log_bounds_router.h"
+#include "core/broker/groups/group_module.h"
+#include "core/broker/partitions/partition_module.h"
 #include "core/foundation/model/limits.h"
 
 namespace ottla::api::describe_share_group_offsets {
@@ -111,7 +112,7 @@ class Description : public std::enable_shared_from_this<Description> {
     EndOffsetsRequest request;
     for (const Lagging& lagging : partitions) request.partitions.push_back(lagging.partition);
     ++steps_left_;
-    services_.log_bounds->request(
+    services_.partitions->log_bounds.request(
         leader, std::move(request), [self = shared_from_this(), partitions](const EndOffsetsResponse& bounds) {
           for (size_t i = 0; i < bounds.ends.size(); ++i) {
             if (bounds.ends[i] < Offset(0)) continue;
@@ -144,7 +145,7 @@ void handle(Services& services, RequestContextPtr context, const wire::DescribeS
   const RequestAuthorizer auth = RequestAuthorizer(services, *context).quiet();
   for (const Request::Group& group : request.groups) {
     if (context->may_retry() && auth.find_group(AclOperation::describe, group.group_id.view()).loading)
-      return wait_until_loaded(services, services.groups->shards(), std::move(context), request, &handle);
+      return wait_until_loaded(services, services.groups->coordinators.shards(), std::move(context), request, &handle);
   }
   const auto description = std::make_shared<Description>(services, std::move(context));
   std::set<std::string_view> named;

@@ -7,7 +7,7 @@
 #include "core/access/credentials.h"
 #include "core/broker/api/broker_loggers.h"
 #include "core/broker/api/served.h"
-#include "core/broker/security/audit_log.h"
+#include "core/broker/security/security_module.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/foundation/model/limits.h"
 #include "core/protocol/wire/json.h"
@@ -201,7 +201,7 @@ class AuditedRequest final : public RequestObserver {
       : services_(services), event_(event), request_(request), paid_size_(paid_size) {}
 
   void on_end(RequestContext& context, const OutgoingResponse& outgoing) override {
-    if (paid_size_ == 0 && !services_.audit->records(event_)) return;
+    if (paid_size_ == 0 && !services_.security->audit.records(event_)) return;
     const wire::ApiInfo& api = context.api();
     const void* response = outgoing.response;
     if (outgoing.body.size() == 1)
@@ -211,8 +211,8 @@ class AuditedRequest final : public RequestObserver {
     services_.budget.spend(static_cast<int64_t>((entry.request.size() + entry.response.size()) / kAuditedPerUnit));
     const wire::Field* dry_run = api.request().schema->find("validateOnly");
     if (dry_run != nullptr && wire::value_at<bool>(dry_run->in(request_)) && entry.outcome != AuditOutcome::denied)
-      return services_.audit->refund(entry.principal, entry.client, paid_size_);
-    paid_size_ > 0 ? services_.audit->add_admitted(entry, paid_size_) : services_.audit->add(entry);
+      return services_.security->audit.refund(entry.principal, entry.client, paid_size_);
+    paid_size_ > 0 ? services_.security->audit.add_admitted(entry, paid_size_) : services_.security->audit.add(entry);
   }
 
  private:
@@ -254,7 +254,7 @@ class DelayedAdmission final : public DelayedOperation {
 
 void begin_when_admitted(Services& services, RequestContextPtr context, const void* request, DecodedHandler handler,
                          const AuditLog::Admission& admission) {
-  if (const auto next = services.audit->try_begin(context->principal(), context->client_host(), admission)) {
+  if (const auto next = services.security->audit.try_begin(context->principal(), context->client_host(), admission)) {
     report_limit(*services.sink, Limit::audit_rate, context->account_name());
     const auto resume = [&services, request, handler, admission](RequestContextPtr woken) {
       begin_when_admitted(services, std::move(woken), request, handler, admission);
@@ -299,21 +299,22 @@ class AuditedCreation final : public DelayedOperation {
     entry_.operation = api.name;
     describe_exchange(entry_, api, version, decode_audited(api.request(), creation_.body, version, arena),
                       decode_audited(api.response(), response, version, arena));
-    services_.audit->add_admitted(entry_, paid_size_);
+    services_.security->audit.add_admitted(entry_, paid_size_);
   }
 
   Services& services_;
   AuditEntry entry_;
   const ForwardedRequest creation_;
   const std::unique_ptr<DelayedOperation> parked_;
-  const size_t paid_size_ = services_.audit->admit(creation_.principal, creation_.client_host, creation_.body.size());
+  const size_t paid_size_ =
+      services_.security->audit.admit(creation_.principal, creation_.client_host, creation_.body.size());
 };
 
 }  // namespace
 
 void handle_audited_change(Services& services, RequestContextPtr context, DecodedHandler handler) {
-  AuditLog& log = *services.audit;
-  if (!services.audit->is_within_rate(context->principal(), context->client_host())) {
+  AuditLog& log = services.security->audit;
+  if (!services.security->audit.is_within_rate(context->principal(), context->client_host())) {
     const Instant admission = log.next_admission(context->principal(), context->client_host());
     const auto resume = [&services, handler](RequestContextPtr woken) {
       handle_audited_change(services, std::move(woken), handler);
@@ -348,14 +349,15 @@ void handle_audited_change(Services& services, RequestContextPtr context, Decode
 
 const void* begin_audited_commit(Services& services, RequestContextPtr& context) {
   const auto* request = static_cast<const wire::OffsetCommitRequest*>(decode_body(*context, services));
-  if (request != nullptr && services.audit->records(AuditEvent::offsets) && request->generation_id_or_member_epoch < 0)
+  if (request != nullptr && services.security->audit.records(AuditEvent::offsets) &&
+      request->generation_id_or_member_epoch < 0)
     context->set_observer(std::make_unique<AuditedRequest>(services, AuditEvent::offsets, request, 0));
   return request;
 }
 
 void send_audited_creation(Services& services, const RequestContext& cause, ForwardedRequest creation,
                            std::unique_ptr<DelayedOperation> parked, Instant deadline) {
-  if (services.audit->records(AuditEvent::change))
+  if (services.security->audit.records(AuditEvent::change))
     parked = std::make_unique<AuditedCreation>(services, cause, creation, std::move(parked));
   services.purgatory->send_to_controller({std::move(creation)}, std::move(parked), deadline);
 }

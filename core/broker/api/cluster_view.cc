@@ -1,6 +1,8 @@
 #include "core/broker/api/cluster_view.h"
 
-#include "core/broker/health/isolation_check.h"
+#include "core/broker/control/control_module.h"
+#include "core/broker/health/health_module.h"
+#include "core/broker/partitions/partition_module.h"
 #include "core/replication/controller/replica_placer.h"
 #include "core/replication/replica/replica_manager.h"
 
@@ -18,8 +20,8 @@ bool directory_is_online(const BrokerImage& broker, const Uuid& directory) {
 }  // namespace
 
 ClusterView ClusterView::of(const Services& services, const RequestContext& context) {
-  ClusterView view(*services.image, services.listener_of(context).name, *services.node_liveness, services.now);
-  if (services.isolation->is_isolated()) view.isolated_ = &services;
+  ClusterView view(*services.image, services.listener_of(context).name, services.control->node_liveness, services.now);
+  if (services.health->isolation.is_isolated()) view.isolated_ = &services;
   return view;
 }
 
@@ -49,7 +51,8 @@ BrokerId ClusterView::controller(BrokerId self) const {
 }
 
 BrokerId ClusterView::leader(const PartitionImage& partition) const {
-  if (is_isolated() && partition.leader == isolated_->self && isolated_->replicas->is_leader_uncertain(partition))
+  if (is_isolated() && partition.leader == isolated_->self &&
+      isolated_->partitions->replicas.is_leader_uncertain(partition))
     return kNoBroker;
   return endpoint(partition.leader) == nullptr ? kNoBroker : partition.leader;
 }

@@ -2,8 +2,7 @@
 
 #include <algorithm>
 
-#include "core/broker/partitions/cold_reads.h"
-#include "core/broker/partitions/partition_access.h"
+#include "core/broker/partitions/partition_module.h"
 #include "core/storage/log/files/checksums.h"
 
 namespace ottla {
@@ -64,12 +63,12 @@ bool list_aborted(Services& services, Log& log, const FetchPartition& item, Offs
     return false;
   }
   if (found->needs_cold_read) {
-    read.cold = services.cold_reads->start(log, {.offset = found->cold_offset, .end = end, .size_max = 1});
+    read.cold = services.partitions->cold_reads.start(log, {.offset = found->cold_offset, .end = end, .size_max = 1});
     if (!read.cold) refuse(read, ErrorCode::kafka_storage_error, limits);
     return false;
   }
   const auto aborted =
-      services.fetch_scratch->aborted.array<wire::FetchResponse::AbortedTransaction>(found->aborted.size());
+      services.partitions->fetch_scratch.aborted.array<wire::FetchResponse::AbortedTransaction>(found->aborted.size());
   for (size_t i = 0; i < aborted.size(); ++i) {
     aborted[i] = {.producer_id = found->aborted[i].producer_id.value(),
                   .first_offset = found->aborted[i].first_offset.value()};
@@ -80,7 +79,7 @@ bool list_aborted(Services& services, Log& log, const FetchPartition& item, Offs
 
 void read_records(Services& services, Log& log, FetchPartition& item, Offset end, FetchRead& read,
                   FetchLimits& limits) {
-  const bool waited = item.cold_started && !services.cold_reads->pending(log.number(), item.offset);
+  const bool waited = item.cold_started && !services.partitions->cold_reads.pending(log.number(), item.offset);
   const ReadRequest request{.offset = item.offset,
                             .end = end,
                             .size_max = std::min<int64_t>(std::max(item.size_max, 0), limits.size_left),
@@ -95,7 +94,7 @@ void read_records(Services& services, Log& log, FetchPartition& item, Offset end
     // If the records are still not in memory right after their cold read, the disk cannot read them. At any later time,
     // the cause may just be that their segment has dropped its indexes again.
     const bool has_failed = waited && (item.totals.cold || item.totals.refused);
-    if (has_failed || !services.cold_reads->start(log, request)) {
+    if (has_failed || !services.partitions->cold_reads.start(log, request)) {
       item.cold_started = false;
       return refuse(read, ErrorCode::kafka_storage_error, limits);
     }
@@ -161,9 +160,9 @@ FetchRead read_for_fetch(Services& services, FetchPartition& item, FetchLimits& 
   }
   const PartitionIndex index(item.index);
   const bool any_replica = limits.version >= kFollowerMinVersion && serves_as_follower(services, topic, index);
-  const PartitionAccess access = any_replica
-                                     ? services.partitions->access_replica(topic, index, item.current_leader_epoch)
-                                     : services.partitions->access_leader(topic, index, item.current_leader_epoch);
+  const PartitionAccess access =
+      any_replica ? services.partitions->lookup.access_replica(topic, index, item.current_leader_epoch)
+                  : services.partitions->lookup.access_leader(topic, index, item.current_leader_epoch);
   read.log = access.number;
   // A probe for another log does not count, because a recreated topic reuses the same leader epochs.
   if (read.log != item.log) item.probe_epoch = kNoLeaderEpoch;

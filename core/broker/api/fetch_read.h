@@ -53,20 +53,6 @@ struct FetchRead {
   bool refused = false;
 };
 
-// Scratch memory for building one Fetch response, in addition to the request's arena. The broker has one, which all
-// fetches reuse.
-struct FetchScratch {
-  // There is one slice for each partition that returned records, in the order of the response.
-  std::vector<FileSlice> slices;
-  // This arena holds the partitions' lists of aborted transactions.
-  wire::Arena aborted;
-
-  void clear() {
-    slices.clear();
-    aborted.reset();
-  }
-};
-
 // Reads one partition, and subtracts the bytes from `limits`. The list of aborted transactions is stored in the
 // FetchScratch.
 FetchRead read_for_fetch(Services& services, FetchPartition& item, FetchLimits& limits);

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "core/broker/connection/mutation_charge.h"
-#include "core/broker/health/isolation_check.h"
+#include "core/broker/health/health_module.h"
 #include "core/broker/runtime/metrics.h"
 #include "core/protocol/wire/messages/55_describe_quorum.h"
 
@@ -66,7 +66,7 @@ class DelayedForward final : public DelayedOperation {
 void forward(Services& services, RequestContextPtr context, const void* request, int64_t timeout_ms,
              ForwardErrorResponder refuse) {
   const bool is_change = context->header().api_key != wire::DescribeQuorumRequest::kApi.key;
-  if (is_change && services.isolation->is_isolated()) {
+  if (is_change && services.health->isolation.is_isolated()) {
     return refuse(*context, request, ErrorCode::not_controller,
                   "This broker is cut off from the cluster. Try another broker.");
   }

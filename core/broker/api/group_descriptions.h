@@ -6,6 +6,7 @@
 
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/group_requests.h"
+#include "core/broker/groups/group_module.h"
 
 namespace ottla {
 
@@ -14,14 +15,15 @@ template <OptionalProtocol protocol, class Response, auto are_topics_authorized,
 void describe_groups_of_kind(Services& services, RequestContextPtr context, const Request& request) {
   const RequestAuthorizer auth(services, *context);
   if (context->may_retry() && is_any_loading(auth, AclOperation::describe, request.group_ids))
-    return wait_until_loaded<Request>(services, services.groups->shards(), std::move(context), request,
+    return wait_until_loaded<Request>(services, services.groups->coordinators.shards(), std::move(context), request,
                                       &describe_groups_of_kind<protocol, Response, are_topics_authorized>);
   wire::Arena& arena = context->arena();
   const std::span<wire::String> names = distinct(arena.copy_array(request.group_ids), arena);
   const auto groups = arena.array<typename Response::Group>(names.size());
   for (size_t i = 0; i < groups.size(); ++i) {
     GroupCoordinators::Access access{.error = ErrorCode::unsupported_version};
-    if (services.groups->serves(protocol)) access = auth.find_group(AclOperation::describe, names[i].view());
+    if (services.groups->coordinators.serves(protocol))
+      access = auth.find_group(AclOperation::describe, names[i].view());
     if (names[i].empty() && access.error == ErrorCode::none) access.error = ErrorCode::invalid_group_id;
     groups[i].group_id = names[i];
     if (access.error == ErrorCode::none) {

@@ -11,7 +11,7 @@
 #include "core/broker/api/request_authorizer.h"
 #include "core/broker/api/services.h"
 #include "core/broker/connection/request_context.h"
-#include "core/broker/groups/group_coordinators.h"
+#include "core/broker/groups/group_module.h"
 
 namespace ottla {
 
@@ -99,7 +99,7 @@ void handle_for_group(Services& services, RequestContextPtr context, const M& re
   const GroupCoordinators::Access access =
       RequestAuthorizer(services, *context).find_group(operation, request.group_id.view());
   if (access.loading && context->may_retry())
-    return wait_until_loaded<M>(services, services.groups->shards(), std::move(context), request,
+    return wait_until_loaded<M>(services, services.groups->coordinators.shards(), std::move(context), request,
                                 &handle_for_group<M, act, refuse, operation>);
   if (access.error != ErrorCode::none) return refuse(*context, request, access.error);
   RequestContext& kept = *context;

@@ -9,6 +9,7 @@
 #include "core/broker/api/services.h"
 #include "core/broker/connection/request_context.h"
 #include "core/broker/partitions/coordinator_shards.h"
+#include "core/broker/partitions/partition_module.h"
 #include "core/broker/runtime/purgatory.h"
 
 namespace ottla {
@@ -44,7 +45,7 @@ class DelayedUntilLoaded final : public DelayedOperation {
 
  private:
   [[nodiscard]] bool is_loading(LogNumber log) const {
-    const Replica* replica = services_.replicas->find(log);
+    const Replica* replica = services_.partitions->replicas.find(log);
     return replica != nullptr && replica->state() == ReplicaState::loading;
   }
 
@@ -65,7 +66,7 @@ void wait_until_ready(Services& services, RequestContextPtr context, const M& re
       std::make_unique<DelayedUntilLoaded<M>>(services, std::move(context), request, again, kept), deadline, kept);
   // If the request took several turns, a log may have become ready before the request began to watch it.
   const auto is_done = [&](LogNumber log) {
-    const Replica* replica = services.replicas->find(log);
+    const Replica* replica = services.partitions->replicas.find(log);
     return replica == nullptr || replica->ready() || replica->state() == ReplicaState::failed;
   };
   if (std::any_of(kept.begin(), kept.end(), is_done)) services.purgatory->wake_later(id);

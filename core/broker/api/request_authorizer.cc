@@ -1,7 +1,9 @@
 #include "core/broker/api/request_authorizer.h"
 
 #include "core/access/denial_log.h"
-#include "core/broker/security/audit_log.h"
+#include "core/broker/groups/group_module.h"
+#include "core/broker/security/security_module.h"
+#include "core/broker/transactions/transaction_module.h"
 
 namespace ottla {
 
@@ -19,13 +21,13 @@ TopicLookup RequestAuthorizer::find_topic(Permission permission, const TopicId& 
 
 GroupCoordinators::Access RequestAuthorizer::find_group(Permission permission, std::string_view id) const {
   if (!has_permission(permission, ResourceType::group, id)) return {.error = ErrorCode::group_authorization_failed};
-  return services_->groups->find(id);
+  return services_->groups->coordinators.find(id);
 }
 
 TransactionCoordinators::Access RequestAuthorizer::find_transaction(Permission permission, std::string_view id) const {
   if (!has_permission(permission, ResourceType::transactional_id, id))
     return {.error = ErrorCode::transactional_id_authorization_failed};
-  return services_->transactions->find(id);
+  return services_->transactions->coordinators->find(id);
 }
 
 bool RequestAuthorizer::has_permission(Permission permission, ResourceType type, std::string_view name) const {
@@ -38,9 +40,9 @@ bool RequestAuthorizer::authorize(AclOperation operation, ResourceType type, std
   if (authorizer() == nullptr) return true;
   const Authorizer::Decision decision = authorizer()->authorize(client(), operation, type, name);
   if (!decision.allowed && !is_quiet_)
-    services_->denials->log(*services_->sink, services_->now, client(), {operation, type, name, decision});
+    services_->security->denials.log(*services_->sink, services_->now, client(), {operation, type, name, decision});
   if (!decision.allowed && !is_quiet_)
-    services_->audit->add_denial(client(), context_->api().name, operation, type, name);
+    services_->security->audit.add_denial(client(), context_->api().name, operation, type, name);
   return decision.allowed;
 }
 

@@ -1,7 +1,8 @@
 #include "core/broker/api/share_operation.h"
 
 #include "core/broker/api/request_authorizer.h"
-#include "core/broker/shares/share_manager.h"
+#include "core/broker/partitions/partition_module.h"
+#include "core/broker/shares/share_module.h"
 #include "core/foundation/model/limits.h"
 #include "core/metadata/features.h"
 
@@ -75,7 +76,7 @@ ErrorCode ShareOperation::check_access(const ShareTopicPartition& id) const {
   const TopicLookup topic = RequestAuthorizer(services_, *context_).find_topic(AclOperation::read, id.first);
   if (!topic.allowed) return ErrorCode::topic_authorization_failed;
   if (topic.image == nullptr) return ErrorCode::unknown_topic_id;
-  return services_.partitions->access_leader(topic.image, id.second).error;
+  return services_.partitions->lookup.access_leader(topic.image, id.second).error;
 }
 
 void ShareOperation::acknowledge() {
@@ -139,7 +140,7 @@ CurrentLeader ShareOperation::current_leader(const ShareTopicPartition& id) cons
   const TopicImage* topic =
       RequestAuthorizer(services_, *context_).quiet().find_topic(AclOperation::read, id.first).image;
   return topic == nullptr ? CurrentLeader()
-                          : services_.partitions->current_leader(*topic, id.second, context_->listener());
+                          : services_.partitions->lookup.current_leader(*topic, id.second, context_->listener());
 }
 
 }  // namespace ottla

@@ -6,8 +6,8 @@
 #include "core/broker/api/audited_requests.h"
 #include "core/broker/connection/client_throttle.h"
 #include "core/broker/connection/mutation_charge.h"
-#include "core/broker/groups/group_coordinators.h"
-#include "core/broker/security/audit_log.h"
+#include "core/broker/groups/group_module.h"
+#include "core/broker/security/security_module.h"
 #include "core/coordinators/group/state/wire_values.h"
 #include "core/protocol/wire/messages/19_create_topics.h"
 
@@ -45,7 +45,7 @@ class DelayedStreamsTopics final : public DelayedOperation {
 
  private:
   bool end(std::string refusal) {
-    if (GroupCoordinator* coordinator = services_.groups->find(group_).coordinator)
+    if (GroupCoordinator* coordinator = services_.groups->coordinators.find(group_).coordinator)
       coordinator->streams().on_topic_creation_ended(group_, std::move(refusal));
     return true;
   }
@@ -73,7 +73,7 @@ bool create_streams_topics(Services& services, RequestContext& member, std::stri
                            std::span<const StreamsTopic> topics) {
   const auto quota = member.throttle() == nullptr ? nullptr : member.throttle()->mutation_bucket();
   if (quota != nullptr && quota->tokens.paid_until() > services.now) return false;
-  if (!services.audit->is_within_rate(member.principal(), member.client_host())) return false;
+  if (!services.security->audit.is_within_rate(member.principal(), member.client_host())) return false;
   topics = topics_of_one_request(topics);
   wire::Arena& arena = member.arena();
   wire::CreateTopicsRequest request;

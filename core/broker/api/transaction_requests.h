@@ -10,8 +10,8 @@
 #include "core/broker/api/request_authorizer.h"
 #include "core/broker/api/services.h"
 #include "core/broker/connection/request_context.h"
-#include "core/broker/partitions/confirmation_wait.h"
-#include "core/broker/transactions/transaction_coordinators.h"
+#include "core/broker/partitions/partition_module.h"
+#include "core/broker/transactions/transaction_module.h"
 
 namespace ottla {
 
@@ -29,7 +29,7 @@ class TransactionRequest final : public TransactionReply {
   void prepare(const TransactionResult& result) override { result_ = result; }
   void send() override {
     if (result_.error == ErrorCode::none) return respond_(*context_, request_, result_);
-    services_.confirmations->report_when_confirmed(
+    services_.partitions->confirmations.report_when_confirmed(
         log_, result_.error, [context = std::move(context_), &request = request_, respond = respond_](ErrorCode error) {
           respond(*context, request, {error});
         });
@@ -56,7 +56,7 @@ TransactionCoordinators::Access find_transaction_coordinator(Services& services,
   const TransactionCoordinators::Access access =
       RequestAuthorizer(services, *context).find_transaction(AclOperation::write, id);
   if (access.loading && context->may_retry()) {
-    wait_until_loaded<M>(services, services.transactions->shards(), std::move(context), request, again);
+    wait_until_loaded<M>(services, services.transactions->coordinators->shards(), std::move(context), request, again);
     return {};
   }
   if (access.error == ErrorCode::none) return access;

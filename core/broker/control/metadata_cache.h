@@ -12,7 +12,8 @@
 #include <vector>
 
 #include "core/broker/control/node_liveness.h"
-#include "core/broker/effects.h"
+#include "core/broker/runtime/listener.h"
+#include "core/foundation/base/bytes.h"
 #include "core/foundation/base/hash_map.h"
 #include "core/foundation/base/turn_budget.h"
 #include "core/foundation/model/limits.h"

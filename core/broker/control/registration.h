@@ -43,7 +43,7 @@ class Registration {
   // An overdue request sets no deadline. It is waiting for a controller or for the metadata image, and a change of
   // either causes a turn.
   [[nodiscard]] Instant next_deadline() const {
-    const bool waits = in_flight_.has_value() || may_stop_ || !error_.empty() || next_ <= now_;
+    const bool waits = in_flight_.has_value() || may_stop() || !error_.empty() || next_ <= now_;
     return std::min(waits ? Instant::never() : next_, has_warned_ ? Instant::never() : warn_at_);
   }
   // Sends the registration or heartbeat if one is due. `image` is the newest metadata image, and `controller` is the
@@ -81,12 +81,25 @@ class Registration {
   // Starts asking the controller for permission to stop. A broker that has not registered yet may stop at once.
   void begin_controlled_shutdown();
   // Lets the broker stop without notifying the controller.
-  void skip_controlled_shutdown() { may_stop_ = true; }
+  void skip_controlled_shutdown() { shutdown_ = Shutdown::skipped; }
   // Returns whether the controller has agreed to the shutdown, cannot write its agreement, or need not be asked. No
   // more requests are sent after that.
-  [[nodiscard]] bool may_stop() const { return may_stop_; }
+  [[nodiscard]] bool may_stop() const { return shutdown_ == Shutdown::skipped || shutdown_ == Shutdown::allowed; }
 
  private:
+  // A broker that somebody removes from the cluster while it runs becomes unregistered again.
+  enum class State : uint8_t { unregistered, fenced, unfenced };
+  enum class Shutdown : uint8_t {
+    none,
+    // The broker stops without notifying the controller.
+    skipped,
+    // The next heartbeat asks the controller for a controlled shutdown.
+    wanted,
+    // The last request was such a heartbeat.
+    requested,
+    allowed,
+  };
+
   static constexpr Duration kRetryDelay = Duration::from_ms(500);
   // An election takes less than this time, so a longer absence of a controller is logged as a warning.
   static constexpr Duration kNoControllerMax = Duration::from_s(3);
@@ -94,7 +107,11 @@ class Registration {
   static constexpr Duration kPollDelay = Duration::from_ms(50);
 
   // A node without directories is never unfenced.
-  [[nodiscard]] bool has_joined() const { return unfenced_ || (broker_.directories.empty() && epoch_ >= 0); }
+  [[nodiscard]] bool has_joined() const {
+    return state_ == State::unfenced || (broker_.directories.empty() && is_registered());
+  }
+  [[nodiscard]] bool is_registered() const { return state_ != State::unregistered; }
+  [[nodiscard]] bool is_shutting_down() const { return shutdown_ >= Shutdown::wanted; }
   [[nodiscard]] bool has_stale_directories(const MetadataImage& image) const;
   void watch_controller(bool leads);
   void on_error(const ControllerResponse& response);
@@ -133,11 +150,8 @@ class Registration {
   Offset awaited_end_{0};
   // The last heartbeat reported this metadata offset to the controller.
   Offset reported_end_{0};
-  bool unfenced_ = false;
-  bool shutting_down_ = false;
-  // This is true if the last request was a heartbeat with wants_shutdown.
-  bool sent_shutdown_ = false;
-  bool may_stop_ = false;
+  State state_ = State::unregistered;
+  Shutdown shutdown_ = Shutdown::none;
 };
 
 }  // namespace ottla

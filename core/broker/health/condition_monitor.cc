@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/broker/api/services.h"
+#include "core/broker/health/health_module.h"
 #include "core/broker/peers/peer_requests.h"
 #include "core/foundation/base/ascii.h"
 #include "core/replication/replica/replica_manager.h"
@@ -10,7 +10,7 @@
 namespace ottla {
 namespace {
 
-constexpr void (*kConditionChecks[])(const Services&, ConditionSet&) = {
+constexpr void (*kConditionChecks[])(const HealthModule&, ConditionSet&) = {
 #define OTTLA_CONDITION(code, check, severity, scope, problem, remedy) check,
 #include "core/foundation/model/conditions.inc"
 #undef OTTLA_CONDITION
@@ -60,38 +60,38 @@ Duration ConditionSet::observe(Condition symptom, LogNumber log, Offset position
   return known.duration;
 }
 
-ConditionMonitor::ConditionMonitor(const Services& services) : services_(services) {
-  services.peer_requests->serve<ConditionsRequest>([this](const Requester& requester, const ConditionsRequest&) {
-    services_.peer_requests->respond(requester, ConditionsResponse{reports()});
+ConditionMonitor::ConditionMonitor(const HealthModule& node, PeerRequests& peers) : node_(node) {
+  peers.serve<ConditionsRequest>([this, &peers](const Requester& requester, const ConditionsRequest&) {
+    peers.respond(requester, ConditionsResponse{reports()});
   });
 }
 
-Duration ConditionMonitor::cost() const { return Duration::from_us(std::ssize(services_.replicas->table().all())); }
+Duration ConditionMonitor::cost() const { return Duration::from_us(std::ssize(node_.replicas.table().all())); }
 
 Duration ConditionMonitor::interval() const { return std::max(Duration::from_s(1), cost() * 200); }
 
 void ConditionMonitor::refresh() {
-  const Duration elapsed = checked_at_ == Instant::never() ? interval() : services_.now - checked_at_;
+  const Duration elapsed = checked_at_ == Instant::never() ? interval() : node_.broker.now - checked_at_;
   if (elapsed < cost() * 10) return;
-  checked_at_ = services_.now;
+  checked_at_ = node_.broker.now;
   found_.since_last_run_ = std::min(elapsed, interval() * 3);
   found_.raised_ = {};
   for (auto& [key, symptom] : found_.symptoms_) symptom.is_observed = false;
   for (const auto* check = std::begin(kConditionChecks); check != std::end(kConditionChecks); ++check) {
-    if (std::find(std::begin(kConditionChecks), check, *check) == check) (*check)(services_, found_);
+    if (std::find(std::begin(kConditionChecks), check, *check) == check) (*check)(node_, found_);
   }
   std::erase_if(found_.symptoms_, [](const auto& each) { return !each.second.is_observed; });
 }
 
 // A condition that spreads is logged again whenever its count has doubled.
 void ConditionMonitor::tick() {
-  if (services_.now < next_log_) return;
-  next_log_ = services_.now + interval();
+  if (node_.broker.now < next_log_) return;
+  next_log_ = node_.broker.now + interval();
   refresh();
   for (size_t row = 0; row < logged_counts_.size(); ++row) {
     const int64_t count = found_.raised_[row].count;
     int64_t& logged = logged_counts_[row];
-    if (count == 0 && logged > 0) services_.sink->info("a condition has ended", {{"code", kConditions[row].code}});
+    if (count == 0 && logged > 0) node_.broker.sink->info("a condition has ended", {{"code", kConditions[row].code}});
     if (count > 0 && count < 2 * logged) continue;
     logged = count;
     if (count == 0) continue;
@@ -100,14 +100,14 @@ void ConditionMonitor::tick() {
     const LogField fields[] = {{"severity", kSeverityNames[static_cast<size_t>(report.severity)]},
                                {"code", report.code},
                                {"remedy", report.remedy}};
-    if (services_.sink->is_enabled(level)) services_.sink->write(level, report.problem, fields);
+    if (node_.broker.sink->is_enabled(level)) node_.broker.sink->write(level, report.problem, fields);
   }
 }
 
 ConditionReport ConditionMonitor::report_of(size_t row) const {
   const ConditionInfo& info = kConditions[row];
   const ConditionSet::Raised& raised = found_.raised_[row];
-  const std::string node = "node " + std::to_string(services_.self.value());
+  const std::string node = "node " + std::to_string(node_.broker.self.value());
   const std::string subject = raised.subjects.empty() ? "" : raised.subjects.front();
   ConditionReport report{.code = std::string(info.code),
                          .severity = info.severity,

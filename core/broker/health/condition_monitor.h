@@ -21,7 +21,8 @@
 
 namespace ottla {
 
-struct Services;
+class HealthModule;
+class PeerRequests;
 
 class ConditionSet {
  public:
@@ -51,7 +52,7 @@ class ConditionSet {
   Duration since_last_run_;
 };
 
-#define OTTLA_CONDITION(code, check, severity, scope, problem, remedy) void check(const Services&, ConditionSet&);
+#define OTTLA_CONDITION(code, check, severity, scope, problem, remedy) void check(const HealthModule&, ConditionSet&);
 #include "core/foundation/model/conditions.inc"
 #undef OTTLA_CONDITION
 
@@ -60,8 +61,8 @@ std::string rough_duration_text(Duration duration);
 
 class ConditionMonitor {
  public:
-  // The services must outlive this object.
-  explicit ConditionMonitor(const Services& services);
+  // Both arguments must outlive this object.
+  ConditionMonitor(const HealthModule& node, PeerRequests& peers);
 
   // The monitor needs no deadline, because heartbeats cause turns often enough.
   void tick();
@@ -75,7 +76,7 @@ class ConditionMonitor {
   void refresh();
   [[nodiscard]] ConditionReport report_of(size_t row) const;
 
-  const Services& services_;
+  const HealthModule& node_;
   ConditionSet found_;
   Instant checked_at_ = Instant::never();
   Instant next_log_;

@@ -1,9 +1,8 @@
 // The checks for work that has stalled. They look at what clients would notice, and so need not know the cause.
 #include <algorithm>
 
-#include "core/broker/api/services.h"
 #include "core/broker/groups/group_coordinators.h"
-#include "core/broker/health/condition_monitor.h"
+#include "core/broker/health/health_module.h"
 #include "core/broker/transactions/transaction_coordinators.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/replication/replica/replica_manager.h"
@@ -65,15 +64,15 @@ void check_coordinators(const CoordinatorShards& shards, ConditionSet& found) {
 
 }  // namespace
 
-void check_progress(const Services& node, ConditionSet& found) {
-  const Duration timeout_max = Duration::from_ms(node.settings->get(settings::kTransactionMaxTimeoutMs));
-  for (const std::unique_ptr<Replica>& replica : node.replicas->table().all()) {
+void check_progress(const HealthModule& node, ConditionSet& found) {
+  const Duration timeout_max = Duration::from_ms(node.broker.settings->get(settings::kTransactionMaxTimeoutMs));
+  for (const std::unique_ptr<Replica>& replica : node.replicas.table().all()) {
     if (!replica->ready() || !replica->is_leader() || replica->is_leader_uncertain()) continue;
     check_high_watermark(*replica, found);
     check_last_stable_offset(*replica, timeout_max, found);
   }
-  check_coordinators(node.groups->shards(), found);
-  check_coordinators(node.transactions->shards(), found);
+  check_coordinators(node.groups.shards(), found);
+  check_coordinators(node.transactions.shards(), found);
 }
 
 }  // namespace ottla

@@ -80,7 +80,7 @@ inline bool is_non_retriable(ErrorCode error) { return error != ErrorCode::none 
 class LeadershipConfirmations {
  public:
   // All arguments must outlive this object.
-  LeadershipConfirmations(const BrokerState& broker, ReplicaManager* replicas, Purgatory& purgatory)
+  LeadershipConfirmations(const BrokerState& broker, ReplicaManager& replicas, Purgatory& purgatory)
       : broker_(broker), replicas_(replicas), purgatory_(purgatory) {}
 
   // Calls `respond` when all probes have an outcome or `at_most` has passed, and at once if there are no probes. A
@@ -95,11 +95,11 @@ class LeadershipConfirmations {
     logs.erase(std::unique(logs.begin(), logs.end()), logs.end());
     // If the request took several turns, the followers may have confirmed its probes already, and nothing would wake
     // it.
-    const Replica* last = replicas_->find(probes.back().log);
+    const Replica* last = replicas_.find(probes.back().log);
     const bool may_be_known =
         last == nullptr || last->leader_epoch() != probes.back().epoch || probes.back().is_confirmed(*last);
     const DelayedId id = purgatory_.park(std::make_unique<DelayedLeadershipCheck<Respond>>(
-                                             *replicas_, std::move(probes), is_read_only, std::move(respond)),
+                                             replicas_, std::move(probes), is_read_only, std::move(respond)),
                                          broker_.now + at_most, logs);
     if (may_be_known) purgatory_.wake_later(id);
   }
@@ -113,7 +113,7 @@ class LeadershipConfirmations {
   void report_when_confirmed(LogNumber log, ErrorCode error, Report report) {
     std::vector<LeadershipProbe> probes;
     if (is_non_retriable(error)) {
-      Replica* replica = replicas_->find(log);
+      Replica* replica = replicas_.find(log);
       const uint64_t probe_number = replica == nullptr ? 0 : replica->request_leadership_check();
       if (probe_number != 0) probes.push_back({log, replica->leader_epoch(), probe_number});
     }
@@ -125,7 +125,7 @@ class LeadershipConfirmations {
 
  private:
   const BrokerState& broker_;
-  ReplicaManager* const replicas_;
+  ReplicaManager& replicas_;
   Purgatory& purgatory_;
 };
 

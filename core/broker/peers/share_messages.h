@@ -1,4 +1,4 @@
-// The messages that the leader of a share-partition sends (share_router.h), and their response. They require
+// The messages that the leader of a share-partition sends (partitions/leader_router.h), and their response. They require
 // share.version 1, and dead letters require share.version 2.
 #pragma once
 

@@ -12,13 +12,14 @@
 #include <utility>
 #include <vector>
 
-#include "core/broker/effects.h"
 #include "core/broker/registry/registry_access.h"
 #include "core/broker/registry/registry_view.h"
 #include "core/broker/registry/schema_jobs.h"
 #include "core/broker/registry/user_shares.h"
 #include "core/broker/runtime/broker_state.h"
+#include "core/broker/runtime/output.h"
 #include "core/broker/security/http_authenticator.h"
+#include "core/foundation/http/message.h"
 
 namespace ottla {
 

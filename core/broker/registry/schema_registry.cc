@@ -41,8 +41,6 @@ bool SchemaRegistry::turn(bool is_ready) {
   return coordinator_.turn() || moved;
 }
 
-void SchemaRegistry::collect(Effects& effects) { requests_.collect(effects.http_responses); }
-
 int64_t SchemaRegistry::turn_work() const {
   return coordinator_.turn_work() + view_.turn_work() + requests_.turn_work();
 }

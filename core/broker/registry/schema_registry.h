@@ -43,7 +43,6 @@ class SchemaRegistry {
   [[nodiscard]] Instant next_deadline() const;
   // Returns true if anything happened. `is_ready` says that the broker has begun to serve clients.
   bool turn(bool is_ready);
-  void collect(Effects& effects);
   [[nodiscard]] int64_t turn_work() const;
   // Returns why the coordinator can no longer replay its log, or an empty string if it can.
   [[nodiscard]] std::string error() const { return coordinator_.error(); }

@@ -1,6 +1,6 @@
 // The values that all parts of a broker read: its identity, its settings, the current metadata image and the time. The
-// broker updates them during each turn. This struct holds no components: each component names the others that it needs
-// in its constructor.
+// broker updates them during each turn. This struct holds no components. A component names those that it needs in its
+// constructor, and its module passes them in.
 #pragma once
 
 #include <memory>
@@ -48,7 +48,7 @@ struct BrokerState {
   // The time is updated at each tick.
   Instant now;
   Timestamp wall;
-  // This budget limits the work on requests in one turn. Broker::tick() explains when it is renewed.
+  // This budget limits the work on requests in one turn. BrokerRuntime::expire_requests() explains when it is renewed.
   TurnBudget budget;
   // The epoch is -1 until the broker has registered.
   int64_t broker_epoch = -1;

@@ -12,6 +12,7 @@
 namespace ottla {
 
 using ConnectionId = StrongId<struct ConnectionIdTag, uint64_t>;
+using HttpCallId = StrongId<struct HttpCallIdTag, uint64_t>;
 
 // An output is either bytes in memory or a slice of a file. For a slice, slice.file is set and `bytes` is empty. The
 // data stays valid as long as the output exists.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/broker/partitions/internal_producer.h"
 #include "core/broker/runtime/internal_topics.h"
 #include "core/broker/runtime/prometheus_page.h"
 #include "core/broker/runtime/purgatory.h"
@@ -333,8 +334,8 @@ void AuditLog::send_batch(TopicId topic, size_t partition) {
   for (size_t at = 0; at < queue.batch_count; ++at)
     builder.append({.timestamp = queue.entries[at].first, .value = BytesView::of(queue.entries[at].second)});
   builder.finish();
-  write_batch_(topic, PartitionIndex(static_cast<int32_t>(partition)), batch.freeze(),
-               [this, &queue](ErrorCode error) { on_response(queue, error); });
+  producer_.produce(topic, PartitionIndex(static_cast<int32_t>(partition)), batch.freeze(),
+                    [this, &queue](ErrorCode error) { on_response(queue, error); });
 }
 
 void AuditLog::on_response(Queue& queue, ErrorCode error) {

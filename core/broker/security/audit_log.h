@@ -29,17 +29,16 @@
 
 namespace ottla {
 
+class InternalProducer;
 class Purgatory;
 
 class AuditLog {
  public:
-  // Sends a record batch to the leader of a partition. The callback is called once, in a later step of the turn.
-  using WriteBatch = std::function<void(TopicId, PartitionIndex, Bytes, std::function<void(ErrorCode)>)>;
-
-  // The broker's state and the purgatory must outlive this object.
-  AuditLog(const BrokerState& broker, Purgatory& purgatory) : broker_(broker), purgatory_(purgatory) { reconfigure(); }
-  // The writer must be set before the first turn.
-  void set_writer(WriteBatch write_batch) { write_batch_ = std::move(write_batch); }
+  // All arguments must outlive this object.
+  AuditLog(const BrokerState& broker, Purgatory& purgatory, InternalProducer& producer)
+      : broker_(broker), purgatory_(purgatory), producer_(producer) {
+    reconfigure();
+  }
 
   // Reads the node's settings again.
   void reconfigure();
@@ -127,7 +126,7 @@ class AuditLog {
 
   const BrokerState& broker_;
   Purgatory& purgatory_;
-  WriteBatch write_batch_;
+  InternalProducer& producer_;
   // The mask has one bit for each kind of event that is recorded.
   unsigned events_ = 0;
   Pool admin_changes_;

@@ -3,8 +3,10 @@
 
 #include <string>
 
-#include "core/broker/broker.h"
+#include "core/broker/runtime/listener.h"
 #include "core/foundation/base/result.h"
+#include "core/foundation/model/principal.h"
+#include "core/metadata/image.h"
 
 namespace ottla {
 

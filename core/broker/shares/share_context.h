@@ -17,12 +17,13 @@ namespace ottla {
 
 class ColdReads;
 class Metrics;
+class InternalProducer;
 class PartitionLookup;
 class SharePartitionLeader;
-class ShareRouter;
+class ShareStateRouter;
 class TopicConfigCache;
 
-// The other parts of the broker that share groups use. They must outlive the ShareManager.
+// The other parts of the broker that share groups use. They must outlive the ShareModule.
 struct ShareDependencies {
   const BrokerState& broker;
   PartitionLookup& partitions;
@@ -30,7 +31,8 @@ struct ShareDependencies {
   ColdReads& cold_reads;
   JobQueue& jobs;
   Purgatory& purgatory;
-  ShareRouter& router;
+  ShareStateRouter& router;
+  InternalProducer& producer;
   Metrics& metrics;
 };
 

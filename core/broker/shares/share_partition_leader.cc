@@ -3,9 +3,10 @@
 #include <algorithm>
 #include <functional>
 
+#include "core/broker/partitions/internal_producer.h"
 #include "core/broker/partitions/partition_access.h"
 #include "core/broker/runtime/metrics.h"
-#include "core/broker/shares/share_router.h"
+#include "core/broker/shares/share_state_router.h"
 #include "core/coordinators/share/truncation.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/storage/log/read/offset_for_time.h"
@@ -411,8 +412,7 @@ void SharePartitionLeader::send_dead_letters(const DeadLetterJob& letters) {
     state_->set_dead_letter_problem("");
     next_dead_letters_ = now();
   });
-  context_.router.write_dead_letters(letters.input().topic, letters.input().partition, letters.batch(),
-                                     std::move(on_written));
+  context_.producer.produce(letters.input().topic, letters.input().partition, letters.batch(), std::move(on_written));
 }
 
 void SharePartitionLeader::report_dead_letter_problem(const std::string& problem) {

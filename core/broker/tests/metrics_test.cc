@@ -5,7 +5,8 @@
 #include <set>
 #include <sstream>
 
-#include "core/broker/metrics_page.h"
+#include "core/broker/groups/group_lag.h"
+#include "core/broker/runtime/metrics_page.h"
 #include "core/broker/runtime/prometheus_page.h"
 #include "core/broker/tests/broker_testing.h"
 
@@ -16,7 +17,7 @@ Instant at_us(int64_t us) { return Instant() + Duration::from_us(us); }
 
 std::string page_of(const Metrics& metrics) {
   std::string page;
-  write_metrics_page(page, metrics, nullptr, nullptr);
+  write_metrics_page(page, metrics, nullptr);
   return page;
 }
 

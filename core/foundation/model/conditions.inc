@@ -1,6 +1,6 @@
 // All that a node can find wrong with itself: OTTLA_CONDITION(code, check, severity, scope, problem, remedy).
 //
-// `check` names the function in core/broker/conditions that raises the condition. The texts may contain {node}, and the
+// `check` names the function in core/broker/health that raises the condition. The texts may contain {node}, and the
 // {subject} and {detail} of the first finding. The log, the gauge ottla_condition, `ottla cluster` and the console take
 // them from here, and `make docs-update` writes the alert rules and docs/reference/problems.md. A released code keeps
 // its meaning. The most urgent conditions come first.

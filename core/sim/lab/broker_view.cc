@@ -1,6 +1,10 @@
 #include "core/sim/lab/broker_view.h"
 
 #include "core/broker/broker_parts.h"
+#include "core/broker/control/control_module.h"
+#include "core/broker/groups/group_module.h"
+#include "core/broker/partitions/partition_module.h"
+#include "core/broker/transactions/transaction_module.h"
 #include "core/replication/replica/durability_policy.h"
 
 namespace ottla::sim {
@@ -37,18 +41,18 @@ auto& parts_of(const Broker& broker) { return *parts_pointer_of(broker); }
 const Replica* BrokerView::replica(const TopicPartition& partition) const {
   const TopicImage* topic = broker_.ready() ? broker_.image()->find_topic(partition.topic) : nullptr;
   if (topic == nullptr) return nullptr;
-  auto& replicas = *parts_of(broker_).replicas;
+  auto& replicas = parts_of(broker_).partitions->replicas;
   const Log* log = replicas.logs().find(*topic, partition.partition);
   return log == nullptr ? nullptr : replicas.find(log->number());
 }
 
 std::string BrokerView::full_disk_of(const Replica& leader) const {
-  return parts_of(broker_).replicas->full_disk_of(leader);
+  return parts_of(broker_).partitions->replicas.full_disk_of(leader);
 }
 
 const GroupCoordinator* BrokerView::groups() const {
   if (!broker_.ready()) return nullptr;
-  for (const auto& shard : parts_of(broker_).groups->all()) {
+  for (const auto& shard : parts_of(broker_).groups->coordinators.all()) {
     if (shard.coordinator != nullptr) return shard.coordinator;
   }
   return nullptr;
@@ -56,7 +60,7 @@ const GroupCoordinator* BrokerView::groups() const {
 
 const TransactionCoordinator* BrokerView::transactions() const {
   if (!broker_.ready()) return nullptr;
-  for (const auto& shard : parts_of(broker_).transactions->all()) {
+  for (const auto& shard : parts_of(broker_).transactions->coordinators->all()) {
     if (shard.coordinator != nullptr) return shard.coordinator;
   }
   return nullptr;
@@ -74,9 +78,9 @@ std::vector<std::pair<BrokerId, KnownReplica>> known_replicas(BrokerId node, con
 
 // The sessions have a clock of their own, which stands still while the node is paused.
 std::optional<BrokerView::BrokerSession> BrokerView::broker_session(BrokerId node) const {
-  const auto& controller = parts_of(broker_).controller;
-  if (controller == nullptr || !controller->is_active()) return std::nullopt;
-  const BrokerSessions& sessions = sessions_of(*controller);
+  const auto& controller = parts_of(broker_).control->controller;
+  if (!controller.is_active()) return std::nullopt;
+  const BrokerSessions& sessions = sessions_of(controller);
   const auto found = session_map_of(sessions).find(node);
   if (found == session_map_of(sessions).end()) return std::nullopt;
   return BrokerSession{last_tick_of(sessions) + (found->second.end - sessions.clock()), timeout_of(sessions)};
@@ -99,7 +103,7 @@ std::vector<BrokerView::MemberSession> BrokerView::member_sessions(const std::st
 }
 
 Instant BrokerView::election_deadline() const {
-  return context_of(*parts_of(broker_).quorum).election_timer.deadline();
+  return context_of(parts_of(broker_).control->quorum).election_timer.deadline();
 }
 
 Instant BrokerView::leaves_isr_at(const Replica& leader, BrokerId follower) const {
@@ -111,11 +115,11 @@ Instant BrokerView::leaves_isr_at(const Replica& leader, BrokerId follower) cons
 }
 
 BrokerId BrokerView::vote() const {
-  const raft::ElectionState& election = context_of(*parts_of(broker_).quorum).election;
+  const raft::ElectionState& election = context_of(parts_of(broker_).control->quorum).election;
   return election.vote().epoch == election.epoch() ? election.vote().candidate.id : kNoBroker;
 }
 
-size_t BrokerView::voter_count() const { return parts_of(broker_).quorum->voters().count(); }
+size_t BrokerView::voter_count() const { return parts_of(broker_).control->quorum.voters().count(); }
 
 int32_t BrokerView::min_isr(const TopicImage& topic) const {
   return min_isr_of(parts_of(broker_).topic_settings(topic));

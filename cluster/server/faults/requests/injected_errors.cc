@@ -11,9 +11,8 @@
 #include "cluster/server/faults/requests/messages.h"
 #include "core/broker/api/append_queue.h"
 #include "core/broker/api/services.h"
-#include "core/broker/partitions/partition_access.h"
-#include "core/broker/partitions/rejected_batches.h"
-#include "core/broker/shares/share_manager.h"
+#include "core/broker/partitions/partition_module.h"
+#include "core/broker/shares/share_module.h"
 #include "core/protocol/wire/frame.h"
 #include "core/protocol/wire/messages/00_produce.h"
 #include "core/protocol/wire/messages/01_fetch.h"
@@ -180,10 +179,12 @@ void note_rejected_batches(const Request& request, Services& services) {
     if (!target.is_withheld() || !target.partition || !is_retriable(target.error)) continue;
     services.append_queue->flush();  // an earlier batch that is appended later would clear the note
     const TopicImage* topic = services.image->find_topic(target.topic);
-    const Replica* replica = services.partitions->access_leader(topic, PartitionIndex(*target.partition)).replica;
+    const Replica* replica =
+        services.partitions->lookup.access_leader(topic, PartitionIndex(*target.partition)).replica;
     const auto& partition = *static_cast<const wire::ProduceRequest::Partition*>(target.elements[1]);
     const auto batch = BatchView::only(partition.records.or_empty().view());
-    if (replica != nullptr && batch.ok()) services.rejected_batches->refused(replica->log(), *batch, target.error);
+    if (replica != nullptr && batch.ok())
+      services.partitions->rejected_batches.refused(replica->log(), *batch, target.error);
   }
 }
 

@@ -7,8 +7,8 @@
 #include "cluster/server/faults/requests/messages.h"
 #include "core/broker/api/request_authorizer.h"
 #include "core/broker/api/services.h"
-#include "core/broker/partitions/fetch_sessions.h"
-#include "core/broker/shares/share_manager.h"
+#include "core/broker/partitions/partition_module.h"
+#include "core/broker/shares/share_module.h"
 #include "core/protocol/wire/messages/00_produce.h"
 #include "core/protocol/wire/messages/01_fetch.h"
 #include "core/protocol/wire/messages/03_metadata.h"
@@ -91,7 +91,7 @@ class TargetFinder {
   }
 
   void add_implied(const wire::FetchRequest& fetch) {
-    const FetchSession* session = services_.fetch_sessions->find(fetch.session_id);
+    const FetchSession* session = services_.partitions->fetch_sessions.find(fetch.session_id);
     if (session == nullptr || fetch.session_epoch <= 0) return;
     const Partitions mentioned = mentioned_partitions(fetch);
     for (const FetchPartition& item : session->items) {

@@ -1,8 +1,9 @@
 #include "core/broker/tests/api/handler_testing.h"
 
-#include "core/broker/control/metadata_cache.h"
-#include "core/broker/partitions/confirmation_wait.h"
-#include "core/broker/transactions/transaction_check.h"
+#include "core/broker/control/control_module.h"
+#include "core/broker/groups/group_module.h"
+#include "core/broker/partitions/partition_module.h"
+#include "core/broker/transactions/transaction_module.h"
 #include "core/metadata/tests/image_testing.h"
 #include "core/protocol/wire/frame.h"
 #include "core/protocol/wire/records/metadata_settings.h"
@@ -55,27 +56,15 @@ class Handlers::Owner final : public RequestOwner {
   bool open_ = true;
 };
 
-Handlers::Handlers(BrokerId self) : services(self, settings, log, entropy) {
-  services.budget = TurnBudget(INT64_MAX);  // there are no turns here
+Handlers::Handlers(BrokerId self)
+    : services({.settings = &settings, .disks = {&disk}, .listeners = {}, .sink = &log, .entropy = &entropy}, self,
+               Instant(), Timestamp()) {
+  OTTLA_ASSERT(services.open().ok());
+  // There are no turns here, so nothing would renew the budget during a request.
+  services.budget = TurnBudget(INT64_MAX);
   services.cluster_id = "a-cluster";
   services.listeners = &listeners;
-  services.image = MetadataImage::empty();
   services.purgatory->set_controller(controller);
-  Purgatory* purgatory = services.purgatory.get();
-  services.groups = std::make_unique<GroupCoordinators>(
-      GroupCoordinators::Options{
-          .self = self, .node = &settings, .purgatory = purgatory, .entropy = &entropy, .sink = &log},
-      services.now, services.wall);
-  services.transactions = std::make_unique<TransactionCoordinators>(
-      TransactionCoordinators::Options{.self = self,
-                                       .node = &settings,
-                                       .producer_ids = services.producer_ids.get(),
-                                       .purgatory = purgatory,
-                                       .sink = &log},
-      services.now, services.wall);
-  services.confirmations = std::make_unique<LeadershipConfirmations>(services, nullptr, *purgatory);
-  services.transaction_checks = std::make_unique<TransactionChecks>(services, *services.transactions,
-                                                                    *services.confirmations, *purgatory, nullptr);
   RecordList records;
   records.add(wire::FeatureLevelRecord{.name = kMetadataVersion, .feature_level = kMetadataVersionLevel});
   apply(records);
@@ -133,7 +122,7 @@ void Handlers::set_config(ConfigResource::Type type, std::string_view resource, 
 
 void Handlers::apply(const RecordList& records) {
   const ImagePtr before = std::exchange(services.image, metadata_testing::applied(services.image, records));
-  services.node_liveness->apply(*MetadataDelta::between(before, services.image), services.now);
+  services.control->node_liveness.apply(*MetadataDelta::between(before, services.image), services.now);
   services.topics->invalidate_all();
   services.purgatory->on_log_advanced(kMetadataChangeKey);
 }
@@ -142,7 +131,7 @@ void Handlers::send(int16_t key, wire::Version version, BytesView body) {
   services.budget.renew();
   response_.reset();
   closed_because_.clear();
-  services.metadata_cache->budget.renew();
+  services.control->metadata_cache.budget.renew();
   arena_.reset();
   api_ = wire::find_api(key);
   BytesBuffer frame;
@@ -174,7 +163,7 @@ void Handlers::controller_responds(ControllerResponse response) {
 
 void Handlers::pass(Duration time) {
   services.now = services.now + time;
-  services.metadata_cache->budget.renew();
+  services.control->metadata_cache.budget.renew();
   services.purgatory->tick(services.now);
 }
 

@@ -26,6 +26,7 @@
 #include "core/broker/transactions/transaction_coordinators.h"
 #include "core/metadata/records.h"
 #include "core/sim/seeded_entropy.h"
+#include "core/sim/sim_disk.h"
 #include "core/sim/sim_log.h"
 
 namespace ottla {
@@ -108,7 +109,9 @@ class Handlers {
   ScriptedController controller;
   sim::SimLog log;
   sim::SeededEntropy entropy{1};
-  Services services;       // its coordinators have no groups and no transactions, since there are no replicas
+  sim::SimDisk disk{1};
+  // The modules get no turns and no images, so there are no replicas, groups or transactions.
+  Services services;
   ListenerId listener{0};  // of the next request
 
  private:

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "core/broker/api/cluster_view.h"
-#include "core/broker/control/metadata_cache.h"
+#include "core/broker/control/control_module.h"
 #include "core/broker/tests/api/handler_testing.h"
 #include "core/protocol/wire/messages/03_metadata.h"
 #include "core/protocol/wire/messages/18_api_versions.h"
@@ -68,7 +68,7 @@ TEST(Metadata, a_large_response_is_built_over_several_turns_and_then_comes_from_
   for (int number = 100; number < 230; ++number) {
     broker.add_topic(names.emplace_back("t" + std::to_string(number)), number % 20 == 0 ? 400 : 1, {2, 1});
   }
-  const TurnBudget& budget = broker.services.metadata_cache->budget = TurnBudget(150);
+  const TurnBudget& budget = broker.services.control->metadata_cache.budget = TurnBudget(150);
   Request all;
   for (wire::Version version = 0; version <= Response::kApi.versions.last; ++version) {
     SCOPED_TRACE(version);
@@ -95,8 +95,8 @@ TEST(Metadata, a_cached_topic_follows_its_partitions_and_the_brokers) {
     return broker.response<Response>().topics[0].partitions[7].leader_id;
   };
   EXPECT_EQ(leader(), 2);
-  broker.services.node_liveness->link_closed(BrokerId(2), broker.services.now);
-  broker.services.node_liveness->process_exited(
+  broker.services.control->node_liveness.link_closed(BrokerId(2), broker.services.now);
+  broker.services.control->node_liveness.process_exited(
       BrokerId(2), broker.services.image->find_broker(BrokerId(2))->incarnation, broker.services.now);
   broker.pass(NodeLiveness::kDetectionMax);
   EXPECT_EQ(leader(), -1);
@@ -117,7 +117,7 @@ TEST(Metadata, the_cache_keeps_within_its_size) {
   const Bytes bytes = Bytes::copy_of(BytesView::of("123456"));
   MetadataCache cache(10);
   for (const int16_t version : {int16_t{12}, int16_t{13}}) {
-    auto& view = cache.view(version, ListenerId(0), image, *broker.services.node_liveness, broker.services.now);
+    auto& view = cache.view(version, ListenerId(0), image, broker.services.control->node_liveness, broker.services.now);
     for (const char* name : {"a", "b"}) cache.put(view, *image.find_topic(name), bytes);
     EXPECT_NE(view.find(*image.find_topic("a")), nullptr);
     EXPECT_EQ(cache.size(), 6U);
@@ -256,7 +256,7 @@ TEST(Metadata, waits_for_the_new_leader_when_a_node_has_just_gone) {
   Handlers broker;
   broker.add_broker({.id = 2});
   const TopicId id = broker.add_topic("t", 1, {2, 1});
-  broker.services.node_liveness->link_closed(BrokerId(2), broker.services.now);
+  broker.services.control->node_liveness.link_closed(BrokerId(2), broker.services.now);
   broker.send(Names({"t"}).request, 13);
   EXPECT_FALSE(broker.has_response());
   broker.add_topic("other", 1);
@@ -296,7 +296,7 @@ TEST(Metadata, waits_each_time_that_a_node_goes) {
   Handlers broker;
   broker.add_broker({.id = 2});
   broker.add_topic("t", 1, {2});
-  NodeLiveness& lost = *broker.services.node_liveness;
+  NodeLiveness& lost = broker.services.control->node_liveness;
   for (int time = 0; time < 2; ++time) {
     lost.link_closed(BrokerId(2), broker.services.now);
     broker.send(Names({"t"}).request, 13);
@@ -315,7 +315,7 @@ TEST(Metadata, waits_for_a_new_leader_although_the_node_has_restarted_at_once) {
   Handlers broker;
   broker.add_broker({.id = 2});
   broker.add_topic("t", 1, {2});
-  NodeLiveness& lost = *broker.services.node_liveness;
+  NodeLiveness& lost = broker.services.control->node_liveness;
   lost.link_closed(BrokerId(2), broker.services.now);
   lost.reconnected(BrokerId(2));
   lost.process_exited(BrokerId(2), broker.services.image->find_broker(BrokerId(2))->incarnation, broker.services.now);
@@ -329,7 +329,7 @@ TEST(Metadata, names_a_leader_again_that_has_refused_a_link_and_is_not_fenced) {
   Handlers broker;
   broker.add_broker({.id = 2});
   broker.add_topic("t", 1, {2});
-  broker.services.node_liveness->process_exited(
+  broker.services.control->node_liveness.process_exited(
       BrokerId(2), broker.services.image->find_broker(BrokerId(2))->incarnation, broker.services.now);
   broker.pass(NodeLiveness::kFencingMax);
   broker.send(Names({"t"}).request, 13);
@@ -340,8 +340,8 @@ TEST(Metadata, waits_only_a_moment_for_a_new_leader) {
   Handlers broker;
   broker.add_broker({.id = 2});
   broker.add_topic("t", 1, {2});
-  broker.services.node_liveness->link_closed(BrokerId(2), broker.services.now);
-  broker.services.node_liveness->process_exited(
+  broker.services.control->node_liveness.link_closed(BrokerId(2), broker.services.now);
+  broker.services.control->node_liveness.process_exited(
       BrokerId(2), broker.services.image->find_broker(BrokerId(2))->incarnation, broker.services.now);
   broker.send(Names({"t"}).request, 13);
   EXPECT_FALSE(broker.has_response());

@@ -1,5 +1,7 @@
 // Share-partitions whose leader, coordinator and dead letters are on different nodes. The test plays the other nodes.
-#include "core/broker/shares/share_router.h"
+#include "core/broker/groups/group_module.h"
+#include "core/broker/partitions/partition_module.h"
+#include "core/broker/shares/share_state_router.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -25,7 +27,7 @@ class ShareCoordinatorElsewhere : public testing::Test {
     offsets_topic = broker.add_topic(kOffsetsTopic, 1, {2, 3});
   }
   void save() {
-    router.save({"g", TopicId(), PartitionIndex(0)}, ShareToken(1), 1, {},
+    states.save({"g", TopicId(), PartitionIndex(0)}, ShareToken(1), 1, {},
                 [this](ErrorCode error) { results.push_back(error); });
   }
   std::vector<PeerEnvelope> sent_after(int64_t ms) {
@@ -44,7 +46,8 @@ class ShareCoordinatorElsewhere : public testing::Test {
 
   Handlers broker;
   PeerRequests& peers = *broker.services.peer_requests;
-  ShareRouter router{broker.services, peers, nullptr};
+  LeaderRouter& router = broker.services.partitions->leaders;
+  ShareStateRouter states{broker.services, router, broker.services.groups->coordinators};
   TopicId offsets_topic;
   std::vector<ErrorCode> results;
 };

@@ -1,18 +1,26 @@
-#include "core/broker/shares/share_manager.h"
+#include "core/broker/shares/share_module.h"
 
+#include "core/broker/partitions/partition_module.h"
 #include "core/broker/runtime/metrics.h"
 #include "core/broker/runtime/prometheus_page.h"
 #include "core/metadata/delta.h"
 
 namespace ottla {
 
-SharePartitionLeader& ShareManager::partition(const std::string& group, const ShareTopicPartition& id) {
+ShareModule::ShareModule(BrokerRuntime& broker, PartitionModule& partitions, GroupCoordinators& groups)
+    : router_(broker, partitions.leaders, groups),
+      context_({broker, partitions.lookup, *broker.topics, partitions.cold_reads, *broker.jobs, *broker.purgatory,
+                router_, partitions.producer, *broker.metrics},
+               broker.options.turn_work_max),
+      sessions_(context_) {}
+
+SharePartitionLeader& ShareModule::partition(const std::string& group, const ShareTopicPartition& id) {
   const SharePartitionKey key{group, id.first, id.second};
   return partitions_.try_emplace(key, context_, key).first->second;
 }
 
 // Only changes of group settings matter here, because a change of a replica arrives as a notification from its log.
-void ShareManager::apply(const MetadataDelta& delta) {
+void ShareModule::apply(const MetadataDelta& delta) {
   for (const ConfigResource& resource : delta.configs()) {
     if (resource.type != ConfigResource::Type::group) continue;
     ++context_.settings_version;
@@ -21,17 +29,17 @@ void ShareManager::apply(const MetadataDelta& delta) {
   }
 }
 
-void ShareManager::on_log_advanced(LogNumber log) {
+void ShareModule::on_log_advanced(LogNumber log) {
   for (auto [at, end] = context_.by_log.equal_range(log); at != end; ++at) at->second->request_poll();
 }
 
-void ShareManager::tick() {
+void ShareModule::tick() {
   context_.budget.renew();
   auto& timers = context_.timers;
   while (!timers.empty() && timers.begin()->first <= context_.broker.now) timers.begin()->second->on_timer();
 }
 
-bool ShareManager::turn() {
+bool ShareModule::turn() {
   bool has_polled = false;
   while (!context_.due.empty() && context_.budget.has_left()) {
     SharePartitionLeader& next = *context_.due.front();
@@ -44,12 +52,12 @@ bool ShareManager::turn() {
   return has_polled;
 }
 
-Instant ShareManager::next_deadline() const {
+Instant ShareModule::next_deadline() const {
   if (!context_.due.empty()) return context_.broker.now;
   return context_.timers.empty() ? Instant::never() : context_.timers.begin()->first;
 }
 
-void ShareManager::write_metrics(std::string& text) const {
+void ShareModule::write_metrics(std::string& text) const {
   constexpr std::string_view kOutcomes[] = {"delivered", "accepted",      "released", "rejected", "renewed", "expired",
                                             "exhausted", "dead_lettered", "skipped",  "deleted",  "revived"};
   static_assert(std::size(kOutcomes) == ShareOutcomeCounts().size());

@@ -1,20 +1,27 @@
-// The partition leader's side of share groups. The manager owns a broker's share sessions and share-partitions, and
-// polls the share-partitions that have work to do. docs/internals/share-groups.md explains the design.
+// The module that delivers the records of share groups from the partitions that this broker leads. It owns the share
+// sessions and the share-partitions, and polls those share-partitions that have something to do.
+// docs/internals/share-groups.md explains the design.
+//
+// A share-partition loads its state from the group's coordinator, then delivers records, and is dropped when it is
+// unused. Each load fences the earlier ones. Otherwise a deposed leader could overwrite its successor's state, and
+// acknowledged records would be delivered again.
 #pragma once
 
 #include <map>
 #include <string>
 
+#include "core/broker/runtime/broker_runtime.h"
 #include "core/broker/shares/share_sessions.h"
+#include "core/broker/shares/share_state_router.h"
 
 namespace ottla {
 
-class MetadataDelta;
+class PartitionModule;
 
-class ShareManager {
+class ShareModule {
  public:
-  ShareManager(const ShareDependencies& dependencies, int64_t turn_work_max)
-      : context_(dependencies, turn_work_max), sessions_(context_) {}
+  // The references must outlive this object.
+  ShareModule(BrokerRuntime& broker, PartitionModule& partitions, GroupCoordinators& groups);
 
   [[nodiscard]] ShareContext& context() { return context_; }
   [[nodiscard]] ShareSessions& sessions() { return sessions_; }
@@ -34,6 +41,7 @@ class ShareManager {
   void write_metrics(std::string& text) const;
 
  private:
+  ShareStateRouter router_;
   ShareContext context_;
   std::map<SharePartitionKey, SharePartitionLeader> partitions_;
   ShareSessions sessions_;

@@ -1,0 +1,91 @@
+#include "core/broker/health/health_module.h"
+
+#include <algorithm>
+
+#include "core/broker/control/control_module.h"
+#include "core/broker/partitions/partition_module.h"
+#include "core/foundation/model/node_event.h"
+
+namespace ottla {
+
+HealthModule::HealthModule(BrokerRuntime& runtime, PeerRequests& peers, PartitionModule& partitions,
+                           ControlModule& control, GroupCoordinators& group_coordinators,
+                           TransactionCoordinators& transaction_coordinators)
+    : broker(runtime),
+      replicas(partitions.replicas),
+      groups(group_coordinators),
+      transactions(transaction_coordinators),
+      isolation(broker, peers),
+      foreign_nodes(broker),
+      directories(broker, partitions.directories, replicas, *broker.jobs, broker.options.ephemeral),
+      comparisons(broker, peers, replicas),
+      conditions(*this, peers),
+      control_(control),
+      digests_(broker, peers, replicas, comparisons, *broker.jobs) {}
+
+void HealthModule::begin_tick(Timestamp own_wall) {
+  clock.tick(broker.now, own_wall);
+  broker.wall = clock.corrected_wall();
+  foreign_nodes.tick();
+}
+
+NodeHealth HealthModule::check() {
+  Registration& registration = control_.registration();
+  if (!broker.is_closing()) directories.watch_disks(registration);
+  if (!directories.fatal_error().empty()) broker.fail({directories.fatal_error()});
+  if (broker.is_ready()) directories.watch_syncs(registration, control_.quorum, *control_.controller.latest());
+  const bool may_be_replaced = has_peers() && !control_.quorum.has_lost_majority();
+  const bool has_changed = isolation.tick(registration.confirmed_at(), may_be_replaced, raft::kElectionTimeout);
+  // A digest holds up a compaction, so it gets the scrub's rate before the replicas use that up.
+  digests_.tick();
+  const TimeAdvances* advances = broker.options.time_advances;
+  return {.is_clock_trusted = clock.is_trusted() || (advances != nullptr && advances->count() > 0),
+          .cut_off_from = isolation.cut_off_from(),
+          .has_isolation_changed = has_changed,
+          .critical_directories = directories.critical_directories()};
+}
+
+void HealthModule::tick_background() {
+  if (broker.is_ready()) {
+    activity.tick(broker.wall, *broker.metrics, broker.quorum_leader);
+    comparisons.tick();
+  }
+  if (broker.stage <= BrokerStage::ready) conditions.tick();
+}
+
+Instant HealthModule::next_deadline() const {
+  Instant next = digests_.next_deadline();
+  if (!broker.is_closing()) next = std::min(next, directories.next_disk_deadline());
+  if (broker.is_ready()) next = std::min(next, comparisons.next_deadline());
+  if (!has_peers()) return next;
+  const bool has_majority = !control_.quorum.has_lost_majority();
+  return std::min({next, isolation.next_deadline(control_.registration().confirmed_at(), has_majority),
+                   directories.next_sync_deadline()});
+}
+
+void HealthModule::apply(const MetadataDelta& delta, bool is_first) {
+  if (!is_first) {
+    // The changes that a starting broker reads have happened earlier, so they are not recent activity.
+    if (broker.is_ready()) activity.apply(delta, broker.wall);
+    return;
+  }
+  if (broker.image->brokers().size() > 1) clock.await_comparison();
+  for (const OpenDirectory& directory : replicas.logs().directories()) {
+    if (!std::ranges::binary_search(broker.image->find_broker(broker.self)->restored, directory.id)) continue;
+    report_event(*broker.sink, NodeEvent::older_copy_found, {{"directory", directory.logs->disk.name()}});
+  }
+}
+
+// A broker that is going to be a voter is unfenced only once it votes. A node that is only a controller is never
+// unfenced, so its vote is checked here.
+Readiness HealthModule::readiness() {
+  if (broker.stage > BrokerStage::ready || broker.failure.has_value()) return Readiness::stopping;
+  if (broker.stage == BrokerStage::starting) return Readiness::starting;
+  if (isolation.is_isolated() || foreign_nodes.is_claimed()) return Readiness::isolated;
+  if (has_caught_up_) return Readiness::ready;
+  if (control_.quorum.awaits_vote()) return Readiness::awaits_vote;
+  has_caught_up_ = initial_catch_up_.is_done(*broker.image, broker.self);
+  return has_caught_up_ ? Readiness::ready : Readiness::catching_up;
+}
+
+}  // namespace ottla
