@@ -88,7 +88,8 @@ ottla_module(core/broker/peers
   USES core/foundation/{base,model} core/storage/log core/replication/{raft,replica,controller}
        core/coordinators/{share,transaction})
 ottla_module(core/broker/connection
-  USES core/foundation/{base,model,io} core/protocol/wire core/metadata core/access core/broker/runtime)
+  USES core/foundation/{base,model,io} core/protocol/wire core/metadata core/access core/replication/controller
+       core/broker/runtime)
 ottla_module(core/broker/partitions
   USES core/foundation/{base,model,io} core/protocol/{wire,record} core/storage/log core/metadata
        core/replication/{replica,state_machine} core/coordinators/registry core/broker/{runtime,peers})
@@ -110,8 +111,8 @@ ottla_module(core/broker/registry
   USES core/foundation/{base,model,http} core/protocol/record core/access core/coordinators/registry
        core/broker/{runtime,peers,partitions,security})
 ottla_module(core/broker/health
-  USES core/foundation/{base,model,io} core/storage/{log,cleanup} core/metadata
-       core/replication/{raft,replica,controller} core/broker/{runtime,peers,partitions,control,groups,transactions})
+  USES core/foundation/{base,model,io} core/storage/{log,cleanup} core/metadata core/replication/{raft,replica}
+       core/broker/{runtime,peers,partitions,control,groups,transactions})
 ottla_module(core/broker/api
   USES core/foundation/{base,model,io} core/protocol/{wire,record} core/storage/log core/metadata core/access
        core/replication/{replica,controller} core/coordinators/group

@@ -106,7 +106,8 @@ void Broker::Parts::tick(Instant at, Timestamp own_wall) {
   append_queue->flush();
   now = at;
   limit_monitor.tick(now);
-  health->begin_tick(own_wall);
+  control->begin_tick(own_wall);
+  health->begin_tick();
   budget.renew();
   connections.tick(now);
   control->tick(own_wall);
@@ -173,17 +174,19 @@ void Broker::Parts::apply(const MetadataDelta& delta) {
     groups->coordinators.reconfigure();
     transactions->coordinators->reconfigure();
   }
+  security->apply(delta, is_first);
   control->apply(delta, is_first);
   if (time_catch_up != nullptr) time_catch_up->apply(delta);
   health->apply(delta, is_first);
   connections.apply_quotas(delta);
-  security->apply(delta, is_first, connections);
+  security->revoke_sessions(delta, connections);
   partitions->apply(delta);
   groups->apply(delta);
   transactions->apply(delta);
   registry->apply(delta);
   forget_topics(delta);
   shares->apply(delta);
+  partitions->finish_apply(delta);
   purgatory->image_reached(image->end());
   purgatory->on_log_advanced(kMetadataChangeKey);
 }

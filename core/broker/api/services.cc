@@ -24,9 +24,7 @@ Result<void, StartError> Services::open() {
   if (!opened.ok()) return Failure(opened.error());
   PeerRequests& peers = *peer_requests;
   partitions = std::make_unique<PartitionModule>(*this, peers, std::move(opened).value());
-  control = std::make_unique<ControlModule>(
-      *this, peers, *partitions,
-      [this](const ClockComparison& comparison, Instant sent_at) { health->clock.on_comparison(comparison, sent_at); });
+  control = std::make_unique<ControlModule>(*this, peers, *partitions);
   security = std::make_unique<SecurityModule>(*this, partitions->producer);
   groups = std::make_unique<GroupModule>(*this, *partitions);
   transactions = std::make_unique<TransactionModule>(*this, peers, *partitions, groups->coordinators);
@@ -39,7 +37,7 @@ Result<void, StartError> Services::open() {
 }
 
 // The coordinators reject their pending operations when they are destroyed. The purgatory is gone by then, so the
-// callbacks of those operations must not park or wake a request.
+// callbacks of those operations must not park or wake a request. They may still ask the health module.
 void Services::release_requests() {
   append_queue.reset();
   shares.reset();

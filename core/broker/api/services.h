@@ -26,8 +26,8 @@ struct Services : BrokerRuntime {
 
   // Opens the data directories, and creates the modules. The call blocks. After a failure there are no modules.
   Result<void, StartError> open();
-  // Destroys the modules that hold requests, and the purgatory. The owner of the requests' pool calls this before it
-  // destroys that pool.
+  // Destroys the modules that hold requests, and the purgatory, so that the pool of requests can be destroyed next.
+  // open() must have succeeded.
   void release_requests();
 
   // Returns the listener that received the request.

@@ -14,6 +14,7 @@
 #include <string>
 
 #include "core/broker/runtime/broker_state.h"
+#include "core/replication/controller/channel.h"
 
 namespace ottla {
 

@@ -89,8 +89,7 @@ RegisterBroker registration_request(const BrokerRuntime& broker, const Partition
 
 }  // namespace
 
-ControlModule::ControlModule(BrokerRuntime& broker, PeerRequests& peers, PartitionModule& partitions,
-                             Registration::OnClockComparison on_clock)
+ControlModule::ControlModule(BrokerRuntime& broker, PeerRequests& peers, PartitionModule& partitions)
     : broker_(broker),
       partitions_(partitions),
       quorum(quorum_options(broker, partitions.directories), *partitions.directories.directories.front().logs,
@@ -124,10 +123,15 @@ ControlModule::ControlModule(BrokerRuntime& broker, PeerRequests& peers, Partiti
       registration_(registration_request(broker, partitions, incarnation),
                     {.heartbeat_interval = broker.milliseconds(settings::kBrokerHeartbeatIntervalMs),
                      .registration_timeout = broker.milliseconds(settings::kInitialBrokerRegistrationTimeoutMs)},
-                    router_, *broker.sink, std::move(on_clock)) {
+                    router_, *broker.sink, std::bind_front(&ClockCheck::on_comparison, &clock)) {
   metadata_cache.budget = TurnBudget(broker.options.turn_work_max);
   broker.purgatory->set_controller(router_);
   broker.image = controller.image();
+}
+
+void ControlModule::begin_tick(Timestamp own_wall) {
+  clock.tick(broker_.now, own_wall);
+  broker_.wall = clock.corrected_wall();
 }
 
 void ControlModule::tick(Timestamp own_wall) {
@@ -151,7 +155,11 @@ void ControlModule::apply(const MetadataDelta& delta, bool is_first) {
   node_liveness.apply(delta, broker_.now);
   metadata_cache.apply(delta);
   // The first image has this broker's registration.
-  if (is_first) return write_boot_id(broker_.options);
+  if (is_first) {
+    write_boot_id(broker_.options);
+    if (broker_.image->brokers().size() > 1) clock.await_comparison();
+    return;
+  }
   if (is_awaited(delta)) registration_.report(broker_.image->end());
   broker_.metrics->count_partition_changes(delta, broker_.self, quorum.leading().has_value());
 }

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "core/broker/control/alter_partition_manager.h"
+#include "core/broker/control/clock_check.h"
 #include "core/broker/control/controller_router.h"
 #include "core/broker/control/metadata_cache.h"
 #include "core/broker/control/node_liveness.h"
@@ -31,10 +32,11 @@ class ControlModule {
   PartitionModule& partitions_;
 
  public:
-  // The references must outlive this object. The constructor reads the boot file, and so blocks.
-  ControlModule(BrokerRuntime& broker, PeerRequests& peers, PartitionModule& partitions,
-                Registration::OnClockComparison on_clock);
+  // The references must outlive this object. The constructor reads and may write the boot file, so it blocks.
+  ControlModule(BrokerRuntime& broker, PeerRequests& peers, PartitionModule& partitions);
 
+  // Sets the broker's wall clock time. It is the time of the majority of the brokers if this machine's is wrong.
+  void begin_tick(Timestamp own_wall);
   // Heartbeats report `own_wall`, which is the machine's time without the majority's correction.
   void tick(Timestamp own_wall);
   [[nodiscard]] Instant next_deadline() const;
@@ -74,6 +76,7 @@ class ControlModule {
   Quorum quorum;
   const Incarnation incarnation;
   ControllerRuntime controller;
+  ClockCheck clock;
   NodeLiveness node_liveness;
   MetadataCache metadata_cache;
   [[nodiscard]] Registration& registration() { return registration_; }

@@ -14,13 +14,12 @@
 namespace ottla {
 
 DirectoryHealth::DirectoryHealth(const BrokerState& broker, const OpenDirectories& directories,
-                                 ReplicaManager& replicas, JobQueue& jobs, bool is_ephemeral)
-    : broker_(broker), directories_(directories), replicas_(replicas) {
-  for (const OpenDirectory& directory : directories.directories) {
-    if (!is_ephemeral) disks_.emplace_back(*directory.logs, *broker.settings, jobs, broker.now);
-    stalls_.emplace_back(IsrTimeouts::of(*broker.settings).stall);
-  }
-}
+                                 ReplicaManager& replicas, std::span<DiskMonitor> disks)
+    : broker_(broker),
+      directories_(directories),
+      replicas_(replicas),
+      disks_(disks),
+      stalls_(directories.directories.size(), StallCheck(IsrTimeouts::of(*broker.settings).stall)) {}
 
 LogDirectory& DirectoryHealth::logs(size_t directory) const { return *directories_.directories[directory].logs; }
 

@@ -8,7 +8,6 @@
 
 #include "core/broker/health/stall_check.h"
 #include "core/broker/runtime/broker_state.h"
-#include "core/broker/runtime/job_queue.h"
 #include "core/replication/replica/disk_monitor.h"
 
 namespace ottla {
@@ -20,9 +19,9 @@ class ReplicaManager;
 
 class DirectoryHealth {
  public:
-  // The references must outlive this object. Ephemeral directories never count as full or failed.
+  // The arguments must outlive this object. If there are no `disks`, no directory ever counts as full or failed.
   DirectoryHealth(const BrokerState& broker, const OpenDirectories& directories, ReplicaManager& replicas,
-                  JobQueue& jobs, bool is_ephemeral);
+                  std::span<DiskMonitor> disks);
 
   void watch_disks(Registration& registration);
   [[nodiscard]] Instant next_disk_deadline() const;
@@ -57,7 +56,7 @@ class DirectoryHealth {
   const OpenDirectories& directories_;
   ReplicaManager& replicas_;
   // There is one monitor per data directory, or none if the directories are ephemeral.
-  std::vector<DiskMonitor> disks_;
+  const std::span<DiskMonitor> disks_;
   std::vector<StallCheck> stalls_;
   std::vector<size_t> critical_;
   Instant next_usage_;

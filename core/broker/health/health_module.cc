@@ -15,19 +15,14 @@ HealthModule::HealthModule(BrokerRuntime& runtime, PeerRequests& peers, Partitio
       replicas(partitions.replicas),
       groups(group_coordinators),
       transactions(transaction_coordinators),
+      clock(control.clock),
       isolation(broker, peers),
       foreign_nodes(broker),
-      directories(broker, partitions.directories, replicas, *broker.jobs, broker.options.ephemeral),
+      directories(broker, partitions.directories, replicas, partitions.disk_monitors),
       comparisons(broker, peers, replicas),
       conditions(*this, peers),
       control_(control),
       digests_(broker, peers, replicas, comparisons, *broker.jobs) {}
-
-void HealthModule::begin_tick(Timestamp own_wall) {
-  clock.tick(broker.now, own_wall);
-  broker.wall = clock.corrected_wall();
-  foreign_nodes.tick();
-}
 
 NodeHealth HealthModule::check() {
   Registration& registration = control_.registration();
@@ -69,7 +64,6 @@ void HealthModule::apply(const MetadataDelta& delta, bool is_first) {
     if (broker.is_ready()) activity.apply(delta, broker.wall);
     return;
   }
-  if (broker.image->brokers().size() > 1) clock.await_comparison();
   for (const OpenDirectory& directory : replicas.logs().directories()) {
     if (!std::ranges::binary_search(broker.image->find_broker(broker.self)->restored, directory.id)) continue;
     report_event(*broker.sink, NodeEvent::older_copy_found, {{"directory", directory.logs->disk.name()}});

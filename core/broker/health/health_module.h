@@ -1,15 +1,15 @@
 // The module that watches this node: its disks, its links, its clock, its memory, and whether its replicas agree with
 // the others. It reports what it finds as conditions and as the node's readiness.
 //
-// The disks are watched until the logs close. The checks that compare this node with others run only while the broker
+// The disks are watched until the logs close. Slow syncs, isolation and the agreement of replicas are checked only while the broker
 // is ready. The replicas and the coordinators get the verdict of each tick before they act in it. Otherwise a node
 // whose clock has just jumped ahead would delete records that have not expired.
 #pragma once
 
 #include <string>
 
+#include "core/broker/control/clock_check.h"
 #include "core/broker/health/activity.h"
-#include "core/broker/health/clock_check.h"
 #include "core/broker/health/condition_monitor.h"
 #include "core/broker/health/digest_server.h"
 #include "core/broker/health/directory_health.h"
@@ -29,13 +29,12 @@ class TransactionCoordinators;
 
 class HealthModule {
  public:
-  // The references must outlive this object.
+  // The references must be valid in every call. The destructor does not use the coordinators, which are gone by then.
   HealthModule(BrokerRuntime& runtime, PeerRequests& peers, PartitionModule& partitions, ControlModule& control,
                GroupCoordinators& group_coordinators, TransactionCoordinators& transaction_coordinators);
 
   // --- The phases of a tick, in their order
-  // Sets the broker's wall clock time, which is the majority's if this machine's is wrong.
-  void begin_tick(Timestamp own_wall);
+  void begin_tick() { foreign_nodes.tick(); }
   // Returns what the replicas and the coordinators must know before their ticks.
   NodeHealth check();
   void tick_background();
@@ -52,8 +51,8 @@ class HealthModule {
   ReplicaManager& replicas;
   GroupCoordinators& groups;
   TransactionCoordinators& transactions;
+  const ClockCheck& clock;
 
-  ClockCheck clock;
   IsolationCheck isolation;
   ForeignNodes foreign_nodes;
   DirectoryHealth directories;

@@ -18,8 +18,7 @@ class InternalProducer {
                    InternalAppends& appends, BatchValidator& validator);
 
   // Writes a batch, and reports success once it is committed, as with acks=all. A batch without a producer id may be
-  // written more than once. The topic's rules and the errors are those of Produce, but no ACL applies, so the caller
-  // must have checked that it may write to the topic. The callback is called as LeaderRouter describes.
+  // written more than once. The topic's rules apply as they do to Produce, but no ACL does, so the caller must have checked that it may write to the topic. A topic with schema validation refuses the batch, and so does each internal topic except the audit log. The callback is called as LeaderRouter describes.
   void produce(TopicId topic, PartitionIndex partition, Bytes batch, std::function<void(ErrorCode)> written);
 
  private:

@@ -74,6 +74,9 @@ PartitionModule::PartitionModule(BrokerRuntime& broker, PeerRequests& peers, Ope
       fetch_sessions(static_cast<size_t>(broker.settings->get(settings::kMaxIncrementalFetchSessionCacheSlots)),
                      *broker.purgatory, *broker.entropy, *broker.sink, broker.memory.of(MemoryPart::fetch_sessions)) {
   broker.cluster_id = directories.cluster_id;
+  if (broker.options.ephemeral) return;
+  for (const OpenDirectory& directory : directories.directories)
+    disk_monitors.emplace_back(*directory.logs, *broker.settings, *broker.jobs, broker.now);
 }
 
 Instant PartitionModule::next_deadline() const {
@@ -84,6 +87,9 @@ void PartitionModule::apply(const MetadataDelta& delta) {
   replicas.apply(broker_.image, delta);
   leaders.on_new_image();
   mirror_reports.changed(delta);
+}
+
+void PartitionModule::finish_apply(const MetadataDelta& delta) {
   if (adds_partitions(delta)) fetch_sessions.partitions_added();
 }
 

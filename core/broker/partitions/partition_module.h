@@ -23,6 +23,7 @@
 #include "core/broker/runtime/broker_runtime.h"
 #include "core/protocol/wire/arena.h"
 #include "core/replication/replica/data_directories.h"
+#include "core/replication/replica/disk_monitor.h"
 #include "core/replication/replica/replica_manager.h"
 
 namespace ottla {
@@ -58,6 +59,8 @@ class PartitionModule {
   bool turn() { return !broker_.is_closing() && leaders.turn(); }
   [[nodiscard]] Instant next_deadline() const;
   void apply(const MetadataDelta& delta);
+  // This second phase may run waiting fetches, so it comes after all modules have applied the change.
+  void finish_apply(const MetadataDelta& delta);
   // Takes the result of a job that no other module owns.
   void completed(JobId id, JobResult result);
   // Starts the sync rounds for everything that this turn has appended.
@@ -73,6 +76,9 @@ class PartitionModule {
   OpenDirectories directories;
   // The replica manager runs all logs of the directories, the metadata log included.
   ReplicaManager replicas;
+  // Each directory has a monitor, unless the broker is ephemeral. On a full disk, creating the monitor frees the reserve.
+  // That must happen before a higher module writes anything, or a power loss could go unrecorded (control/boot_file.h).
+  std::vector<DiskMonitor> disk_monitors;
   PartitionLookup lookup;
   LeadershipConfirmations confirmations;
   LogBoundsRouter log_bounds;

@@ -16,10 +16,13 @@ SecurityModule::SecurityModule(BrokerRuntime& broker, InternalProducer& producer
   broker.sasl_secret = secret.empty() ? Uuid::random(*broker.entropy).text() : secret;
 }
 
-void SecurityModule::apply(const MetadataDelta& delta, bool is_first, Connections& connections) {
+void SecurityModule::apply(const MetadataDelta& delta, bool is_first) {
   const bool may_change_acls = is_first || delta.acls_changed() || delta.features_changed();
   if (may_change_acls && Authorizer::is_enabled(*broker_.image, *broker_.settings))
     broker_.authorizer = std::make_shared<Authorizer>(*broker_.image, *broker_.settings);
+}
+
+void SecurityModule::revoke_sessions(const MetadataDelta& delta, Connections& connections) {
   if (!delta.credentials_changed()) return;
   connections.revoke_sessions(
       [&](std::string_view user) { return !has_same_password(*delta.before(), *delta.after(), user); });

@@ -1,7 +1,9 @@
 // What a broker waits for when it stops, and that it waits for nothing else.
 #include <gtest/gtest.h>
 
+#include "core/broker/control/boot_file.h"
 #include "core/broker/tests/broker_testing.h"
+#include "core/foundation/io/whole_file.h"
 #include "core/protocol/wire/messages/19_create_topics.h"
 
 namespace ottla::stop_test {
@@ -120,6 +122,28 @@ TEST(Stop, waits_only_so_long_for_a_client_that_does_not_read) {
   EXPECT_GT(host.broker().next_deadline(), host.now());
   host.pass(Duration::from_s(2));
   EXPECT_TRUE(host.broker().stopped());
+}
+
+// The node may stop again before it has registered. Only the boot file then tells that it may have lost records.
+TEST(Start, records_a_power_loss_even_on_a_full_disk) {
+  constexpr int64_t kCapacity = int64_t{1} << 30;
+  BrokerHost host;
+  host.stop();
+  host.disk().set_capacity(kCapacity);
+  host.start();
+  host.create_topic("t", 1);
+  ASSERT_TRUE(host.disk().sync_all().ok());
+  host.cut_power();
+  // The simulated disk forgets preallocations in a crash, and a real one does not.
+  ASSERT_TRUE(host.disk().open("ottla.reserve", Access::read_write).value()->preallocate(1 << 20).ok());
+  host.disk().set_capacity(kCapacity - host.disk().space()->available);
+  std::string recorded;
+  host.on_start = [&] {
+    if (const auto file = read_whole_file(host.disk(), kBootFile, 100); file.ok()) recorded = file->view().text();
+    host.disk().set_capacity(kCapacity);
+  };
+  host.start();
+  EXPECT_EQ(recorded, "lost power") << host.log().text();
 }
 
 }  // namespace

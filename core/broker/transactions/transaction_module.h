@@ -3,7 +3,7 @@
 // The broker has one coordinator for each partition of __transaction_state that it leads. A transaction is ongoing,
 // then decided, and complete once each of its partitions has the marker. A decision never changes after it is committed.
 //
-// A partition's leader checks with the coordinator before it appends the first record of a transaction. Otherwise a late
+// By default, a partition's leader checks with the coordinator before it appends the first record of a transaction. Otherwise a late
 // record could follow the marker, and would hold back every read_committed consumer of that partition for ever.
 #pragma once
 

@@ -1,4 +1,4 @@
-#include "core/broker/health/clock_check.h"
+#include "core/broker/control/clock_check.h"
 
 #include <algorithm>
 
