@@ -15,6 +15,7 @@ if(NOT EMSCRIPTEN)
   include(.cmake/llhttp.cmake)
 endif()
 include(.cmake/modules.cmake)
+include(.cmake/batches.cmake)
 
 # These modules lie inside the folder of another module.
 set(OTTLA_INNER_MODULES core/sim/{world,lab}

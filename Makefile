@@ -72,7 +72,7 @@ test-ci: test-build all-clients ## Add the slow tests: all clients, Apache Kafka
 
 test-all: test-build all-clients ## Add the long tests: the large model checks, 2,000 seeds, Apache Kafka 3.9
 	@.ci/setup jupyter
-	@.ci/build test microbench
+	@.ci/build test microbench smoke_tests
 	@.ci/test test-all
 
 test-connectors: test-env ## Run the tests of the connectors, with a real PostgreSQL
@@ -215,7 +215,7 @@ bench: bench-build ## Ottla against Apache Kafka
 	@$(BENCH) --suite main
 
 bench-scale: bench-build ## Large clusters
-	@.ci/build test scale_bench
+	@.ci/build measure scale_bench
 	@$(BENCH) --suite scale
 
 bench-queues: bench-build ## Share groups
@@ -236,7 +236,7 @@ bench-connectors: bench-build ## Sources and sinks, against Debezium
 
 bench-micro: ## The micro-benchmarks of single modules
 	@.ci/setup build test
-	@.ci/build test microbench
+	@.ci/build measure microbench
 	@for bench in build/release/microbench/*; do echo "== $${bench##*/}"; $$bench || exit 1; done
 
 bench-failover: bench-build ## The failover time when nodes are killed, paused or restarted, COUNT (20) times each

@@ -3,8 +3,9 @@
 
     .ci/layers.py --build build/release [--root .]
 
-CMakeLists.txt says what each module may use (ottla_module), and CMake writes that to BUILD/modules.txt. The tables
-below have the other rules. They bind libraries only, not tests, benchmarks and fuzzers.
+CMakeLists.txt says what each module may use (ottla_module), and CMake writes that to BUILD/modules.txt.
+BUILD/batches.txt lists the modules that share a library. The tables below have the other rules. They bind libraries
+only, not tests, benchmarks and fuzzers.
 """
 
 import argparse
@@ -484,8 +485,12 @@ def run(*command, text=None):
     return subprocess.run(command, input=text, check=True, capture_output=True, text=True).stdout
 
 
-def check_symbols(layers, archive, module):
-    """Checks what a built library of core calls and keeps. Its symbols show that whatever the includes look like."""
+def check_symbols(layers, archive, modules):
+    """Checks what a built library of core calls and keeps. Its symbols show that whatever the includes look like.
+
+    A symbol does not tell which module needs it, so a module's exemptions count only in a library of its own.
+    """
+    module = modules[0] if len(modules) == 1 else None
     own_rules = [re.compile(pattern) for prefix, pattern, _ in MODULE_C_SYMBOLS if module == prefix]
     member = "?"
     undefined = run("nm", "-u", str(archive))
@@ -545,7 +550,9 @@ def unbuilt(layers, build):
 
 
 def archive_of(build, module):
-    return build / f"lib{module.replace('/', '_')}.a"
+    batches = read_modules((build / "batches.txt").read_text())
+    name = next((batch for batch, modules in batches.items() if module in modules), module.replace("/", "_"))
+    return build / f"lib{name}.a"
 
 
 def check_all(root, build):
@@ -556,13 +563,14 @@ def check_all(root, build):
     check_look_ups(layers)
     check_test_files(layers)
     check_properties(layers)
-    archives = 0
+    archives = {}
     for module in layers.modules:
         archive = archive_of(build, module)
         if module.startswith("core/") and archive.exists():
-            check_symbols(layers, archive, module)
-            archives += 1
-    return layers, archives
+            archives.setdefault(archive, []).append(module)
+    for archive, modules in archives.items():
+        check_symbols(layers, archive, modules)
+    return layers, len(archives)
 
 
 def main():

@@ -27,6 +27,7 @@ class Tree:
         self.build = root / "build"
         self.build.mkdir()
         (self.build / "modules.txt").write_text(MODULES)
+        (self.build / "batches.txt").write_text("")
 
     def file(self, path, text):
         target = self.root / path
@@ -286,6 +287,14 @@ def test_a_system_call_that_no_include_shows(tree):
 def test_core_os_may_call_the_system(tree):
     tree.library("core/foundation/os", "#include <unistd.h>\nlong take(char* to) { return read(0, to, 1); }")
     assert tree.findings() == []
+
+
+@pytest.mark.parametrize("modules", ["core/foundation/model core/foundation/io", "core/foundation/os core/broker"])
+def test_a_system_call_in_a_library_that_modules_share(tree, modules):
+    (tree.build / "batches.txt").write_text(f"shared_batch: {modules}\n")
+    tree.library("shared_batch", "#include <unistd.h>\nlong take(char* to) { return read(0, to, 1); }")
+    found = only(tree.findings())
+    assert found.startswith("libshared_batch.a") and "calls read()" in found
 
 
 def test_a_thread_in_a_library_of_core(tree):

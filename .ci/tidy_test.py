@@ -28,6 +28,7 @@ def build(tmp_path, monkeypatch):
     unit.write_text(f'#include "{tmp_path}/core/a.cc"\n#include "{tmp_path}/core/b.cc"\n')
     entry = {"file": str(unit), "command": f"c++ -I{tmp_path} --param=gcc-only=1 -o unit.o -c {unit}"}
     (tmp_path / "build/compile_commands.json").write_text(json.dumps([entry]))
+    (tmp_path / "build/modules.txt").write_text("core: \n")
     (tmp_path / "core").mkdir()
     for name, text in CLEAN.items():
         (tmp_path / name).write_text(text)
@@ -45,6 +46,13 @@ def test_a_planted_finding_fails_if_its_file_has_changed(build, capsys, check):
     for changed in (None, {name}):
         assert tidy.run(build, changed) == 1 and f"[{check}" in capsys.readouterr().out
     assert tidy.run(build, {"README.md"}) == 0
+
+
+def test_the_modules_of_a_shared_batch_are_checked_apart(build):
+    sources = ["core/a.cc", "core/b.cc", "core/inner/c.cc"]
+    (build / "Unity/unit.cxx").write_text("".join(f'#include "{build.parent / source}"\n' for source in sources))
+    (build / "modules.txt").write_text("core: \ncore/inner: core\n")
+    assert [batch for batch, _ in tidy.batches(build)] == [sources[:2], sources[2:]]
 
 
 def test_sources_that_the_time_limit_leaves_out_are_counted(build, capsys):

@@ -18,4 +18,5 @@ file(GLOB_RECURSE files CONFIGURE_DEPENDS "${folder}/*")
 add_custom_command(OUTPUT "${source}" DEPENDS ${files} "${CMAKE_CURRENT_LIST_FILE}" VERBATIM
                    COMMAND "${CMAKE_COMMAND}" "-DFOLDER=${folder}" "-DOUTPUT=${source}" -P "${CMAKE_CURRENT_LIST_FILE}")
 set_source_files_properties("${source}" PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON COMPILE_OPTIONS -Wno-overlength-strings)
-target_sources(cluster_server_console PRIVATE "${source}")
+ottla_libraries(library cluster/server/console)
+target_sources(${library} PRIVATE "${source}")

@@ -1,7 +1,7 @@
 # The compiler and linker flags that all modules share. tuning.cmake has the exceptions.
 
-# Most of a file's compile time goes into its headers, so a module's files are compiled as one unity batch. Names in
-# unnamed namespaces must therefore be unique in a module.
+# Most of a file's compile time goes into its headers, so a module's files are compiled as one unity batch, which
+# small modules share (batches.cmake). Names in unnamed namespaces must therefore be unique in a batch.
 if(NOT OTTLA_INCREMENTAL)
   set(CMAKE_UNITY_BUILD ON)
   set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)

@@ -9,6 +9,7 @@ set_target_properties(ottla PROPERTIES VERSION "${PROJECT_VERSION}" SOVERSION "$
                                        LIBRARY_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/lib"
                                        LINK_DEPENDS "${PROJECT_SOURCE_DIR}/capi/ottla.map")
 target_link_libraries(ottla PRIVATE "$<LINK_LIBRARY:WHOLE_ARCHIVE,capi>")
+ottla_link_optimised_first(ottla core/sim/world)
 # The library exports only what ottla.map lists, binds its own calls to itself, and links no library that it does not call. So it
 # does not disturb other code in the process.
 if(APPLE)

@@ -1,11 +1,16 @@
 # The C++ tests of `make test`: a few files of every module. Compiling all modules' test programs takes longer than
 # compiling Ottla, and each parses much the same headers. So these files are also built into just two programs,
 # core_smoke_test and cluster_smoke_test. They must have no slow test, and their names must not collide.
+#
+# The larger suites run the same tests in the modules' own programs, and so neither build nor run these two. CI builds
+# them when a file in BUILD/smoke_files.txt has changed.
 
 ottla_test_program(core_smoke_test)
 ottla_test_program(cluster_smoke_test)
+set_target_properties(core_smoke_test cluster_smoke_test PROPERTIES EXCLUDE_FROM_ALL ON)
 add_custom_target(smoke_tests DEPENDS core_smoke_test cluster_smoke_test bindings_c_test)
 get_property(untested GLOBAL PROPERTY OTTLA_TESTED_MODULES)
+set(smoke_files .cmake/smoke_tests.cmake)
 
 # ottla_smoke_tests(module file...), with the files of MODULE/tests, and the test support that any of them needs.
 macro(ottla_smoke_tests folder)
@@ -15,6 +20,7 @@ macro(ottla_smoke_tests folder)
   endif()
   foreach(file ${ARGN})
     target_sources(${program} PRIVATE ${folder}/tests/${file}.cc)
+    string(APPEND smoke_files " ${folder}/tests/${file}.*")
   endforeach()
   ottla_target_name(library ${folder})
   target_link_libraries(${program} PRIVATE ${library})
@@ -61,6 +67,7 @@ ottla_smoke_tests(cluster/server/faults          request_faults_test)
 ottla_smoke_tests(cluster/server/embedded        embedded_cluster_test)
 ottla_smoke_tests(capi                           codes_test codes_testing)
 
+file(WRITE "${PROJECT_BINARY_DIR}/smoke_files.txt" "${smoke_files}\n")
 if(untested)
   message(FATAL_ERROR "`make test` tests every module. Add a test file of ${untested} to .cmake/smoke_tests.cmake.")
 endif()
