@@ -3,6 +3,7 @@
 # The sources that stay out of the unity build.
 set(alone core/protocol/wire/internal_records.cc core/protocol/wire/registry.cc  # declare what the messages' files define
           core/protocol/wire/tests/allocation_test.cc core/foundation/base/tests/alloc_count_testing.cc  # replace operator new
+          core/foundation/model/limits/relations.cc  # would rebuild its batch whenever a limit changes
           core/metadata/ottla_version.cc  # a test program replaces it
           core/protocol/record/batch_check.cc)  # is 8 % faster alone, as the compiler inlines more
 set_source_files_properties(${alone} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)

@@ -6,7 +6,7 @@ import re
 from pages import ROOT
 
 CLIENT_SCOPES = ("producer", "consumer", "admin", "clients", "producer_and_consumer")
-# The constants of limits.h, in the order of the page's rows.
+# The constants of core/foundation/model/limits, in the order of the page's rows.
 LIMITS = """
     kFrameSizeMax kBatchUncompressedSizeMax kConvertedSizeMax kHighlyCompressedSizeMax
     kRequestElementsBase kRequestElementsMax kRequestTextSizeBase kTagsSkippedMax kPartitionsMax
@@ -84,7 +84,8 @@ def test_the_limits_are_those_of_the_code():
         units = {"KiB": 2**10, "MiB": 2**20}
         return math.prod(units.get(word) or int(word) for word in re.findall(r"[KM]iB|\d+", re.sub("[,']", "", text)))
 
-    constants = dict(re.findall(r"(k\w+) =\s+([^;]+);", source("core/foundation/model/limits.h")))
+    headers = "".join(map(source, ROOT.glob("core/foundation/model/limits/*.h")))
+    constants = dict(re.findall(r"(k\w+) =\s+([^;]+);", headers))
     assert [number(row[1]) for row in table("Fixed limits", "operating/limits.md")] == [
         number(constants[name]) for name in LIMITS
     ]

@@ -8,6 +8,7 @@
 #include "capi/src/reader.h"
 #include "capi/src/record_arrays.h"
 #include "core/foundation/base/utf8.h"
+#include "core/foundation/model/limits/schema_clients.h"
 
 using ottla::BytesColumn;
 using ottla::RecordColumns;

@@ -3,7 +3,7 @@
 #include <string_view>
 
 #include "capi/src/table_rows.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/schema_clients.h"
 
 namespace ottla::capi {
 

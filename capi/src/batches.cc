@@ -7,6 +7,7 @@
 
 #include "capi/src/consumer.h"
 #include "capi/src/record_arrays.h"
+#include "core/foundation/model/limits/schema_clients.h"
 
 using ottla::BytesColumn;
 using ottla::ClientError;

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "cluster/clients/records/serdes.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/schema_clients.h"
 #include "core/foundation/os/posix_clock.h"
 
 namespace ottla::capi {

@@ -6,7 +6,7 @@
 
 #include "capi/src/arrow_parts.h"
 #include "cluster/schema/value_text.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/schema_clients.h"
 
 namespace ottla::capi {
 namespace {

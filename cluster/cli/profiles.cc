@@ -8,7 +8,7 @@
 
 #include "cluster/cli/commands/commands.h"
 #include "cluster/server/node/security/client_config_file.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/properties.h"
 #include "core/foundation/model/settings.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/foundation/os/named_file.h"

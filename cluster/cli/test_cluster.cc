@@ -16,7 +16,7 @@
 #include "cluster/server/node/node_program.h"
 #include "cluster/server/node/run_node.h"
 #include "cluster/server/node/security/security_setup.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/node.h"
 #include "core/foundation/model/settings_load.h"
 #include "core/foundation/os/os_error.h"
 #include "core/foundation/os/system.h"

@@ -6,6 +6,7 @@
 
 #include "cluster/cli/admin/registry_requests.h"
 #include "core/coordinators/registry/guid.h"
+#include "core/foundation/model/limits/schema_clients.h"
 
 namespace ottla::cli {
 

@@ -1,6 +1,7 @@
 #include "cluster/schema/codec.h"
 
 #include "cluster/schema/formats.h"
+#include "core/foundation/model/limits/registry.h"
 
 namespace ottla {
 

@@ -6,6 +6,8 @@
 #include <cmath>
 #include <limits>
 
+#include "core/foundation/model/limits/schema_formats.h"
+
 namespace ottla {
 
 namespace {

@@ -4,7 +4,7 @@
 
 #include "core/access/credentials.h"
 #include "core/foundation/base/split.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/security.h"
 #include "core/metadata/features.h"
 #include "core/metadata/opaque_record.h"
 #include "core/protocol/wire/records/metadata_security.h"

@@ -1,7 +1,7 @@
 #include "core/access/bearer.h"
 
 #include "core/access/scram.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/authentication.h"
 
 namespace ottla {
 namespace {

@@ -7,7 +7,7 @@
 #include "core/access/authorizer.h"
 #include "core/foundation/base/log_rate_limiter.h"
 #include "core/foundation/base/log_sink.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/protocol.h"
 
 namespace ottla {
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "core/foundation/base/ascii.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/authentication.h"
 
 namespace ottla {
 namespace {

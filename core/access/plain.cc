@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/authentication.h"
 
 namespace ottla {
 

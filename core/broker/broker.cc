@@ -18,7 +18,9 @@
 #include "core/broker/security/security_module.h"
 #include "core/broker/shares/share_module.h"
 #include "core/broker/transactions/transaction_module.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/broker.h"
+#include "core/foundation/model/handles/node.h"
+#include "core/foundation/model/handles/security.h"
 #include "core/metadata/features.h"
 
 namespace ottla {

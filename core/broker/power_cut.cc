@@ -6,7 +6,7 @@
 
 #include "core/broker/control/boot_file.h"
 #include "core/foundation/io/whole_file.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/storage/log/files/segment_files.h"
 #include "core/storage/log/log_directory.h"
 #include "core/storage/log/read/batch_header_iterator.h"

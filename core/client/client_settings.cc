@@ -8,7 +8,7 @@
 #include "core/client/membership/classic_assignment.h"
 #include "core/foundation/base/ascii.h"
 #include "core/foundation/base/split.h"
-#include "core/foundation/model/client_settings_handles.h"
+#include "core/foundation/model/handles/clients.h"
 #include "core/foundation/model/settings/rules.h"
 
 namespace ottla {

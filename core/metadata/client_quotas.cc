@@ -2,8 +2,8 @@
 
 #include <vector>
 
-#include "core/foundation/model/limits.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/quotas.h"
+#include "core/foundation/model/limits/quotas.h"
 #include "core/metadata/opaque_record.h"
 #include "core/protocol/wire/records/metadata_settings.h"
 

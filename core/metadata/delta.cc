@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/metadata.h"
 #include "core/metadata/client_quotas.h"
 #include "core/protocol/record/batch_view.h"
 #include "core/protocol/record/record_iterator.h"

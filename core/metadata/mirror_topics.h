@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "core/foundation/model/errors.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/topics.h"
 #include "core/metadata/image.h"
 
 namespace ottla {

@@ -11,7 +11,7 @@
 #include "cluster/server/node/security/secrets_directory.h"
 #include "cluster/transport/http/token_client.h"
 #include "core/client/network/denial.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/properties.h"
 #include "core/foundation/model/settings/rules.h"
 #include "core/foundation/os/named_file.h"
 #include "core/foundation/os/posix_clock.h"

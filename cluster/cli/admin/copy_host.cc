@@ -11,6 +11,8 @@
 #include "cluster/cli/record_client.h"
 #include "cluster/clients/admin/offset_spec.h"
 #include "core/foundation/base/printable.h"
+#include "core/foundation/model/limits/mirrors.h"
+#include "core/foundation/model/limits/protocol.h"
 #include "core/foundation/os/os_error.h"
 #include "core/foundation/os/posix_clock.h"
 

@@ -17,6 +17,7 @@
 #include "cluster/clients/mirror/restore.h"
 #include "cluster/server/embedded/embedded_cluster.h"
 #include "core/foundation/base/printable.h"
+#include "core/foundation/model/limits/mirrors.h"
 
 namespace ottla::cli {
 namespace {

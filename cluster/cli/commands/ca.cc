@@ -10,6 +10,7 @@
 #include "cluster/server/node/security/ca_rotation.h"
 #include "cluster/server/node/security/client_config_file.h"
 #include "core/foundation/base/printable.h"
+#include "core/foundation/model/limits/properties.h"
 #include "core/foundation/os/named_file.h"
 #include "core/foundation/os/posix_clock.h"
 #include "core/foundation/os/posix_entropy.h"

@@ -17,8 +17,8 @@
 #include "cluster/server/node/config/divide_settings.h"
 #include "cluster/server/node/monitoring_port.h"
 #include "cluster/transport/http/client.h"
+#include "core/foundation/model/handles/node.h"
 #include "core/foundation/model/settings/rules.h"
-#include "core/foundation/model/settings_handles.h"
 #include "core/foundation/os/posix_clock.h"
 
 namespace ottla::cli {

@@ -16,7 +16,7 @@
 #include "cluster/cli/dump/dump_files.h"
 #include "cluster/clients/mirror/archive/format.h"
 #include "core/foundation/io/whole_file.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/log.h"
 #include "core/foundation/os/posix_disk.h"
 #include "core/storage/log/journal/journal_file.h"
 

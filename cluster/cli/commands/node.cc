@@ -22,7 +22,7 @@
 #include "cluster/server/faults/control.h"
 #include "cluster/server/node/node_threads.h"
 #include "cluster/server/node/run_node.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/local_clusters.h"
 
 namespace ottla::cli {
 

@@ -20,7 +20,7 @@
 #include "cluster/server/node/config/environment.h"
 #include "cluster/server/node/node_program.h"
 #include "core/foundation/json/json.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/local_clusters.h"
 #include "core/foundation/os/os_error.h"
 #include "core/foundation/os/system.h"
 

@@ -21,6 +21,7 @@
 #include "cluster/cli/schema_text.h"
 #include "cluster/cli/text_table.h"
 #include "core/foundation/base/split.h"
+#include "core/foundation/model/limits/http.h"
 #include "core/foundation/model/settings.h"
 #include "core/foundation/os/named_file.h"
 

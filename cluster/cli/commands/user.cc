@@ -18,6 +18,7 @@
 #include "cluster/transport/net/socket.h"
 #include "core/access/scram.h"
 #include "core/foundation/model/data_directory.h"
+#include "core/foundation/model/limits/properties.h"
 #include "core/foundation/model/settings/rules.h"
 #include "core/foundation/os/named_file.h"
 #include "core/foundation/os/posix_disk.h"

@@ -21,7 +21,7 @@
 #include "core/foundation/base/hex.h"
 #include "core/foundation/base/json_writer.h"
 #include "core/foundation/base/parse_integer.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/protocol.h"
 #include "core/protocol/wire/codec.h"
 #include "core/protocol/wire/frame.h"
 #include "core/protocol/wire/header.h"

@@ -5,7 +5,7 @@
 
 #include "cluster/clients/admin/settings.h"
 #include "cluster/clients/admin/topics.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/topics.h"
 #include "core/protocol/wire/messages/1000_mirror_append.h"
 
 namespace ottla::admin {

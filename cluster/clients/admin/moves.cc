@@ -5,7 +5,7 @@
 
 #include "cluster/clients/admin/scrub.h"
 #include "cluster/clients/admin/settings.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/controller.h"
 #include "core/protocol/wire/messages/37_create_partitions.h"
 #include "core/protocol/wire/messages/43_elect_leaders.h"
 #include "core/protocol/wire/messages/45_alter_partition_reassignments.h"

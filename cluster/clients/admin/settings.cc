@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/requests.h"
 #include "core/foundation/model/settings.h"
 #include "core/protocol/wire/messages/32_describe_configs.h"
 #include "core/protocol/wire/messages/44_incremental_alter_configs.h"

@@ -10,6 +10,7 @@
 #include "cluster/clients/mirror/archive/archive_writer.h"
 #include "cluster/clients/mirror/archive/pruner.h"
 #include "cluster/clients/mirror/schemas.h"
+#include "core/foundation/model/limits/mirrors.h"
 
 namespace ottla::mirror {
 namespace {

@@ -1,6 +1,8 @@
 #include "cluster/clients/mirror/calls.h"
 
 #include "core/client/consumer/fetcher.h"
+#include "core/foundation/model/limits/mirrors.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/metadata/mirror_topics.h"
 
 namespace ottla::mirror {

@@ -7,7 +7,8 @@
 #include "cluster/clients/admin/settings.h"
 #include "cluster/clients/admin/text.h"
 #include "cluster/clients/admin/topics.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/topics.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/foundation/model/settings_values.h"
 #include "core/foundation/model/topic_name.h"
 

@@ -17,6 +17,8 @@
 #include <vector>
 
 #include "cluster/clients/mirror/host.h"
+#include "core/foundation/model/limits/mirrors.h"
+#include "core/foundation/model/limits/units.h"
 
 namespace ottla::mirror {
 

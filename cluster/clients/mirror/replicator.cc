@@ -1,5 +1,7 @@
 #include "cluster/clients/mirror/replicator.h"
 
+#include "core/foundation/model/limits/mirrors.h"
+
 namespace ottla::mirror {
 namespace {
 

@@ -5,8 +5,9 @@
 #include "cluster/clients/admin/share_offsets.h"
 #include "cluster/clients/mirror/restore_plan.h"
 #include "cluster/clients/mirror/schemas.h"
+#include "core/foundation/model/handles/topics.h"
+#include "core/foundation/model/limits/mirrors.h"
 #include "core/foundation/model/settings.h"
-#include "core/foundation/model/settings_handles.h"
 #include "core/protocol/record/batch_check.h"
 
 namespace ottla::mirror {

@@ -2,6 +2,8 @@
 
 #include <deque>
 
+#include "core/foundation/model/limits/mirrors.h"
+
 namespace ottla::mirror {
 namespace {
 

@@ -4,7 +4,7 @@
 
 #include "core/coordinators/registry/subject.h"
 #include "core/foundation/json/json.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/mirrors.h"
 
 namespace ottla::mirror {
 namespace {

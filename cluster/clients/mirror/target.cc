@@ -5,6 +5,7 @@
 #include "cluster/clients/admin/share_offsets.h"
 #include "cluster/clients/admin/topics.h"
 #include "cluster/clients/mirror/calls.h"
+#include "core/foundation/model/handles/topics.h"
 #include "core/metadata/mirror_topics.h"
 #include "core/protocol/wire/messages/37_create_partitions.h"
 #include "core/protocol/wire/messages/44_incremental_alter_configs.h"

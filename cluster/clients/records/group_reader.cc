@@ -6,7 +6,8 @@
 #include "cluster/clients/admin/admin.h"
 #include "cluster/clients/records/group_end.h"
 #include "core/foundation/base/uuid.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/patterns.h"
+#include "core/foundation/model/limits/schema_clients.h"
 #include "core/foundation/os/posix_clock.h"
 #include "core/foundation/os/posix_entropy.h"
 

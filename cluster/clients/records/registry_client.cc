@@ -4,6 +4,7 @@
 
 #include "cluster/clients/records/registry_transport.h"
 #include "core/coordinators/registry/guid.h"
+#include "core/foundation/model/limits/schema_clients.h"
 #include "core/foundation/model/settings.h"
 
 namespace ottla {

@@ -25,6 +25,9 @@
 #include "core/foundation/base/uuid.h"
 #include "core/foundation/http/message.h"
 #include "core/foundation/json/json.h"
+#include "core/foundation/model/limits/http.h"
+#include "core/foundation/model/limits/json.h"
+#include "core/foundation/model/limits/schema_clients.h"
 
 namespace ottla {
 

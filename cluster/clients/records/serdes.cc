@@ -5,6 +5,7 @@
 
 #include "core/coordinators/registry/guid.h"
 #include "core/foundation/base/json_writer.h"
+#include "core/foundation/model/limits/schema_clients.h"
 #include "core/foundation/os/posix_clock.h"
 
 namespace ottla {

@@ -11,6 +11,7 @@
 #include "cluster/clients/records/registry_client.h"
 #include "cluster/schema/json_sink.h"
 #include "core/coordinators/registry/wire_format.h"
+#include "core/foundation/model/limits/schema_clients.h"
 
 namespace ottla {
 

@@ -7,6 +7,7 @@
 #include "cluster/schema/avro/printer.h"
 #include "cluster/schema/formats.h"
 #include "core/foundation/base/sha2.h"
+#include "core/foundation/model/limits/schema_formats.h"
 
 namespace ottla::avro {
 

@@ -4,6 +4,7 @@
 #include "cluster/schema/avro/payload_reader.h"
 #include "cluster/schema/avro/plan.h"
 #include "cluster/schema/value_text.h"
+#include "core/foundation/model/limits/schema_formats.h"
 
 namespace ottla::avro {
 

@@ -10,6 +10,7 @@
 #include "core/foundation/base/hex.h"
 #include "core/foundation/base/real_chars.h"
 #include "core/foundation/base/varint.h"
+#include "core/foundation/model/limits/schema_formats.h"
 
 namespace ottla::avro {
 

@@ -6,6 +6,7 @@
 #include "cluster/schema/avro/encoder.h"
 #include "cluster/schema/avro/printer.h"
 #include "core/foundation/base/ascii.h"
+#include "core/foundation/model/limits/schema_formats.h"
 
 namespace ottla::avro {
 

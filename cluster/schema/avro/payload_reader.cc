@@ -1,5 +1,7 @@
 #include "cluster/schema/avro/payload_reader.h"
 
+#include "core/foundation/model/limits/schema_formats.h"
+
 namespace ottla::avro {
 
 bool PayloadReader::skip(const Type& type) {

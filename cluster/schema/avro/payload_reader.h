@@ -5,6 +5,7 @@
 #include "cluster/schema/avro/types.h"
 #include "core/foundation/base/utf8.h"
 #include "core/foundation/base/varint.h"
+#include "core/foundation/model/limits/schema_formats.h"
 
 namespace ottla::avro {
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cluster/schema/error_type.h"
+#include "core/foundation/model/limits/schema_formats.h"
 
 namespace ottla::avro {
 

@@ -4,6 +4,9 @@
 #include <charconv>
 #include <cmath>
 
+#include "core/foundation/model/limits/json.h"
+#include "core/foundation/model/limits/registry.h"
+
 namespace ottla::avro {
 
 namespace {

@@ -12,6 +12,7 @@
 #include "cluster/schema/json_schema/sameness.h"
 #include "cluster/schema/json_schema/validator.h"
 #include "cluster/schema/json_schema/value_set.h"
+#include "core/foundation/model/limits/schema_formats.h"
 
 namespace ottla::json_schema {
 

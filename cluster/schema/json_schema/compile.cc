@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "cluster/schema/json_schema/resources.h"
+#include "core/foundation/model/limits/schema_formats.h"
 
 namespace ottla::json_schema {
 

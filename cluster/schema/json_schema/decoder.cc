@@ -3,6 +3,7 @@
 
 #include "cluster/schema/json_schema/typed.h"
 #include "cluster/schema/value_text.h"
+#include "core/foundation/model/limits/schema_formats.h"
 
 namespace ottla::json_schema {
 

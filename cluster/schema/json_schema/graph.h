@@ -9,6 +9,7 @@
 
 #include "cluster/schema/json_schema/regex.h"
 #include "cluster/schema/json_schema/values.h"
+#include "core/foundation/model/limits/schema_formats.h"
 
 namespace ottla::json_schema {
 

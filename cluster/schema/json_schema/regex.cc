@@ -6,6 +6,8 @@
 #include <charconv>
 
 #include "cluster/schema/json_schema/values.h"
+#include "core/foundation/model/limits/schema_formats.h"
+#include "core/foundation/model/limits/units.h"
 
 namespace ottla::json_schema {
 

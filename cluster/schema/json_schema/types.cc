@@ -4,6 +4,7 @@
 
 #include "cluster/schema/json_schema/typed.h"
 #include "cluster/schema/json_schema/validator.h"
+#include "core/foundation/model/limits/schema_formats.h"
 
 namespace ottla::json_schema {
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <set>
 
+#include "core/foundation/model/limits/schema_formats.h"
+
 namespace ottla::json_schema {
 
 namespace {

@@ -5,6 +5,7 @@
 
 #include "cluster/schema/error_type.h"
 #include "cluster/schema/protobuf/wire.h"
+#include "core/foundation/model/limits/schema_formats.h"
 
 namespace ottla::protobuf {
 

@@ -3,6 +3,7 @@
 
 #include "cluster/schema/protobuf/payload.h"
 #include "core/foundation/base/utf8.h"
+#include "core/foundation/model/limits/schema_formats.h"
 
 namespace ottla::protobuf {
 

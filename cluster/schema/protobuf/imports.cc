@@ -3,6 +3,7 @@
 #include "cluster/schema/protobuf/built_in_files.h"
 #include "cluster/schema/protobuf/link_input.h"
 #include "cluster/schema/protobuf/source.h"
+#include "core/foundation/model/limits/schema_formats.h"
 
 namespace ottla::protobuf {
 

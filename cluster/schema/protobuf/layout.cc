@@ -1,5 +1,7 @@
 #include "cluster/schema/protobuf/layout.h"
 
+#include "core/foundation/model/limits/schema_formats.h"
+
 namespace ottla::protobuf {
 
 namespace {

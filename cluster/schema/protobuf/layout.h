@@ -15,6 +15,7 @@
 #include "cluster/schema/data_type.h"
 #include "cluster/schema/protobuf/wire.h"
 #include "core/foundation/base/keyed_hash.h"
+#include "core/foundation/model/limits/schema_formats.h"
 
 namespace ottla::protobuf {
 

@@ -1,5 +1,6 @@
 #include "cluster/schema/protobuf/link_input.h"
 #include "core/foundation/base/ascii.h"
+#include "core/foundation/model/limits/schema_formats.h"
 
 #include <map>
 #include <set>

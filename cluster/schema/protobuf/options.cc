@@ -13,6 +13,7 @@
 #include "cluster/schema/protobuf/wire.h"
 #include "core/foundation/base/ascii.h"
 #include "core/foundation/base/real_chars.h"
+#include "core/foundation/model/limits/schema_formats.h"
 
 namespace ottla::protobuf {
 

@@ -9,6 +9,7 @@
 #include "cluster/schema/protobuf/options.h"
 #include "core/foundation/base/ascii.h"
 #include "core/foundation/base/utf8.h"
+#include "core/foundation/model/limits/registry.h"
 
 namespace ottla::protobuf {
 

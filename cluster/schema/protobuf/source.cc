@@ -10,6 +10,8 @@
 
 #include "cluster/schema/protobuf/imports.h"
 #include "core/foundation/base/base64.h"
+#include "core/foundation/model/limits/registry.h"
+#include "core/foundation/model/limits/schema_formats.h"
 
 namespace ottla::protobuf {
 

@@ -7,6 +7,7 @@
 #include "cluster/schema/protobuf/library.h"
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/base/varint.h"
+#include "core/foundation/model/limits/schema_formats.h"
 
 namespace ottla::protobuf {
 

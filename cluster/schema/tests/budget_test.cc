@@ -4,6 +4,7 @@
 #include "cluster/schema/codec.h"
 #include "core/foundation/base/prng.h"
 #include "core/foundation/base/tests/alloc_count_testing.h"
+#include "core/foundation/model/limits/units.h"
 
 namespace ottla::budget_test {
 namespace {

@@ -6,6 +6,7 @@
 #include "cluster/clients/admin/operations.h"
 #include "cluster/clients/admin/parameters.h"
 #include "core/foundation/base/ascii.h"
+#include "core/foundation/model/limits/console.h"
 
 namespace ottla::console {
 namespace {

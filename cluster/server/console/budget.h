@@ -7,7 +7,11 @@
 
 #include "cluster/clients/admin/error.h"
 #include "core/foundation/model/limit_report.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/console.h"
+#include "core/foundation/model/limits/http.h"
+#include "core/foundation/model/limits/json.h"
+#include "core/foundation/model/limits/protocol.h"
+#include "core/foundation/model/limits/schema_clients.h"
 
 namespace ottla::console {
 

@@ -5,6 +5,9 @@
 
 #include "cluster/server/console/api.h"
 #include "cluster/server/console/files.h"
+#include "core/foundation/model/limits/console.h"
+#include "core/foundation/model/limits/http.h"
+#include "core/foundation/model/limits/registry.h"
 #include "core/foundation/os/posix_clock.h"
 
 namespace ottla::console {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/http.h"
 #include "core/foundation/os/named_file.h"
 
 namespace ottla::console {

@@ -11,7 +11,8 @@
 #include "cluster/server/console/budget.h"
 #include "cluster/transport/net/tls.h"
 #include "core/client/client_settings.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/console.h"
+#include "core/foundation/model/limits/http.h"
 
 namespace ottla::console {
 

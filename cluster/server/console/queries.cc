@@ -4,6 +4,7 @@
 
 #include "cluster/server/console/api.h"
 #include "cluster/server/console/records/scan.h"
+#include "core/foundation/model/limits/console.h"
 #include "core/foundation/os/posix_clock.h"
 
 namespace ottla::console {

@@ -5,6 +5,8 @@
 
 #include "cluster/clients/admin/access.h"
 #include "cluster/clients/admin/cluster.h"
+#include "core/foundation/model/limits/protocol.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/foundation/os/posix_clock.h"
 #include "core/protocol/wire/messages/01_fetch.h"
 

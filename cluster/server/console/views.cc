@@ -7,6 +7,7 @@
 #include "cluster/clients/admin/moves.h"
 #include "cluster/server/console/api.h"
 #include "cluster/server/console/records/scan.h"
+#include "core/foundation/model/limits/console.h"
 #include "core/foundation/os/posix_clock.h"
 
 namespace ottla::console {

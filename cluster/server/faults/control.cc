@@ -4,8 +4,8 @@
 #include "cluster/server/node/node_console.h"
 #include "cluster/server/node/security/security_setup.h"
 #include "core/foundation/base/sha2.h"
+#include "core/foundation/model/handles/node.h"
 #include "core/foundation/model/properties.h"
-#include "core/foundation/model/settings_handles.h"
 
 namespace ottla::faults {
 

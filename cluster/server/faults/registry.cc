@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "cluster/clients/admin/error.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/local_clusters.h"
 #include "core/foundation/os/posix_clock.h"
 
 namespace ottla::faults {

@@ -7,7 +7,7 @@
 #include "cluster/server/faults/context.h"
 #include "cluster/server/node/local/under_replicated.h"
 #include "core/broker/time_catch_up.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/local_clusters.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/foundation/os/posix_clock.h"
 

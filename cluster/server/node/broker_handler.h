@@ -12,7 +12,7 @@
 #include "cluster/transport/net/socket.h"
 #include "cluster/transport/rpc/links.h"
 #include "core/broker/cluster_search.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/node.h"
 #include "core/foundation/os/posix_clock.h"
 
 namespace ottla {

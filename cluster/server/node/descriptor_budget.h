@@ -6,7 +6,8 @@
 #include <algorithm>
 #include <cstddef>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/descriptors.h"
+#include "core/foundation/model/limits/http.h"
 #include "core/foundation/os/system.h"
 
 namespace ottla {

@@ -4,8 +4,8 @@
 
 #include "cluster/server/node/config/resource_limits.h"
 #include "cluster/server/node/node.h"
+#include "core/foundation/model/handles/security.h"
 #include "core/foundation/model/limit_report.h"
-#include "core/foundation/model/settings_handles.h"
 
 namespace ottla {
 

@@ -7,8 +7,8 @@
 #include "cluster/server/node/config/ports.h"
 #include "cluster/server/node/descriptor_budget.h"
 #include "cluster/transport/net/socket.h"
+#include "core/foundation/model/handles/node.h"
 #include "core/foundation/model/settings/rules.h"
-#include "core/foundation/model/settings_handles.h"
 
 namespace ottla {
 namespace {

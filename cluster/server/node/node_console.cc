@@ -9,8 +9,10 @@
 #include "cluster/server/node/local/local_nodes.h"
 #include "cluster/server/node/security/security_setup.h"
 #include "core/broker/security/audit_entry.h"
+#include "core/foundation/model/handles/node.h"
+#include "core/foundation/model/handles/security.h"
+#include "core/foundation/model/limits/console.h"
 #include "core/foundation/model/settings/rules.h"
-#include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/settings_load.h"
 
 namespace ottla {

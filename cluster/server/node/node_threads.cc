@@ -20,7 +20,7 @@
 #include "cluster/server/node/security/invitation.h"
 #include "cluster/transport/net/service_notifier.h"
 #include "cluster/transport/net/thread.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/node.h"
 #include "core/foundation/os/posix_clock.h"
 #include "core/foundation/os/posix_entropy.h"
 

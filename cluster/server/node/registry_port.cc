@@ -6,6 +6,8 @@
 #include "cluster/server/node/descriptor_budget.h"
 #include "cluster/server/node/http_limits.h"
 #include "core/coordinators/registry/registry.h"
+#include "core/foundation/model/handles/node.h"
+#include "core/foundation/model/limits/http.h"
 #include "core/foundation/model/settings/rules.h"
 #include "core/foundation/model/settings_load.h"
 

@@ -22,7 +22,7 @@
 #include "cluster/transport/net/loop.h"
 #include "cluster/transport/net/network_threads.h"
 #include "cluster/transport/net/service_notifier.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/node.h"
 #include "core/foundation/model/settings_load.h"
 #include "core/foundation/os/posix_clock.h"
 #include "core/foundation/os/posix_entropy.h"

@@ -19,6 +19,7 @@
 #include "core/foundation/base/base64.h"
 #include "core/foundation/base/parse_integer.h"
 #include "core/foundation/base/split.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/foundation/model/settings_load.h"
 #include "core/foundation/os/os_error.h"
 #include "core/foundation/os/posix_clock.h"

@@ -17,7 +17,7 @@
 #include "core/foundation/base/result.h"
 #include "core/foundation/base/time.h"
 #include "core/foundation/http/message.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/http.h"
 
 namespace ottla {
 

@@ -6,6 +6,7 @@
 
 #include "cluster/transport/http/server.h"
 #include "cluster/transport/net/host.h"
+#include "core/foundation/model/limits/units.h"
 
 namespace ottla {
 

@@ -5,7 +5,7 @@
 #include "cluster/transport/http/parser.h"
 #include "cluster/transport/net/socket.h"
 #include "core/foundation/base/ascii.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/node.h"
 
 namespace ottla {
 namespace {

@@ -7,7 +7,8 @@
 #include "cluster/transport/http/request_checks.h"
 #include "core/foundation/base/ascii.h"
 #include "core/foundation/base/assert.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/http.h"
+#include "core/foundation/model/limits/units.h"
 
 namespace ottla {
 namespace {

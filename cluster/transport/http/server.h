@@ -4,7 +4,7 @@
 // read. So responses keep their order, and each request sees what the one before it did.
 //
 // A connection counts as authenticated once a route has served it with a status below 500, other than 401 and 429.
-// When connections or memory run short, the others go first. The bounds are in limits.h.
+// When connections or memory run short, the others go first. The bounds are in limits/http.h.
 //
 // A 401 to a request with an Authorization header is a failed login: it is delayed, and ends its connection.
 #pragma once
@@ -19,6 +19,7 @@
 #include "cluster/transport/http/parser.h"
 #include "cluster/transport/net/protocol_handler.h"
 #include "core/foundation/base/memory_account.h"
+#include "core/foundation/model/limits/http.h"
 
 namespace ottla {
 

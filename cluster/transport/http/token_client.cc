@@ -7,6 +7,7 @@
 
 #include "cluster/transport/net/client_host.h"
 #include "core/foundation/json/json.h"
+#include "core/foundation/model/limits/authentication.h"
 #include "core/foundation/model/quoted.h"
 #include "core/foundation/os/posix_clock.h"
 #include "core/foundation/os/posix_entropy.h"

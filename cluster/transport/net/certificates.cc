@@ -7,7 +7,7 @@
 
 #include "cluster/transport/net/open_ssl.h"
 #include "cluster/transport/net/socket.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/certificates.h"
 
 namespace ottla {
 namespace {

@@ -10,7 +10,7 @@
 
 #include "cluster/transport/net/certificates.h"
 #include "cluster/transport/net/socket.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/properties.h"
 #include "core/foundation/os/named_file.h"
 #include "core/foundation/os/os_error.h"
 #include "core/foundation/os/posix_clock.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <limits>
 
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/node.h"
 
 namespace ottla {
 

@@ -4,7 +4,7 @@
 #include <cerrno>
 #include <utility>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/certificates.h"
 #include "core/foundation/os/posix_clock.h"
 
 namespace ottla {

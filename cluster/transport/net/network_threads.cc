@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "core/foundation/base/assert.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/node.h"
 #include "core/foundation/os/posix_clock.h"
 
 namespace ottla {

@@ -12,7 +12,7 @@
 
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/base/result.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/certificates.h"
 
 struct ssl_ctx_st;
 struct ssl_st;

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "cluster/transport/rpc/convert_parts.h"
+#include "core/foundation/model/limits/peers.h"
+#include "core/foundation/model/limits/properties.h"
 
 namespace ottla {
 namespace {

@@ -1,7 +1,8 @@
 #include <kj/debug.h>
 
 #include "cluster/transport/rpc/convert.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/certificates.h"
+#include "core/foundation/model/limits/peers.h"
 
 namespace ottla {
 namespace {

@@ -1,5 +1,7 @@
 // Requests to the controller, and its responses (core/replication/controller/channel.h).
 #include "cluster/transport/rpc/convert_parts.h"
+#include "core/foundation/model/limits/metadata.h"
+#include "core/foundation/model/limits/properties.h"
 
 namespace ottla {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "cluster/transport/rpc/convert.h"
 #include "core/foundation/base/endian.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/metadata.h"
 
 namespace ottla {
 

@@ -1,5 +1,6 @@
 // The messages of the metadata quorum (core/replication/raft/messages.h).
 #include "cluster/transport/rpc/convert_parts.h"
+#include "core/foundation/model/limits/properties.h"
 
 namespace ottla {
 namespace {

@@ -2,6 +2,7 @@
 #include <capnp/serialize.h>
 
 #include "cluster/transport/rpc/convert_parts.h"
+#include "core/foundation/model/limits/replicas.h"
 
 namespace ottla {
 namespace {

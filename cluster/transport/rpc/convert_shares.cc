@@ -1,5 +1,6 @@
 // The requests that a broker sends to a partition's leader (core/broker/partitions/leader_router.h).
 #include "cluster/transport/rpc/convert_parts.h"
+#include "core/foundation/model/limits/peers.h"
 
 namespace ottla {
 namespace {

@@ -1,5 +1,6 @@
 // The requests between transaction coordinators and partition leaders (core/broker/transactions/transaction_router.h).
 #include "cluster/transport/rpc/convert_parts.h"
+#include "core/foundation/model/limits/peers.h"
 
 namespace ottla {
 

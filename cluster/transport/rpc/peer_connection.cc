@@ -5,7 +5,7 @@
 
 #include <utility>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/peers.h"
 #include "core/foundation/os/posix_clock.h"
 
 namespace ottla {

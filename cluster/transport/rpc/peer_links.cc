@@ -10,7 +10,7 @@
 #include "cluster/transport/net/socket_calls.h"
 #include "cluster/transport/rpc/convert.h"
 #include "core/foundation/base/sha2.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/peers.h"
 #include "core/foundation/model/settings/rules.h"
 #include "core/foundation/model/settings_load.h"
 #include "core/foundation/os/posix_clock.h"

@@ -8,7 +8,7 @@
 #include <cstring>
 
 #include "cluster/transport/net/peer_transport.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/peers.h"
 
 namespace ottla {
 

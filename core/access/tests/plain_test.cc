@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "core/access/tests/sasl_testing.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/authentication.h"
 
 namespace ottla {
 namespace {

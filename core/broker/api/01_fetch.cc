@@ -35,7 +35,8 @@
 #include "core/broker/partitions/partition_module.h"
 #include "core/broker/runtime/metrics.h"
 #include "core/broker/runtime/purgatory.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/fetch.h"
+#include "core/foundation/model/limits/wire.h"
 #include "core/protocol/wire/messages/01_fetch.h"
 
 namespace ottla::api::fetch {

@@ -18,7 +18,7 @@
 #include "core/coordinators/group/state/wire_values.h"
 #include "core/foundation/base/hash_map.h"
 #include "core/foundation/model/limit_report.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/requests.h"
 
 namespace ottla::api::offset_fetch {
 namespace {

@@ -9,7 +9,7 @@
 #include "core/broker/api/request_authorizer.h"
 #include "core/broker/partitions/partition_module.h"
 #include "core/broker/shares/share_module.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/shares.h"
 
 namespace ottla::api::revive_records {
 namespace {

@@ -12,7 +12,7 @@
 #include "core/broker/api/services.h"
 #include "core/broker/transactions/transaction_module.h"
 #include "core/foundation/model/limit_report.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/requests.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/protocol/wire/messages/27_write_txn_markers.h"
 

@@ -20,7 +20,7 @@
 #include "core/broker/partitions/partition_module.h"
 #include "core/broker/transactions/transaction_module.h"
 #include "core/coordinators/group/offsets/offset_commit_response.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/transactions.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/protocol/wire/messages/28_txn_offset_commit.h"
 

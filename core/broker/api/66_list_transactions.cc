@@ -13,7 +13,7 @@
 #include "core/broker/api/transaction_requests.h"
 #include "core/broker/transactions/transaction_module.h"
 #include "core/foundation/base/pattern.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/patterns.h"
 
 namespace ottla::api::list_transactions {
 namespace {

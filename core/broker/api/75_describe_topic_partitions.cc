@@ -7,7 +7,7 @@
 
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/handlers.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/broker.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/protocol/wire/messages/75_describe_topic_partitions.h"
 

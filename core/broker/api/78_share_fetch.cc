@@ -14,6 +14,7 @@
 #include "core/broker/runtime/metrics.h"
 #include "core/broker/shares/share_module.h"
 #include "core/foundation/model/limit_report.h"
+#include "core/foundation/model/limits/fetch.h"
 
 namespace ottla::api::share_fetch {
 namespace {

@@ -14,7 +14,7 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/groups/group_module.h"
 #include "core/broker/partitions/partition_module.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/peers.h"
 
 namespace ottla::api::describe_share_group_offsets {
 namespace {

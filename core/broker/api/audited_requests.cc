@@ -9,7 +9,7 @@
 #include "core/broker/api/served.h"
 #include "core/broker/security/security_module.h"
 #include "core/foundation/model/limit_report.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/audit.h"
 #include "core/protocol/wire/json.h"
 #include "core/protocol/wire/messages/08_offset_commit.h"
 #include "core/protocol/wire/secrets.h"

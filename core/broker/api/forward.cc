@@ -5,6 +5,7 @@
 #include "core/broker/connection/mutation_charge.h"
 #include "core/broker/health/health_module.h"
 #include "core/broker/runtime/metrics.h"
+#include "core/foundation/model/limits/monitoring.h"
 #include "core/protocol/wire/messages/55_describe_quorum.h"
 
 namespace ottla {

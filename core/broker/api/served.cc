@@ -7,7 +7,8 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/services.h"
 #include "core/foundation/model/limit_report.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/protocol.h"
+#include "core/foundation/model/limits/requests.h"
 
 namespace ottla {
 namespace {

@@ -3,7 +3,8 @@
 #include "core/broker/api/request_authorizer.h"
 #include "core/broker/partitions/partition_module.h"
 #include "core/broker/shares/share_module.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/produce.h"
+#include "core/foundation/model/limits/shares.h"
 #include "core/metadata/features.h"
 
 namespace ottla {

@@ -9,6 +9,8 @@
 #include "core/broker/groups/group_module.h"
 #include "core/broker/security/security_module.h"
 #include "core/coordinators/group/state/wire_values.h"
+#include "core/foundation/model/limits/metadata.h"
+#include "core/foundation/model/limits/requests.h"
 #include "core/protocol/wire/messages/19_create_topics.h"
 
 namespace ottla {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <new>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/connections.h"
 
 namespace ottla {
 

@@ -8,7 +8,8 @@
 #include "core/foundation/base/assert.h"
 #include "core/foundation/base/endian.h"
 #include "core/foundation/model/limit_report.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/connections.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/protocol/wire/frame.h"
 
 namespace ottla {

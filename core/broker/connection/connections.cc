@@ -7,6 +7,7 @@
 #include "core/broker/runtime/metrics.h"
 #include "core/foundation/base/assert.h"
 #include "core/foundation/model/limit_report.h"
+#include "core/foundation/model/limits/connections.h"
 #include "core/metadata/delta.h"
 
 namespace ottla {

@@ -19,7 +19,8 @@
 #include "core/foundation/base/log_rate_limiter.h"
 #include "core/foundation/base/log_sink.h"
 #include "core/foundation/base/turn_budget.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/connections.h"
+#include "core/foundation/model/limits/protocol.h"
 #include "core/foundation/model/memory_budget.h"
 
 namespace ottla {

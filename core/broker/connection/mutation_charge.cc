@@ -3,7 +3,8 @@
 #include <optional>
 
 #include "core/broker/connection/client_throttle.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/controller.h"
+#include "core/foundation/model/limits/metadata.h"
 #include "core/protocol/wire/messages/19_create_topics.h"
 #include "core/protocol/wire/messages/20_delete_topics.h"
 #include "core/protocol/wire/messages/37_create_partitions.h"

@@ -2,8 +2,9 @@
 
 #include "core/foundation/base/ip_address.h"
 #include "core/foundation/base/sha2.h"
+#include "core/foundation/model/handles/quotas.h"
 #include "core/foundation/model/limit_report.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/limits/quotas.h"
 #include "core/metadata/delta.h"
 
 namespace ottla {

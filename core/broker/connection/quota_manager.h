@@ -15,7 +15,7 @@
 #include "core/foundation/base/log_rate_limiter.h"
 #include "core/foundation/base/log_sink.h"
 #include "core/foundation/base/token_bucket.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/quotas.h"
 #include "core/metadata/client_quotas.h"
 
 namespace ottla {

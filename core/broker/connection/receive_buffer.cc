@@ -3,7 +3,7 @@
 #include <cstring>
 
 #include "core/foundation/base/assert.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/connections.h"
 
 namespace ottla {
 

@@ -4,7 +4,8 @@
 
 #include "core/foundation/base/assert.h"
 #include "core/foundation/base/endian.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/connections.h"
+#include "core/foundation/model/limits/wire.h"
 #include "core/protocol/wire/frame.h"
 #include "core/protocol/wire/throttle_time.h"
 

@@ -18,6 +18,7 @@
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/base/time.h"
 #include "core/foundation/model/errors.h"
+#include "core/foundation/model/limits/protocol.h"
 #include "core/foundation/model/principal.h"
 #include "core/protocol/wire/arena.h"
 #include "core/protocol/wire/codec.h"

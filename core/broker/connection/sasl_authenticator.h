@@ -14,7 +14,7 @@
 
 #include "core/access/sasl.h"
 #include "core/broker/connection/password_verifier.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/connections.h"
 
 namespace ottla {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "core/foundation/io/whole_file.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/replicas.h"
 
 namespace ottla {
 namespace {

@@ -6,7 +6,10 @@
 #include "core/broker/control/boot_file.h"
 #include "core/broker/partitions/partition_module.h"
 #include "core/broker/runtime/metrics.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/broker.h"
+#include "core/foundation/model/handles/controller.h"
+#include "core/foundation/model/handles/node.h"
+#include "core/foundation/model/limits/metadata.h"
 #include "core/foundation/model/settings_load.h"
 #include "core/metadata/delta.h"
 

@@ -4,7 +4,7 @@
 #include <map>
 
 #include "core/foundation/io/whole_file.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/log.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/metadata/features.h"
 #include "core/protocol/record/record_iterator.h"

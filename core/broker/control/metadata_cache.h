@@ -16,7 +16,7 @@
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/base/hash_map.h"
 #include "core/foundation/base/turn_budget.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/metadata.h"
 #include "core/metadata/delta.h"
 
 namespace ottla {

@@ -8,7 +8,7 @@
 #include "core/foundation/base/endian.h"
 #include "core/foundation/io/whole_file.h"
 #include "core/foundation/model/data_directory.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/log.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/metadata/delta.h"
 #include "core/metadata/features.h"

@@ -7,7 +7,7 @@
 
 #include "core/broker/control/feature_check.h"
 #include "core/foundation/io/whole_file.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/replicas.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/metadata/delta.h"
 #include "core/metadata/features.h"

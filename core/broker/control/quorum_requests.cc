@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "core/foundation/base/ascii.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/quorum.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/metadata/features.h"
 #include "core/protocol/wire/codec.h"

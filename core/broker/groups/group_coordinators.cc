@@ -1,6 +1,6 @@
 #include "core/broker/groups/group_coordinators.h"
 
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/groups.h"
 #include "core/foundation/model/topic_name.h"
 
 namespace ottla {

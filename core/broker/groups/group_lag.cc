@@ -6,8 +6,9 @@
 #include "core/broker/partitions/log_bounds_router.h"
 #include "core/broker/runtime/metrics.h"
 #include "core/broker/runtime/prometheus_page.h"
-#include "core/foundation/model/limits.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/node.h"
+#include "core/foundation/model/limits/monitoring.h"
+#include "core/foundation/model/limits/peers.h"
 
 namespace ottla {
 namespace {

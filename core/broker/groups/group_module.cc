@@ -4,7 +4,7 @@
 
 #include "core/broker/partitions/partition_module.h"
 #include "core/broker/runtime/prometheus_page.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/node.h"
 
 namespace ottla {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "core/broker/runtime/metrics.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/monitoring.h"
 #include "core/metadata/delta.h"
 
 namespace ottla {

@@ -1,7 +1,7 @@
 // A broker's recent history, which consists of its throughput and the cluster's elections and ISR changes. A client
 // requests it with DescribeCluster. This lets the console show what happened before it was opened.
 //
-// The history sets no timer, is limited in size (limits.h), and is kept in memory only.
+// The history sets no timer, is limited in size (limits/monitoring.h), and is kept in memory only.
 #pragma once
 
 #include <cstdint>

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "core/broker/control/registration.h"
+#include "core/foundation/model/handles/controller.h"
 #include "core/foundation/model/node_event.h"
-#include "core/foundation/model/settings_handles.h"
 #include "core/metadata/features.h"
 #include "core/replication/raft/quorum.h"
 #include "core/replication/replica/data_directories.h"

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "core/broker/peers/peer_requests.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/controller.h"
 #include "core/metadata/features.h"
 
 namespace ottla {

@@ -4,7 +4,7 @@
 #include "core/broker/groups/group_coordinators.h"
 #include "core/broker/health/health_module.h"
 #include "core/broker/transactions/transaction_coordinators.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/transactions.h"
 #include "core/replication/replica/replica_manager.h"
 
 namespace ottla {

@@ -6,6 +6,7 @@
 
 #include "core/broker/health/digest_server.h"
 #include "core/foundation/io/whole_file.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/foundation/model/node_event.h"
 #include "core/metadata/features.h"
 #include "core/replication/replica/replica_manager.h"

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/produce.h"
+#include "core/foundation/model/limits/protocol.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/protocol/record/record_errors.h"
 #include "core/protocol/record/record_iterator.h"
 

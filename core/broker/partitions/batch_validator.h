@@ -15,6 +15,7 @@
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/io/job.h"
 #include "core/foundation/model/errors.h"
+#include "core/foundation/model/limits/protocol.h"
 #include "core/foundation/model/memory_budget.h"
 #include "core/protocol/record/batch_builder.h"
 #include "core/protocol/record/batch_check.h"

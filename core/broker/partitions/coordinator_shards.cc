@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/protocol.h"
 #include "core/foundation/model/topic_name.h"
 
 namespace ottla {

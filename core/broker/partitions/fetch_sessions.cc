@@ -4,7 +4,8 @@
 
 #include "core/foundation/base/endian.h"
 #include "core/foundation/model/limit_report.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/fetch.h"
+#include "core/foundation/model/limits/protocol.h"
 
 namespace ottla {
 namespace {

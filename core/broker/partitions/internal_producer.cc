@@ -1,7 +1,7 @@
 #include "core/broker/partitions/internal_producer.h"
 
 #include "core/broker/runtime/metrics.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/groups.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/replication/replica/replica_manager.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/groups.h"
 
 namespace ottla {
 namespace {

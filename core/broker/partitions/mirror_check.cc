@@ -1,6 +1,7 @@
 #include "core/broker/partitions/mirror_check.h"
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/mirrors.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/protocol/record/batch_check.h"
 #include "core/storage/log/producer_state.h"
 

@@ -4,7 +4,8 @@
 
 #include "core/broker/runtime/metrics.h"
 #include "core/broker/runtime/prometheus_page.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/handles/topics.h"
+#include "core/foundation/model/limits/monitoring.h"
 #include "core/metadata/delta.h"
 #include "core/metadata/mirror_topics.h"
 #include "core/protocol/wire/messages/1000_mirror_append.h"

@@ -5,7 +5,7 @@
 
 #include "core/broker/runtime/metrics.h"
 #include "core/broker/runtime/prometheus_page.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/node.h"
 
 namespace ottla {
 namespace {

@@ -5,7 +5,8 @@
 
 #include "core/broker/runtime/file_budget.h"
 #include "core/broker/runtime/metrics.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/broker.h"
+#include "core/foundation/model/handles/replicas.h"
 
 namespace ottla {
 namespace {

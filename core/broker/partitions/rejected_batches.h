@@ -26,7 +26,7 @@
 #include "core/foundation/model/errors.h"
 #include "core/foundation/model/ids.h"
 #include "core/foundation/model/limit_report.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/produce.h"
 #include "core/protocol/record/batch_view.h"
 #include "core/storage/log/log.h"
 #include "core/storage/log/log_host.h"

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/coordinators/registry/guid.h"
+#include "core/foundation/model/limits/produce.h"
 
 namespace ottla {
 

@@ -20,6 +20,7 @@
 #include "core/coordinators/registry/parsed_schemas.h"
 #include "core/coordinators/registry/wire_format.h"
 #include "core/foundation/base/uuid.h"
+#include "core/foundation/model/limits/schema_budget.h"
 #include "core/protocol/record/batch_check.h"
 #include "core/protocol/record/record_iterator.h"
 

@@ -5,6 +5,8 @@
 
 #include "core/broker/registry/registry_access.h"
 #include "core/coordinators/registry/state.h"
+#include "core/foundation/model/limits/protocol.h"
+#include "core/foundation/model/limits/registry.h"
 #include "core/foundation/model/topic_name.h"
 
 namespace ottla {

@@ -7,6 +7,7 @@
 #include "core/broker/registry/registry_times.h"
 #include "core/broker/security/audit_log.h"
 #include "core/broker/security/registry_writes.h"
+#include "core/foundation/model/limits/registry.h"
 
 namespace ottla {
 namespace {

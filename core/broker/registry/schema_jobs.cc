@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "core/foundation/model/limits/units.h"
+
 namespace ottla {
 namespace {
 

@@ -4,6 +4,7 @@
 
 #include "core/broker/registry/schema_registry.h"
 #include "core/coordinators/registry/analysis.h"
+#include "core/foundation/model/limits/produce.h"
 
 namespace ottla {
 

@@ -13,7 +13,7 @@
 #include "core/foundation/base/log_sink.h"
 #include "core/foundation/base/turn_budget.h"
 #include "core/foundation/io/disk.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/foundation/model/memory_budget.h"
 #include "core/foundation/model/settings_values.h"
 #include "core/metadata/image.h"

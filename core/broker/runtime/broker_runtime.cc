@@ -6,7 +6,7 @@
 #include "core/broker/runtime/metrics.h"
 #include "core/broker/runtime/metrics_page.h"
 #include "core/broker/runtime/topic_log_config.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/broker.h"
 #include "core/metadata/delta.h"
 #include "core/storage/log/marks.h"
 

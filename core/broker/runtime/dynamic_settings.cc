@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/topics.h"
 #include "core/replication/replica/durability_policy.h"
 
 namespace ottla {

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <cstddef>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/descriptors.h"
 
 namespace ottla {
 

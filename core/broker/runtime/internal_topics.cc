@@ -5,8 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "core/foundation/model/limits.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/groups.h"
+#include "core/foundation/model/handles/transactions.h"
+#include "core/foundation/model/limits/audit.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/protocol/wire/messages/19_create_topics.h"
 

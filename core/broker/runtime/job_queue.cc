@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/foundation/model/limits/jobs.h"
+
 namespace ottla {
 namespace {
 

@@ -21,7 +21,6 @@
 
 #include "core/foundation/base/fair_queue.h"
 #include "core/foundation/io/job.h"
-#include "core/foundation/model/limits.h"
 
 namespace ottla {
 

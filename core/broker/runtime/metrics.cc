@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/monitoring.h"
 #include "core/metadata/delta.h"
 #include "core/protocol/wire/fields.h"
 

@@ -2,8 +2,9 @@
 
 #include <algorithm>
 
-#include "core/foundation/model/limits.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/topics.h"
+#include "core/foundation/model/limits/metadata.h"
+#include "core/foundation/model/limits/protocol.h"
 #include "core/protocol/record/compression.h"
 #include "core/replication/replica/topic_settings.h"
 

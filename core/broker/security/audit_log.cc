@@ -9,8 +9,8 @@
 #include "core/foundation/base/ascii.h"
 #include "core/foundation/base/endian.h"
 #include "core/foundation/base/json_writer.h"
-#include "core/foundation/model/limits.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/security.h"
+#include "core/foundation/model/limits/audit.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/protocol/record/batch_builder.h"
 

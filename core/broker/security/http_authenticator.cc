@@ -12,6 +12,7 @@
 #include "core/foundation/base/ascii.h"
 #include "core/foundation/base/base64.h"
 #include "core/foundation/base/split.h"
+#include "core/foundation/model/limits/authentication.h"
 
 namespace ottla {
 namespace {

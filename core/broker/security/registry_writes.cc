@@ -3,7 +3,8 @@
 #include <algorithm>
 
 #include "core/foundation/json/json.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/audit.h"
+#include "core/foundation/model/limits/registry.h"
 
 namespace ottla {
 namespace {

@@ -6,8 +6,10 @@
 #include "core/access/dead_letter_owner.h"
 #include "core/broker/partitions/batch_validator.h"
 #include "core/broker/runtime/topic_log_config.h"
+#include "core/foundation/model/handles/shares.h"
 #include "core/foundation/model/limit_report.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/limits/protocol.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/metadata/features.h"
 
 namespace ottla {

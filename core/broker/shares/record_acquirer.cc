@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/shares.h"
+#include "core/foundation/model/limits/units.h"
+#include "core/foundation/model/limits/wire.h"
 
 namespace ottla {
 

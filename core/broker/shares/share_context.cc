@@ -1,8 +1,8 @@
 #include "core/broker/shares/share_context.h"
 
 #include "core/coordinators/group/group_context.h"
+#include "core/foundation/model/handles/shares.h"
 #include "core/foundation/model/settings/rules.h"
-#include "core/foundation/model/settings_handles.h"
 
 namespace ottla {
 

@@ -9,6 +9,7 @@
 #include "core/broker/shares/share_state_router.h"
 #include "core/coordinators/share/truncation.h"
 #include "core/foundation/model/limit_report.h"
+#include "core/foundation/model/limits/shares.h"
 #include "core/storage/log/read/offset_for_time.h"
 
 namespace ottla {

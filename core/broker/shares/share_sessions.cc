@@ -1,7 +1,7 @@
 #include "core/broker/shares/share_sessions.h"
 
-#include "core/foundation/model/limits.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/shares.h"
+#include "core/foundation/model/limits/shares.h"
 
 namespace ottla {
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "core/broker/groups/group_coordinators.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/peers.h"
 #include "core/foundation/model/topic_name.h"
 
 namespace ottla {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/units.h"
 
 namespace ottla {
 namespace {

@@ -7,6 +7,7 @@
 #include "core/broker/security/audit_entry.h"
 #include "core/broker/tests/broker_testing.h"
 #include "core/foundation/base/base64.h"
+#include "core/foundation/model/limits/audit.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/protocol/wire/messages/03_metadata.h"
 #include "core/protocol/wire/messages/10_find_coordinator.h"

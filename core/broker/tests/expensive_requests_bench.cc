@@ -5,6 +5,7 @@
 
 #include "core/broker/api/served.h"
 #include "core/broker/tests/expensive_requests_testing.h"
+#include "core/foundation/model/limits/requests.h"
 
 int main(int argc, char** argv) {
   using namespace ottla;

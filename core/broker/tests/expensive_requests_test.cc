@@ -4,6 +4,8 @@
 #include "core/broker/api/served.h"
 #include "core/broker/tests/expensive_requests_testing.h"
 #include "core/foundation/base/tests/sanitizer_testing.h"
+#include "core/foundation/model/limits/requests.h"
+#include "core/foundation/model/limits/units.h"
 
 namespace ottla::expensive {
 namespace {

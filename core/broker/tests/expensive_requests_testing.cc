@@ -7,6 +7,7 @@
 
 #include "core/broker/tests/broker_testing.h"
 #include "core/foundation/base/tests/alloc_count_testing.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/foundation/os/posix_disk.h"
 #include "core/foundation/os/tests/temporary_directory_testing.h"
 #include "core/protocol/wire/messages/10_find_coordinator.h"

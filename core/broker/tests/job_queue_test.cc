@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "core/broker/runtime/file_budget.h"
+#include "core/foundation/model/limits/jobs.h"
 
 namespace ottla {
 namespace {

@@ -9,6 +9,7 @@
 #include "core/broker/runtime/metrics_page.h"
 #include "core/broker/runtime/prometheus_page.h"
 #include "core/broker/tests/broker_testing.h"
+#include "core/foundation/model/limits/monitoring.h"
 
 namespace ottla::metrics_test {
 namespace {

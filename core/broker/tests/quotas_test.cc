@@ -6,6 +6,7 @@
 #include "core/broker/connection/quota_manager.h"
 #include "core/broker/tests/broker_testing.h"
 #include "core/broker/tests/share/share_testing.h"
+#include "core/foundation/model/limits/quotas.h"
 #include "core/metadata/delta.h"
 #include "core/metadata/snapshot.h"
 #include "core/protocol/wire/messages/03_metadata.h"

@@ -7,7 +7,7 @@
 #include "core/broker/partitions/confirmation_wait.h"
 #include "core/broker/transactions/transaction_coordinators.h"
 #include "core/broker/transactions/transaction_router.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/transactions.h"
 
 namespace ottla {
 namespace {

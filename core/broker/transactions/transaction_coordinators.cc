@@ -1,7 +1,7 @@
 #include "core/broker/transactions/transaction_coordinators.h"
 
 #include "core/broker/transactions/producer_ids.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/transactions.h"
 #include "core/foundation/model/topic_name.h"
 
 namespace ottla {

@@ -5,7 +5,7 @@
 
 #include "core/broker/partitions/coordinator_shards.h"
 #include "core/broker/transactions/markers.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/peers.h"
 #include "core/foundation/model/topic_name.h"
 
 namespace ottla {

@@ -29,7 +29,7 @@
 #include "core/foundation/base/entropy.h"
 #include "core/foundation/base/time.h"
 #include "core/foundation/model/errors.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/protocol.h"
 #include "core/protocol/wire/codec.h"
 #include "core/protocol/wire/frame.h"
 #include "core/protocol/wire/registry.h"

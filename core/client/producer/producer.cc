@@ -9,6 +9,7 @@
 #include "core/foundation/base/backoff.h"
 #include "core/foundation/base/crc32c.h"
 #include "core/foundation/base/endian.h"
+#include "core/foundation/model/limits/produce.h"
 #include "core/protocol/wire/messages/00_produce.h"
 #include "core/protocol/wire/messages/22_init_producer_id.h"
 

@@ -35,7 +35,7 @@
 #include "core/client/network/metadata.h"
 #include "core/client/producer/partitioner.h"
 #include "core/client/producer/transaction_manager.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/protocol.h"
 #include "core/protocol/record/batch_builder.h"
 #include "core/protocol/record/decompression_scratch.h"
 

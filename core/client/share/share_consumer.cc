@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "core/foundation/base/utf8.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/produce.h"
 
 namespace ottla {
 namespace {

@@ -1,7 +1,7 @@
 #include "core/coordinators/group/group_context.h"
 
-#include "core/foundation/model/limits.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/groups.h"
+#include "core/foundation/model/limits/groups.h"
 #include "core/metadata/features.h"
 
 namespace ottla {

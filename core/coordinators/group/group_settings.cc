@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "core/foundation/base/ascii.h"
-#include "core/foundation/model/limits.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/groups.h"
+#include "core/foundation/model/limits/groups.h"
 
 namespace ottla {
 namespace {

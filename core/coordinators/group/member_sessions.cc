@@ -1,5 +1,5 @@
 #include "core/coordinators/group/member_sessions.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/groups.h"
 
 #include <algorithm>
 #include <vector>

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "core/coordinators/group/state/membership_records.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/groups.h"
 
 namespace ottla {
 namespace {

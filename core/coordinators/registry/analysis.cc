@@ -5,6 +5,7 @@
 
 #include "core/coordinators/registry/subject.h"
 #include "core/foundation/base/sha2.h"
+#include "core/foundation/model/limits/registry.h"
 #include "core/foundation/model/quoted.h"
 
 namespace ottla::registry {

@@ -4,6 +4,7 @@
 #include "core/coordinators/registry/operation.h"
 #include "core/coordinators/registry/records.h"
 #include "core/coordinators/registry/subject.h"
+#include "core/foundation/model/limits/registry.h"
 #include "core/foundation/model/quoted.h"
 
 namespace ottla::registry {

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "core/coordinators/registry/parsed_schemas.h"
+#include "core/foundation/model/limits/registry.h"
 #include "core/foundation/model/memory_budget.h"
 
 namespace ottla::registry {

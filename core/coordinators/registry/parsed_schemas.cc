@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "core/foundation/model/limits/registry.h"
+
 namespace ottla::registry {
 
 ParsedPtr ParsedSchemas::find(const SchemaContentPtr& content) const {

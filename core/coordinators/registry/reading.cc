@@ -5,6 +5,7 @@
 #include "core/coordinators/registry/guid.h"
 #include "core/coordinators/registry/operation.h"
 #include "core/coordinators/registry/subject.h"
+#include "core/foundation/model/limits/registry.h"
 
 namespace ottla::registry {
 namespace {

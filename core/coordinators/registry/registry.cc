@@ -6,6 +6,7 @@
 #include "core/foundation/base/ascii.h"
 #include "core/foundation/base/parse_integer.h"
 #include "core/foundation/base/split.h"
+#include "core/foundation/model/limits/registry.h"
 #include "core/foundation/model/quoted.h"
 
 namespace ottla::registry {

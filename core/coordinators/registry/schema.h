@@ -2,7 +2,7 @@
 // the simulator has a toy format.
 //
 // A schema is immutable, and any thread may use it. All functions depend only on their arguments. Their time and their
-// recursion are bounded (limits.h), whatever the input. A broker also passes a budget, which bounds the total work of
+// recursion are bounded (limits/), whatever the input. A broker also passes a budget, which bounds the total work of
 // several calls.
 #pragma once
 

@@ -12,7 +12,7 @@
 
 #include "core/foundation/json/json.h"
 #include "core/foundation/model/limit_report.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/schema_budget.h"
 #include "core/replication/state_machine/owned_size.h"
 
 namespace ottla {

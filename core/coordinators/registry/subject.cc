@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/registry.h"
 #include "core/foundation/model/topic_name.h"
 
 namespace ottla::registry {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "core/foundation/model/limits/schema_budget.h"
 #include "core/foundation/model/quoted.h"
 
 namespace ottla {

@@ -5,7 +5,7 @@
 
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/base/varint.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/shares.h"
 
 namespace ottla {
 namespace {

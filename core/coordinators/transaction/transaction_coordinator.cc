@@ -7,7 +7,7 @@
 #include "core/coordinators/transaction/transaction_records.h"
 #include "core/foundation/base/assert.h"
 #include "core/foundation/model/limit_report.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/transactions.h"
 #include "core/metadata/features.h"
 
 namespace ottla {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/protocol.h"
 #include "core/protocol/wire/codec.h"
 #include "core/protocol/wire/internal_records.h"
 #include "core/protocol/wire/records/transaction_log.h"

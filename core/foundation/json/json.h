@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "core/foundation/base/result.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/json.h"
 
 namespace ottla {
 

@@ -1,4 +1,4 @@
-// Reports that a running cluster has reached one of the bounds of limits.h, and behaves differently because of that.
+// Reports that a running cluster has reached one of the bounds in limits/, and behaves differently because of that.
 //
 //   report_limit(sink, Limit::producers, partition.text());
 //

@@ -10,7 +10,7 @@
 #include <optional>
 #include <string_view>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/jobs.h"
 
 namespace ottla {
 
@@ -37,7 +37,7 @@ enum class MemoryPart : uint8_t {
   metrics_port,
   console_port,
   leader_tails,
-  unsynced_batches,  // they also get whatever limits.h keeps the leader tails from using
+  unsynced_batches,  // they also get whatever kLeaderTailsSizeMax keeps the leader tails from using
   producers,         // the producer state of all replicas
   console_operations,
   compaction_keys,

@@ -1,7 +1,7 @@
 #include "core/foundation/model/principal.h"
 
 #include "core/foundation/base/split.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/protocol.h"
 
 namespace ottla {
 

@@ -4,7 +4,7 @@
 #include <charconv>
 #include <optional>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/properties.h"
 #include "core/foundation/model/quoted.h"
 
 namespace ottla {

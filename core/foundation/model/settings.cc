@@ -8,7 +8,7 @@
 #include "core/foundation/base/parse_integer.h"
 #include "core/foundation/base/real_chars.h"
 #include "core/foundation/base/split.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/properties.h"
 #include "core/foundation/model/quoted.h"
 
 namespace ottla {

@@ -3,9 +3,10 @@
 #include <algorithm>
 
 #include "core/foundation/base/ascii.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/handles/node.h"
+#include "core/foundation/model/handles/security.h"
+#include "core/foundation/model/limits/quorum.h"
 #include "core/foundation/model/settings/rules.h"
-#include "core/foundation/model/settings_handles.h"
 
 namespace ottla {
 namespace {

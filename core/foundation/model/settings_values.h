@@ -37,8 +37,8 @@ enum class ConfigSource : int8_t {
   dynamic_group = 8            // set for the group
 };
 
-// Names a setting and the type that its value is read as. settings_handles.h has the handles; a test compares each with
-// its row.
+// Names a setting and the type that its value is read as. handles/ has the handles, and a test compares each with its
+// row.
 template <class T>
 struct SettingHandle {
   SettingScope scope;

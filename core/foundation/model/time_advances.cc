@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/local_clusters.h"
 
 namespace ottla {
 

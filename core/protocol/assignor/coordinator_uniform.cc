@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/assignors.h"
 #include "core/protocol/assignor/group_view.h"
 
 namespace ottla::assignor {

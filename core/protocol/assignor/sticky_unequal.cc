@@ -4,7 +4,7 @@
 #include <set>
 #include <vector>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/assignors.h"
 #include "core/protocol/assignor/racks.h"
 #include "core/protocol/assignor/sticky_parts.h"
 

@@ -6,6 +6,8 @@
 
 #include "core/foundation/base/crc32c.h"
 #include "core/foundation/base/varint.h"
+#include "core/foundation/model/limits/compression.h"
+#include "core/foundation/model/limits/protocol.h"
 
 namespace ottla {
 

@@ -11,7 +11,7 @@
 #include <cstdint>
 #include <limits>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/protocol.h"
 #include "core/protocol/record/batch_view.h"
 #include "core/protocol/record/decompression_scratch.h"
 #include "core/protocol/record/record_parser.h"

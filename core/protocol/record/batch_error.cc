@@ -3,7 +3,7 @@
 #include <array>
 
 #include "core/foundation/base/assert.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/protocol.h"
 
 namespace ottla {
 namespace {

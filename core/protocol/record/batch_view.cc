@@ -1,7 +1,7 @@
 #include "core/protocol/record/batch_view.h"
 
 #include "core/foundation/base/crc32c.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/protocol.h"
 
 namespace ottla {
 

@@ -17,7 +17,9 @@
 #include <utility>
 
 #include "core/foundation/base/endian.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/compression.h"
+#include "core/foundation/model/limits/protocol.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/protocol/record/compression_codecs.h"
 
 namespace ottla::compression_codecs {

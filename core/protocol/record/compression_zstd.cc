@@ -3,7 +3,7 @@
 #include <zstd.h>
 #include <zstd_errors.h>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/compression.h"
 #include "core/protocol/record/compression_codecs.h"
 
 namespace ottla::compression_codecs {

@@ -6,7 +6,7 @@
 #include <memory>
 
 #include "core/foundation/base/bytes.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/protocol.h"
 #include "core/protocol/record/compression.h"
 
 namespace ottla {

@@ -19,6 +19,7 @@
 #include <iterator>
 #include <optional>
 
+#include "core/foundation/model/limits/protocol.h"
 #include "core/protocol/record/batch_view.h"
 #include "core/protocol/record/decompression_scratch.h"
 #include "core/protocol/record/record_window.h"

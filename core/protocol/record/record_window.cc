@@ -3,6 +3,8 @@
 #include <cstring>
 #include <utility>
 
+#include "core/foundation/model/limits/compression.h"
+
 namespace ottla {
 namespace {
 

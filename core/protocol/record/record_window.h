@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "core/foundation/model/limits/units.h"
 #include "core/protocol/record/batch_error.h"
 #include "core/protocol/record/batch_view.h"
 #include "core/protocol/record/decompression_scratch.h"

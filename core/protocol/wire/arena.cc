@@ -2,7 +2,7 @@
 
 #include <new>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/wire.h"
 
 namespace ottla::wire {
 

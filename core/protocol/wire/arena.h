@@ -2,7 +2,7 @@
 // Single pieces are never freed. reset() frees everything at once and runs no destructors.
 //
 // The arena itself has no limit, and allocate() never fails. decode() keeps a budget of its own for each frame
-// (limits.h), and a builder knows how much it builds. An arena that is reused allocates nothing in steady state.
+// (limits/wire.h), and a builder knows how much it builds. An arena that is reused allocates nothing in steady state.
 #pragma once
 
 #include <algorithm>

@@ -12,7 +12,7 @@
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/base/json_writer.h"
 #include "core/foundation/base/result.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/protocol.h"
 #include "core/protocol/wire/arena.h"
 #include "core/protocol/wire/schema.h"
 
@@ -30,8 +30,8 @@ struct Error {
     varint,           // longer than 5 bytes, or larger than 32 bits
     marker,           // the byte before a nullable struct means neither null nor a struct
     tag_size,         // a tagged field's value does not end where its size says
-    tags,             // more unknown tagged fields than limits.h allows
-    memory,           // the structs would take more memory than limits.h allows for these bytes
+    tags,             // more unknown tagged fields than limits/wire.h allows
+    memory,           // the structs would take more memory than limits/wire.h allows for these bytes
     string_too_long,  // when writing: more than 32,767 bytes, in a version that counts them in 16 bits
     frame_size,       // negative, or more than the limit
     frame_version,    // the record has an unknown kind of frame

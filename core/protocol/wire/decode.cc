@@ -1,7 +1,7 @@
 // The half of the interpreter that reads.
 #include <algorithm>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/wire.h"
 #include "core/protocol/wire/reading.h"
 
 namespace ottla::wire {

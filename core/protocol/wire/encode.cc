@@ -6,7 +6,9 @@
 
 #include "core/foundation/base/endian.h"
 #include "core/foundation/base/varint.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/protocol.h"
+#include "core/foundation/model/limits/units.h"
+#include "core/foundation/model/limits/wire.h"
 #include "core/protocol/wire/codec.h"
 #include "core/protocol/wire/tags.h"
 

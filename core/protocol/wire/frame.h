@@ -5,6 +5,7 @@
 #include <optional>
 #include <vector>
 
+#include "core/foundation/model/limits/protocol.h"
 #include "core/protocol/wire/header.h"
 
 namespace ottla::wire {

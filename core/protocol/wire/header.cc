@@ -2,7 +2,7 @@
 
 #include "core/foundation/base/endian.h"
 #include "core/foundation/base/varint.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/wire.h"
 #include "core/protocol/wire/registry.h"
 
 namespace ottla::wire {

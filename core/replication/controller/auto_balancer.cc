@@ -4,8 +4,8 @@
 #include <functional>
 #include <utility>
 
+#include "core/foundation/model/handles/controller.h"
 #include "core/foundation/model/node_event.h"
-#include "core/foundation/model/settings_handles.h"
 #include "core/replication/balance/planner.h"
 #include "core/replication/controller/partition_change.h"
 #include "core/replication/controller/replica_placer.h"

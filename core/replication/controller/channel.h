@@ -16,7 +16,7 @@
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/base/time.h"
 #include "core/foundation/model/errors.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/quorum.h"
 #include "core/foundation/model/principal.h"
 #include "core/metadata/features.h"
 #include "core/metadata/image.h"

@@ -4,8 +4,11 @@
 
 #include "core/access/dead_letter_owner.h"
 #include "core/foundation/base/parse_integer.h"
+#include "core/foundation/model/handles/shares.h"
+#include "core/foundation/model/handles/topics.h"
+#include "core/foundation/model/limits/audit.h"
+#include "core/foundation/model/limits/mirrors.h"
 #include "core/foundation/model/quoted.h"
-#include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/metadata/mirror_topics.h"
 #include "core/protocol/wire/records/metadata_settings.h"

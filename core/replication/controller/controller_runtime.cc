@@ -4,8 +4,8 @@
 #include <functional>
 #include <utility>
 
-#include "core/foundation/model/limits.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/controller.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/metadata/snapshot.h"
 #include "core/protocol/record/batch_view.h"
 

@@ -1,6 +1,6 @@
 #include "core/replication/controller/image_jobs.h"
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/protocol/record/batch_view.h"
 
 namespace ottla {

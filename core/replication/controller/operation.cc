@@ -1,7 +1,7 @@
 // Decodes a request, runs its operation and encodes the response.
 #include <algorithm>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/quorum.h"
 #include "core/protocol/wire/codec.h"
 #include "core/replication/controller/config_changes.h"
 #include "core/replication/controller/operations/operations.h"

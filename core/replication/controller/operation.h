@@ -20,7 +20,7 @@
 #include "core/access/credentials.h"
 #include "core/access/denial_log.h"
 #include "core/foundation/base/entropy.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/quorum.h"
 #include "core/foundation/model/settings_values.h"
 #include "core/metadata/delta.h"
 #include "core/metadata/image.h"

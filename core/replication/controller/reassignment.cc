@@ -2,7 +2,8 @@
 
 #include <algorithm>
 
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/groups.h"
+#include "core/foundation/model/handles/transactions.h"
 #include "core/foundation/model/topic_name.h"
 
 namespace ottla {

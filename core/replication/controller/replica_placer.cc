@@ -5,8 +5,8 @@
 #include <set>
 
 #include "core/foundation/base/prng.h"
-#include "core/foundation/model/limits.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/controller.h"
+#include "core/foundation/model/limits/metadata.h"
 
 namespace ottla {
 

@@ -3,6 +3,7 @@
 #include <array>
 #include <span>
 
+#include "core/foundation/model/limits/quorum.h"
 #include "core/protocol/record/control_records.h"
 #include "core/protocol/record/record_iterator.h"
 #include "core/protocol/wire/codec.h"

@@ -7,7 +7,7 @@
 
 #include "core/foundation/base/time.h"
 #include "core/foundation/base/turn_budget.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/replication/raft/voters.h"
 
 namespace ottla {

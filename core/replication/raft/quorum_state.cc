@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "core/foundation/base/json_writer.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/quorum.h"
 #include "core/foundation/model/settings.h"
 
 namespace ottla {

@@ -4,7 +4,8 @@
 #include <charconv>
 
 #include "core/foundation/io/whole_file.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/quorum.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/protocol/record/batch_check.h"
 #include "core/protocol/record/batch_patch.h"
 #include "core/protocol/record/control_records.h"

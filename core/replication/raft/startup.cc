@@ -5,6 +5,7 @@
 #include <string>
 
 #include "core/foundation/base/assert.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/replication/raft/quorum_state.h"
 
 namespace ottla::raft {

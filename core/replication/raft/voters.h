@@ -8,7 +8,7 @@
 #include "core/foundation/base/assert.h"
 #include "core/foundation/base/uuid.h"
 #include "core/foundation/model/ids.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/quorum.h"
 
 namespace ottla {
 

@@ -5,7 +5,8 @@
 
 #include "core/foundation/io/whole_file.h"
 #include "core/foundation/model/data_directory.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/log.h"
+#include "core/foundation/model/limits/replicas.h"
 #include "core/foundation/model/node_event.h"
 #include "core/foundation/model/properties.h"
 #include "core/foundation/model/settings.h"

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "core/foundation/io/whole_file.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/handles/replicas.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/foundation/model/node_event.h"
-#include "core/foundation/model/settings_handles.h"
 #include "core/storage/log/files/segment_files.h"
 
 namespace ottla {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/topics.h"
 #include "core/replication/replica/replication_rules.h"
 #include "core/storage/log/log_settings.h"
 

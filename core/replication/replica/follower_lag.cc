@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/replicas.h"
+#include "core/foundation/model/limits/units.h"
 
 namespace ottla {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "core/foundation/base/assert.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/protocol/record/batch_view.h"
 #include "core/storage/log/log.h"
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "core/foundation/base/bytes.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/replicas.h"
 #include "core/storage/log/log_types.h"
 
 namespace ottla {

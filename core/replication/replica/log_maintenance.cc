@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/replicas.h"
 #include "core/storage/cleanup/compaction_pass.h"
 #include "core/storage/cleanup/retention.h"
 

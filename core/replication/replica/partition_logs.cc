@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "core/foundation/io/whole_file.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/log.h"
 #include "core/foundation/model/node_event.h"
 
 namespace ottla {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/foundation/model/limits/units.h"
 #include "core/protocol/record/batch_patch.h"
 #include "core/protocol/record/batch_view.h"
 #include "core/replication/replica/data_directories.h"

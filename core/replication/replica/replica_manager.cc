@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/foundation/model/limits/replicas.h"
 #include "core/metadata/features.h"
 
 namespace ottla {

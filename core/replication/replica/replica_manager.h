@@ -18,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/foundation/model/limits/units.h"
 #include "core/foundation/model/memory_budget.h"
 #include "core/replication/replica/image_applier.h"
 #include "core/replication/replica/log_maintenance.h"

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <utility>
 
+#include "core/foundation/model/limits/units.h"
 #include "core/foundation/model/node_event.h"
 #include "core/metadata/features.h"
 #include "core/replication/replica/durability_policy.h"

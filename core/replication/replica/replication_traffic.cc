@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/foundation/model/limits.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/replicas.h"
+#include "core/foundation/model/limits/peers.h"
+#include "core/foundation/model/limits/producers.h"
+#include "core/foundation/model/limits/replicas.h"
+#include "core/foundation/model/limits/units.h"
 
 namespace ottla {
 

@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "core/foundation/io/whole_file.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/replicas.h"
+#include "core/foundation/model/limits/replicas.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/storage/log/read/cold_read.h"
 
 namespace ottla {

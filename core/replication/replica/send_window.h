@@ -12,7 +12,7 @@
 #include <optional>
 
 #include "core/foundation/base/time.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/units.h"
 
 namespace ottla {
 

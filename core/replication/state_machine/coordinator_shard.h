@@ -24,7 +24,7 @@
 #include "core/foundation/base/turn_budget.h"
 #include "core/foundation/model/errors.h"
 #include "core/foundation/model/ids.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/protocol.h"
 #include "core/replication/state_machine/coordinator_memory.h"
 #include "core/replication/state_machine/timeline.h"
 

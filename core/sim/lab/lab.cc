@@ -4,7 +4,7 @@
 
 #include "core/foundation/base/assert.h"
 #include "core/foundation/base/parse_integer.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/local_clusters.h"
 #include "core/foundation/model/settings.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/protocol/wire/messages/10_find_coordinator.h"

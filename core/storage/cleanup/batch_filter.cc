@@ -4,6 +4,7 @@
 
 #include "core/foundation/base/crc32c.h"
 #include "core/foundation/base/endian.h"
+#include "core/foundation/model/limits/protocol.h"
 #include "core/protocol/record/record_iterator.h"
 
 namespace ottla {

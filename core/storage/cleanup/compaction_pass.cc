@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/foundation/model/limits/compression.h"
+#include "core/foundation/model/limits/log.h"
 #include "core/protocol/record/record_iterator.h"
 #include "core/storage/log/files/segment_files.h"
 

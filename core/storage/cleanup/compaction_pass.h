@@ -27,6 +27,7 @@
 
 #include "core/foundation/io/disk.h"
 #include "core/foundation/io/job.h"
+#include "core/foundation/model/limits/cleanup.h"
 #include "core/storage/cleanup/batch_filter.h"
 #include "core/storage/cleanup/compaction_plan.h"
 #include "core/storage/cleanup/offset_map.h"

@@ -9,6 +9,7 @@
 
 #include "core/foundation/base/entropy.h"
 #include "core/foundation/io/job.h"
+#include "core/foundation/model/limits/cleanup.h"
 #include "core/storage/cleanup/compaction_pass.h"
 #include "core/storage/cleanup/io_throttler.h"
 #include "core/storage/log/log_directory.h"

@@ -17,7 +17,7 @@
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/base/keyed_hash.h"
 #include "core/foundation/model/ids.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/cleanup.h"
 
 namespace ottla {
 

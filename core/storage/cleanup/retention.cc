@@ -1,6 +1,6 @@
 #include "core/storage/cleanup/retention.h"
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/audit.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/storage/log/log.h"
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "core/foundation/io/whole_file.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/storage/log/directory/directory_recovery.h"
 #include "core/storage/log/directory_jobs.h"
 #include "core/storage/log/journal/journal_recovery.h"

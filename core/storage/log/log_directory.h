@@ -23,6 +23,7 @@
 #include "core/foundation/base/hash_map.h"
 #include "core/foundation/base/turn_budget.h"
 #include "core/foundation/io/job.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/storage/log/directory/checkpointer.h"
 #include "core/storage/log/directory/detached_folders.h"
 #include "core/storage/log/directory/directory_recovery.h"

@@ -2,8 +2,9 @@
 
 #include <algorithm>
 
-#include "core/foundation/model/limits.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/replicas.h"
+#include "core/foundation/model/handles/topics.h"
+#include "core/foundation/model/limits/protocol.h"
 
 namespace ottla {
 namespace {

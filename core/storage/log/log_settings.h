@@ -7,7 +7,7 @@
 #include <memory>
 
 #include "core/foundation/base/time.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/producers.h"
 #include "core/foundation/model/settings_values.h"
 
 namespace ottla {

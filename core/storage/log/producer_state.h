@@ -28,7 +28,7 @@
 #include "core/foundation/base/hash_map.h"
 #include "core/foundation/base/time.h"
 #include "core/foundation/model/ids.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/producers.h"
 #include "core/protocol/record/batch_view.h"
 #include "core/protocol/record/control_records.h"
 #include "core/storage/log/files/aborted_index.h"

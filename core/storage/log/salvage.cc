@@ -8,7 +8,8 @@
 #include "core/foundation/base/crc32c_polynomial.h"
 #include "core/foundation/base/endian.h"
 #include "core/foundation/io/whole_file.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/protocol.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/protocol/record/batch_check.h"
 #include "core/storage/log/files/checkpoints.h"
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "core/foundation/io/whole_file.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/storage/log/files/segment_files.h"
 
 namespace ottla {

@@ -4,6 +4,7 @@
 
 #include "cluster/clients/mirror/archive/pruner.h"
 #include "core/foundation/base/endian.h"
+#include "core/foundation/model/limits/mirrors.h"
 
 namespace ottla::mirror {
 namespace {

@@ -10,6 +10,7 @@
 #include "core/foundation/base/sha2.h"
 #include "core/foundation/base/split.h"
 #include "core/foundation/json/json.h"
+#include "core/foundation/model/limits/properties.h"
 #include "core/foundation/model/settings.h"
 #include "core/foundation/model/settings_load.h"
 #include "core/foundation/os/named_file.h"

@@ -5,6 +5,7 @@
 #include "cluster/clients/admin/error.h"
 #include "cluster/clients/mirror/archive/s3_bucket.h"
 #include "core/foundation/io/whole_file.h"
+#include "core/foundation/model/limits/http.h"
 #include "core/foundation/os/posix_disk.h"
 
 namespace ottla::mirror {

@@ -6,6 +6,8 @@
 
 #include "cluster/clients/admin/share_offsets.h"
 #include "core/foundation/json/json.h"
+#include "core/foundation/model/limits/http.h"
+#include "core/foundation/model/limits/mirrors.h"
 #include "core/foundation/model/settings.h"
 #include "core/foundation/model/topic_name.h"
 

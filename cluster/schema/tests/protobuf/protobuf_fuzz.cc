@@ -4,6 +4,7 @@
 #include "cluster/schema/codec.h"
 #include "cluster/schema/json_sink.h"
 #include "core/foundation/base/base64.h"
+#include "core/foundation/model/limits/registry.h"
 
 namespace ottla {
 namespace {

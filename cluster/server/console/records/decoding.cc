@@ -4,6 +4,7 @@
 
 #include "core/foundation/base/hex.h"
 #include "core/foundation/base/utf8.h"
+#include "core/foundation/model/limits/console.h"
 #include "core/foundation/os/posix_clock.h"
 
 namespace ottla::console {

@@ -8,6 +8,7 @@
 #include <cstring>
 
 #include "core/foundation/base/split.h"
+#include "core/foundation/model/limits/console.h"
 
 namespace ottla::console {
 namespace {

@@ -14,6 +14,7 @@
 #include "cluster/server/console/records/filter.h"
 #include "cluster/server/console/records/scan.h"
 #include "core/foundation/base/utf8.h"
+#include "core/foundation/model/limits/console.h"
 #include "core/foundation/os/posix_clock.h"
 #include "core/protocol/record/control_records.h"
 

@@ -10,7 +10,8 @@
 #include "cluster/server/faults/requests/messages.h"
 #include "core/broker/api/services.h"
 #include "core/broker/connection/request_interceptor.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/connections.h"
+#include "core/foundation/model/limits/local_clusters.h"
 
 namespace ottla::intercept {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "cluster/server/faults/requests/messages.h"
 #include "cluster/server/faults/requests/targets.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/local_clusters.h"
 #include "core/protocol/wire/json.h"
 #include "core/protocol/wire/secrets.h"
 

@@ -8,9 +8,9 @@
 #include "cluster/transport/net/socket.h"
 #include "core/foundation/base/parse_integer.h"
 #include "core/foundation/base/split.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/handles/node.h"
+#include "core/foundation/model/limits/local_clusters.h"
 #include "core/foundation/model/settings/rules.h"
-#include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/settings_load.h"
 
 namespace ottla {

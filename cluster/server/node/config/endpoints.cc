@@ -6,8 +6,9 @@
 #include "cluster/transport/net/socket.h"
 #include "core/foundation/base/ascii.h"
 #include "core/foundation/base/assert.h"
+#include "core/foundation/model/handles/node.h"
+#include "core/foundation/model/handles/security.h"
 #include "core/foundation/model/settings/rules.h"
-#include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/settings_load.h"
 
 namespace ottla {

@@ -7,9 +7,10 @@
 #include <sstream>
 
 #include "core/foundation/base/split.h"
+#include "core/foundation/model/handles/node.h"
+#include "core/foundation/model/handles/security.h"
 #include "core/foundation/model/quoted.h"
 #include "core/foundation/model/settings.h"
-#include "core/foundation/model/settings_handles.h"
 #include "core/foundation/os/system.h"
 
 namespace ottla {

@@ -7,10 +7,11 @@
 #include "cluster/server/node/config/environment.h"
 #include "cluster/server/node/config/references.h"
 #include "cluster/server/node/security/security_setup.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/handles/node.h"
+#include "core/foundation/model/handles/security.h"
+#include "core/foundation/model/limits/properties.h"
 #include "core/foundation/model/quoted.h"
 #include "core/foundation/model/settings/rules.h"
-#include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/settings_load.h"
 #include "core/foundation/os/named_file.h"
 

@@ -6,8 +6,9 @@
 #include <utility>
 
 #include "core/access/plain.h"
-#include "core/foundation/model/limits.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/node.h"
+#include "core/foundation/model/handles/security.h"
+#include "core/foundation/model/limits/local_clusters.h"
 #include "core/foundation/model/settings_load.h"
 
 namespace ottla {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/properties.h"
 #include "core/foundation/model/properties.h"
 #include "core/foundation/model/settings.h"
 #include "core/foundation/os/named_file.h"

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "cluster/transport/net/thread.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/node.h"
 
 namespace ottla {
 namespace {

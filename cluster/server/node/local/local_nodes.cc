@@ -7,8 +7,9 @@
 #include "cluster/server/node/config/divide_settings.h"
 #include "cluster/server/node/node_sink.h"
 #include "cluster/server/node/registry_port.h"
-#include "core/foundation/model/limits.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/node.h"
+#include "core/foundation/model/limits/descriptors.h"
+#include "core/foundation/model/limits/local_clusters.h"
 #include "core/foundation/os/system.h"
 
 namespace ottla {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "core/foundation/io/whole_file.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/properties.h"
 #include "core/foundation/model/properties.h"
 #include "core/foundation/model/settings.h"
 #include "core/foundation/model/settings/rules.h"

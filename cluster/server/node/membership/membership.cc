@@ -6,7 +6,7 @@
 #include "cluster/server/node/membership/rejecting_handler.h"
 #include "cluster/server/node/membership/run_search.h"
 #include "cluster/transport/net/host.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/node.h"
 
 namespace ottla {
 namespace {

@@ -1,6 +1,6 @@
 #include "cluster/server/node/membership/startup_logger.h"
 
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/node.h"
 #include "core/foundation/os/posix_clock.h"
 
 namespace ottla {

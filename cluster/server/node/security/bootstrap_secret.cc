@@ -4,8 +4,8 @@
 
 #include "core/foundation/base/hex.h"
 #include "core/foundation/base/sha2.h"
-#include "core/foundation/model/limits.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/security.h"
+#include "core/foundation/model/limits/authentication.h"
 #include "core/foundation/os/named_file.h"
 #include "core/foundation/os/posix_clock.h"
 

@@ -4,7 +4,7 @@
 #include <filesystem>
 #include <utility>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/properties.h"
 #include "core/foundation/os/named_file.h"
 #include "core/foundation/os/posix_clock.h"
 

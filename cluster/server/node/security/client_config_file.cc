@@ -9,7 +9,7 @@
 #include <cstring>
 #include <string_view>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/certificates.h"
 #include "core/foundation/os/file_descriptor.h"
 #include "core/foundation/os/os_error.h"
 #include "core/foundation/os/system.h"

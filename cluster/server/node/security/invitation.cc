@@ -8,7 +8,7 @@
 #include "cluster/server/node/security/node_authenticator.h"
 #include "cluster/server/node/security/node_client.h"
 #include "cluster/transport/net/certificates.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/settings_values.h"
 
 namespace ottla {
 namespace {

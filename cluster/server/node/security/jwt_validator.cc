@@ -5,7 +5,7 @@
 
 #include "core/foundation/base/base64.h"
 #include "core/foundation/json/json.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/authentication.h"
 #include "core/foundation/model/quoted.h"
 
 namespace ottla {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "cluster/server/node/security/members.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/certificates.h"
 
 namespace ottla {
 namespace {

@@ -11,7 +11,7 @@
 #include "cluster/server/node/config/divide_settings.h"
 #include "cluster/server/node/security/client_config_file.h"
 #include "core/foundation/model/data_directory.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/properties.h"
 #include "core/foundation/os/file_descriptor.h"
 #include "core/foundation/os/named_file.h"
 #include "core/foundation/os/system.h"

@@ -15,8 +15,9 @@
 #include "cluster/server/node/security/client_config_file.h"
 #include "cluster/transport/net/certificates.h"
 #include "core/foundation/model/data_directory.h"
+#include "core/foundation/model/handles/node.h"
+#include "core/foundation/model/handles/security.h"
 #include "core/foundation/model/settings/rules.h"
-#include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/settings_load.h"
 
 namespace ottla {

@@ -5,7 +5,9 @@
 #include "cluster/server/node/security/bootstrap_secret.h"
 #include "cluster/server/node/security/invitation.h"
 #include "cluster/server/node/security/secure_discovery.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/node.h"
+#include "core/foundation/model/handles/security.h"
+#include "core/foundation/model/limits/authentication.h"
 #include "core/foundation/os/named_file.h"
 
 namespace ottla {

@@ -3,7 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/controller.h"
+#include "core/foundation/model/handles/node.h"
 #include "core/foundation/model/settings_load.h"
 
 namespace ottla {

@@ -5,7 +5,7 @@
 #include "core/foundation/base/assert.h"
 #include "core/foundation/base/crc32c.h"
 #include "core/foundation/base/varint.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/protocol.h"
 #include "core/protocol/record/batch_builder.h"
 #include "core/protocol/wire/messages/00_produce.h"
 #include "core/protocol/wire/tests/random_testing.h"

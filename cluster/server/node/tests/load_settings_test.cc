@@ -7,7 +7,8 @@
 
 #include "cluster/server/node/security/listener_keys.h"
 #include "cluster/server/node/security/security_setup.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/node.h"
+#include "core/foundation/model/handles/security.h"
 #include "core/foundation/os/tests/temporary_directory_testing.h"
 
 namespace ottla {

@@ -14,7 +14,7 @@
 #include "cluster/server/node/tests/node_process_testing.h"
 #include "cluster/transport/net/tests/test_client_testing.h"
 #include "core/foundation/base/tests/sanitizer_testing.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/wire.h"
 #include "core/foundation/os/posix_clock.h"
 #include "core/foundation/os/system.h"
 #include "core/foundation/os/tests/temporary_directory_testing.h"

@@ -9,6 +9,7 @@
 
 #include "cluster/transport/http/parser.h"
 #include "cluster/transport/net/socket.h"
+#include "core/foundation/model/limits/http.h"
 
 namespace ottla {
 namespace {

@@ -13,6 +13,7 @@
 #include "cluster/transport/net/tests/test_client_testing.h"
 #include "cluster/transport/net/tls.h"
 #include "core/foundation/base/tests/source_path.h"
+#include "core/foundation/model/limits/http.h"
 
 namespace ottla {
 namespace {

@@ -5,7 +5,8 @@
 
 #include <set>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/http.h"
+#include "core/foundation/model/limits/units.h"
 
 namespace ottla {
 namespace {

@@ -13,7 +13,7 @@
 
 #include "cluster/transport/net/tests/tls_client_testing.h"
 #include "core/foundation/base/prng.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/replicas.h"
 #include "core/foundation/os/posix_clock.h"
 #include "core/foundation/os/posix_disk.h"
 #include "core/foundation/os/system.h"

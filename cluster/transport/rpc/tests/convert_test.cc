@@ -10,7 +10,7 @@
 #include <set>
 
 #include "core/foundation/base/prng.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/properties.h"
 
 namespace ottla {
 namespace {

@@ -14,7 +14,7 @@
 #include "cluster/transport/rpc/convert.h"
 #include "cluster/transport/rpc/peer_connection.h"
 #include "core/foundation/base/bytes.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/peers.h"
 
 using namespace ottla;
 

@@ -12,7 +12,8 @@
 #include "cluster/transport/net/tests/test_client_testing.h"
 #include "cluster/transport/rpc/peer_connection.h"
 #include "cluster/transport/rpc/tests/links_testing.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/peers.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/foundation/os/posix_clock.h"
 
 namespace ottla {

@@ -4,6 +4,7 @@
 
 #include "core/broker/tests/broker_testing.h"
 #include "core/foundation/base/tests/alloc_count_testing.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/protocol/record/batch_builder.h"
 #include "core/protocol/wire/messages/02_list_offsets.h"
 #include "core/protocol/wire/messages/21_delete_records.h"

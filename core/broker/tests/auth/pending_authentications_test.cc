@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/connections.h"
 
 namespace ottla::pending_authentications_test {
 namespace {

@@ -8,6 +8,7 @@
 #include "core/access/scram.h"
 #include "core/access/tests/sasl_testing.h"
 #include "core/broker/tests/broker_testing.h"
+#include "core/foundation/model/limits/connections.h"
 #include "core/protocol/wire/messages/03_metadata.h"
 #include "core/protocol/wire/messages/17_sasl_handshake.h"
 #include "core/protocol/wire/messages/18_api_versions.h"

@@ -5,7 +5,8 @@
 #include "core/broker/tests/connection/connection_testing.h"
 #include "core/foundation/base/endian.h"
 #include "core/foundation/base/prng.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/connections.h"
+#include "core/foundation/model/limits/protocol.h"
 
 namespace ottla::connection_hostile_test {
 namespace {

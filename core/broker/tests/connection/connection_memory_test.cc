@@ -3,6 +3,8 @@
 
 #include "core/broker/tests/connection/connection_testing.h"
 #include "core/foundation/base/prng.h"
+#include "core/foundation/model/limits/connections.h"
+#include "core/foundation/model/limits/units.h"
 
 namespace ottla::connection_memory_test {
 namespace {

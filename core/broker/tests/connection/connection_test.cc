@@ -7,7 +7,7 @@
 
 #include "core/broker/tests/connection/connection_testing.h"
 #include "core/foundation/base/prng.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/connections.h"
 
 namespace ottla::connection_test {
 namespace {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "core/broker/tests/broker_testing.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/metadata.h"
 #include "core/protocol/wire/messages/22_init_producer_id.h"
 
 namespace ottla::producer_ids_test {

@@ -5,6 +5,8 @@
 #include "core/broker/partitions/fetch_sessions.h"
 #include "core/broker/runtime/purgatory.h"
 #include "core/broker/tests/fetch/fetch_testing.h"
+#include "core/foundation/model/limits/fetch.h"
+#include "core/foundation/model/limits/protocol.h"
 
 namespace ottla::fetch_sessions_test {
 namespace {

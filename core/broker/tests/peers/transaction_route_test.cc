@@ -6,7 +6,7 @@
 
 #include "core/broker/partitions/coordinator_shards.h"
 #include "core/broker/tests/peers/other_node_testing.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/peers.h"
 
 namespace ottla::transaction_route_test {
 namespace {

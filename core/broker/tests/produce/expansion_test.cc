@@ -4,6 +4,8 @@
 
 #include "core/broker/partitions/batch_validator.h"
 #include "core/broker/tests/broker_testing.h"
+#include "core/foundation/model/limits/protocol.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/replication/replica/replica.h"
 
 namespace ottla::expansion_test {

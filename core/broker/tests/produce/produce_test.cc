@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "core/broker/tests/broker_testing.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/produce.h"
 #include "core/protocol/record/batch_view.h"
 #include "core/protocol/wire/messages/02_list_offsets.h"
 #include "core/protocol/wire/messages/22_init_producer_id.h"

@@ -6,6 +6,9 @@
 #include "core/broker/tests/broker_testing.h"
 #include "core/coordinators/registry/toy_format.h"
 #include "core/foundation/base/base64.h"
+#include "core/foundation/model/limits/authentication.h"
+#include "core/foundation/model/limits/jobs.h"
+#include "core/foundation/model/limits/registry.h"
 #include "core/foundation/model/topic_name.h"
 
 namespace ottla::schema_registry_test {

@@ -7,7 +7,7 @@
 #include "core/broker/shares/dead_reasons.h"
 #include "core/broker/tests/share/share_testing.h"
 #include "core/foundation/base/tests/alloc_count_testing.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/shares.h"
 #include "core/foundation/model/resource_pattern.h"
 #include "core/protocol/wire/messages/1004_revive_records.h"
 #include "core/protocol/wire/messages/30_create_acls.h"

@@ -4,6 +4,8 @@
 #include <numeric>
 
 #include "core/broker/tests/share/share_testing.h"
+#include "core/foundation/model/limits/requests.h"
+#include "core/foundation/model/limits/shares.h"
 #include "core/protocol/wire/messages/30_create_acls.h"
 
 namespace ottla::share_test {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/groups.h"
 #include "core/protocol/wire/records/consumer_protocol.h"
 
 namespace ottla {

@@ -5,7 +5,8 @@
 #include "core/coordinators/group/classic/embedded_protocol.h"
 #include "core/coordinators/group/state/group_records.h"
 #include "core/foundation/model/limit_report.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/groups.h"
+#include "core/foundation/model/limits/protocol.h"
 
 namespace ottla {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "core/foundation/base/uuid.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/groups.h"
 
 namespace ottla {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "core/coordinators/group/state/group_records.h"
 #include "core/coordinators/group/state/wire_values.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/groups.h"
 #include "core/protocol/wire/codec.h"
 #include "core/protocol/wire/records/consumer_protocol.h"
 

@@ -6,7 +6,9 @@
 #include "core/coordinators/group/state/membership_records.h"
 #include "core/coordinators/group/state/wire_values.h"
 #include "core/foundation/model/limit_report.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/groups.h"
+#include "core/foundation/model/limits/patterns.h"
+#include "core/foundation/model/limits/protocol.h"
 
 namespace ottla {
 namespace {

@@ -20,7 +20,7 @@
 #include "core/coordinators/group/classic/classic_protocol.h"
 #include "core/coordinators/group/reconciling_groups.h"
 #include "core/foundation/base/pattern.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/patterns.h"
 #include "core/protocol/wire/messages/69_consumer_group_describe.h"
 
 namespace ottla {

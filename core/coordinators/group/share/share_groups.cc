@@ -4,8 +4,10 @@
 #include <utility>
 
 #include "core/coordinators/group/state/wire_values.h"
-#include "core/foundation/model/limits.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/groups.h"
+#include "core/foundation/model/limits/groups.h"
+#include "core/foundation/model/limits/protocol.h"
+#include "core/foundation/model/limits/shares.h"
 
 namespace ottla {
 namespace {

@@ -7,9 +7,9 @@
 
 #include "core/coordinators/group/state/membership_records.h"
 #include "core/coordinators/group/state/wire_values.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/handles/groups.h"
+#include "core/foundation/model/limits/groups.h"
 #include "core/foundation/model/quoted.h"
-#include "core/foundation/model/settings_handles.h"
 #include "core/protocol/assignor/sticky_tasks.h"
 
 namespace ottla {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <queue>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/groups.h"
 #include "core/foundation/model/quoted.h"
 #include "core/foundation/model/topic_name.h"
 

@@ -4,7 +4,7 @@
 #include "core/coordinators/group/tests/members_testing.h"
 #include "core/coordinators/group/tests/request_testing.h"
 #include "core/foundation/base/tests/alloc_count_testing.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/groups.h"
 
 namespace ottla::group_testing {
 namespace {

@@ -6,6 +6,7 @@
 #include "core/coordinators/group/state/wire_values.h"
 #include "core/coordinators/group/tests/members_testing.h"
 #include "core/coordinators/group/tests/request_testing.h"
+#include "core/foundation/model/limits/groups.h"
 #include "core/metadata/features.h"
 #include "core/protocol/wire/records/metadata_settings.h"
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "core/foundation/base/prng.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/groups.h"
 
 namespace ottla::topology_test {
 namespace {

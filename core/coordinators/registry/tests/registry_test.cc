@@ -7,6 +7,8 @@
 #include "core/coordinators/registry/guid.h"
 #include "core/coordinators/registry/tests/registry_testing.h"
 #include "core/foundation/base/tests/alloc_count_testing.h"
+#include "core/foundation/model/limits/registry.h"
+#include "core/foundation/model/limits/units.h"
 
 namespace ottla::registry {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "core/coordinators/share/truncation.h"
 #include "core/foundation/base/hex.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/shares.h"
 
 namespace ottla::share_snapshot_test {
 namespace {

@@ -3,7 +3,7 @@
 
 #include "core/foundation/base/split.h"
 #include "core/foundation/model/edit_distance.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/properties.h"
 #include "core/foundation/model/quoted.h"
 #include "core/foundation/model/settings.h"
 #include "core/foundation/model/settings/rules.h"

@@ -6,7 +6,6 @@
 // supported setting that has Kafka's default, takes any value of its type and changes by a restart.
 #pragma once
 
-#include "core/foundation/model/limits.h"
 #include "core/foundation/model/settings.h"
 #include "core/foundation/model/settings/rules.h"
 

@@ -7,7 +7,8 @@
 #include "core/foundation/base/parse_integer.h"
 #include "core/foundation/base/pattern.h"
 #include "core/foundation/base/split.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/patterns.h"
+#include "core/foundation/model/limits/protocol.h"
 #include "core/foundation/model/settings_load.h"
 #include "core/foundation/model/topic_name.h"
 

@@ -3,6 +3,7 @@
 #include <array>
 #include <iterator>
 
+#include "core/foundation/model/limits/protocol.h"
 #include "core/foundation/model/settings/row.h"
 
 namespace ottla {

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/properties.h"
 
 namespace ottla {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/handle.h"
 
 namespace ottla {
 namespace {

@@ -1,6 +1,6 @@
 // Handles and rows belong together: a handle has the scope and the type of its row, and the code reads every setting
-// that its row calls supported. The handles are taken from the text of settings_handles.h, so no list here has to
-// be kept.
+// that its row calls supported. The handles are taken from the text of the headers in handles/, so no list here
+// has to be kept.
 #include <gtest/gtest.h>
 
 #include <filesystem>
@@ -41,8 +41,11 @@ std::vector<Handle> read_handles(const std::string& header) {
 }
 
 std::vector<Handle> all_handles() {
-  const std::string directory = source_path("core/foundation/model/");
-  return read_handles(read_file(directory + "settings_handles.h") + read_file(directory + "client_settings_handles.h"));
+  std::string headers;
+  for (const auto& entry : std::filesystem::directory_iterator(source_path("core/foundation/model/handles"))) {
+    headers += read_file(entry.path());
+  }
+  return read_handles(headers);
 }
 
 const Setting* row_of(const Handle& handle) {

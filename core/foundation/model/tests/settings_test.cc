@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "core/foundation/base/tests/source_path.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/properties.h"
 #include "core/foundation/model/settings/rules.h"
 
 namespace ottla {

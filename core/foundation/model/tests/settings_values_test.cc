@@ -2,7 +2,9 @@
 
 #include <gtest/gtest.h>
 
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/broker.h"
+#include "core/foundation/model/handles/node.h"
+#include "core/foundation/model/handles/topics.h"
 
 namespace ottla {
 namespace {

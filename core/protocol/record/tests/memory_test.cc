@@ -5,6 +5,8 @@
 
 #include "core/foundation/base/tests/alloc_count_testing.h"
 #include "core/foundation/base/tests/sanitizer_testing.h"
+#include "core/foundation/model/limits/protocol.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/protocol/record/batch_check.h"
 #include "core/protocol/record/batch_patch.h"
 #include "core/protocol/record/tests/record_testing.h"

@@ -5,6 +5,7 @@
 
 #include "core/foundation/base/crc32c.h"
 #include "core/foundation/base/endian.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/protocol/record/batch_builder.h"
 #include "core/protocol/record/batch_check.h"
 

@@ -8,6 +8,7 @@
 #include "core/foundation/base/crc32c.h"
 #include "core/foundation/base/prng.h"
 #include "core/foundation/base/varint.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/protocol/record/batch_builder.h"
 #include "core/protocol/record/batch_check.h"
 

@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/wire.h"
 #include "core/protocol/wire/codec.h"
 
 namespace ottla::wire {

@@ -6,7 +6,8 @@
 
 #include "core/foundation/base/hex.h"
 #include "core/foundation/base/varint.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/protocol.h"
+#include "core/foundation/model/limits/wire.h"
 #include "core/protocol/wire/codec.h"
 #include "core/protocol/wire/frame.h"
 #include "core/protocol/wire/messages/00_produce.h"

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "core/foundation/base/tests/source_path.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/wire.h"
 #include "core/protocol/wire/internal_records.h"
 
 namespace ottla::wire {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "core/foundation/base/hex.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/wire.h"
 #include "core/protocol/wire/arena.h"
 #include "core/protocol/wire/internal_records.h"
 #include "core/protocol/wire/messages/03_metadata.h"

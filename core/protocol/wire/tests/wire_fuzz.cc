@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/wire.h"
 #include "core/protocol/wire/codec.h"
 #include "core/protocol/wire/header.h"
 #include "core/protocol/wire/internal_records.h"

@@ -4,7 +4,7 @@
 
 #include "core/access/authorizer.h"
 #include "core/foundation/base/hash_map.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/metadata.h"
 #include "core/protocol/wire/records/metadata_security.h"
 #include "core/replication/controller/operations/operations.h"
 

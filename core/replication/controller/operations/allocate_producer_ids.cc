@@ -4,7 +4,7 @@
 // with one of these would have its first batch acknowledged as a duplicate, and lose it. The bits come from the
 // broker's incarnation, because two clusters may have been given the same cluster id.
 #include "core/foundation/base/endian.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/metadata.h"
 #include "core/protocol/wire/records/metadata_settings.h"
 #include "core/replication/controller/operations/operations.h"
 

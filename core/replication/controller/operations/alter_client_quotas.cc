@@ -4,6 +4,7 @@
 #include <set>
 
 #include "core/foundation/base/ip_address.h"
+#include "core/foundation/model/limits/quotas.h"
 #include "core/metadata/client_quotas.h"
 #include "core/replication/controller/operations/operations.h"
 

@@ -4,7 +4,7 @@
 #include <set>
 
 #include "core/access/credentials.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/authentication.h"
 #include "core/protocol/wire/records/metadata_security.h"
 #include "core/replication/controller/operations/operations.h"
 

@@ -4,8 +4,8 @@
 #include <set>
 
 #include "core/foundation/base/ascii.h"
-#include "core/foundation/model/limits.h"
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/controller.h"
+#include "core/foundation/model/limits/quorum.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/metadata/snapshot.h"
 #include "core/protocol/wire/records/metadata_topics.h"

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <map>
 
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/controller.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/protocol/wire/records/metadata_topics.h"
 #include "core/replication/controller/operations/operations.h"

@@ -4,7 +4,7 @@
 //
 // UnregisterController does the same for a node that is only a controller, which is registered as a broker without
 // data directories.
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/controller.h"
 #include "core/protocol/wire/records/metadata_nodes.h"
 #include "core/protocol/wire/records/metadata_settings.h"
 #include "core/replication/controller/operations/operations.h"

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <set>
 
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/controller.h"
 #include "core/metadata/features.h"
 #include "core/metadata/snapshot.h"
 #include "core/protocol/wire/records/metadata_settings.h"

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "core/foundation/model/limits/quorum.h"
 #include "core/metadata/snapshot.h"
 #include "core/protocol/wire/records/metadata_settings.h"
 #include "core/replication/controller/operations/operations.h"

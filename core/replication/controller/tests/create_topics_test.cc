@@ -2,7 +2,7 @@
 
 #include <set>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/metadata.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/replication/controller/operations/operations.h"
 #include "core/replication/controller/tests/cluster_testing.h"

@@ -3,7 +3,7 @@
 
 #include <array>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/metadata.h"
 #include "core/metadata/snapshot.h"
 #include "core/replication/controller/operations/operations.h"
 #include "core/replication/controller/tests/cluster_testing.h"

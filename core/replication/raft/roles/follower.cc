@@ -5,6 +5,7 @@
 #include <string>
 
 #include "core/foundation/base/assert.h"
+#include "core/foundation/model/limits/quorum.h"
 #include "core/foundation/model/node_event.h"
 
 namespace ottla::raft {

@@ -8,6 +8,8 @@
 #include <utility>
 
 #include "core/foundation/base/assert.h"
+#include "core/foundation/model/limits/quorum.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/foundation/model/node_event.h"
 #include "core/replication/raft/control_batches.h"
 

@@ -3,7 +3,8 @@
 
 #include <gtest/gtest.h>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/replicas.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/replication/replica/tests/replica_testing.h"
 #include "core/storage/log/files/framed_file.h"
 

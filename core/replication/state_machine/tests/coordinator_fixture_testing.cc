@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "core/foundation/base/assert.h"
+#include "core/foundation/model/limits/units.h"
 
 namespace ottla::coordinator_testing {
 

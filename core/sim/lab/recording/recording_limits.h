@@ -6,7 +6,8 @@
 #include <cstdint>
 
 #include "core/foundation/base/time.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/console.h"
+#include "core/foundation/model/limits/units.h"
 
 namespace ottla::sim {
 

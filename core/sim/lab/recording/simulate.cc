@@ -7,6 +7,7 @@
 
 #include "core/foundation/base/endian.h"
 #include "core/foundation/base/hex.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/sim/lab/recording/recorder.h"
 #include "core/sim/lab/recording/recording_limits.h"
 #include "core/sim/lab/recording/script.h"

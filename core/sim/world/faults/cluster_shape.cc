@@ -1,6 +1,6 @@
 #include "core/sim/world/faults/cluster_shape.h"
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/descriptors.h"
 #include "core/sim/world/invariants/cluster_monitor.h"
 
 namespace ottla::sim {

@@ -5,6 +5,7 @@
 #include "core/broker/health/replica_comparisons.h"
 #include "core/foundation/base/crc32c.h"
 #include "core/foundation/base/endian.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/replication/replica/replica.h"
 #include "core/sim/world/tests/repair_testing.h"
 #include "core/storage/cleanup/digest_pass.h"

@@ -3,7 +3,7 @@
 // the number of partitions.
 #include <gtest/gtest.h>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/descriptors.h"
 #include "core/protocol/wire/messages/44_incremental_alter_configs.h"
 #include "core/sim/world/invariants/cluster_monitor.h"
 #include "core/sim/world/workloads/record_clients.h"

@@ -7,6 +7,7 @@
 #include <cstdio>
 
 #include "core/foundation/io/whole_file.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/replication/replica/replica.h"
 #include "core/sim/world/invariants/stored_replica.h"
 #include "core/sim/world/tests/seeds_testing.h"

@@ -1,6 +1,6 @@
 #include "core/sim/world/workloads/drain_client.h"
 
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/controller.h"
 #include "core/protocol/wire/messages/44_incremental_alter_configs.h"
 #include "core/protocol/wire/messages/45_alter_partition_reassignments.h"
 #include "core/replication/balance/planner.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <deque>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/registry.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/sim/world/invariants/schema_invariants.h"
 #include "core/sim/world/workloads/simulation_run.h"

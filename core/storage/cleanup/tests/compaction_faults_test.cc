@@ -6,6 +6,7 @@
 #include <string>
 
 #include "core/foundation/base/prng.h"
+#include "core/foundation/model/limits/cleanup.h"
 #include "core/sim/sim_disk.h"
 #include "core/storage/cleanup/tests/compaction_pass_testing.h"
 

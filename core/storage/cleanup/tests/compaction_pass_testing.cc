@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "core/foundation/io/whole_file.h"
+#include "core/foundation/model/limits/log.h"
 #include "core/protocol/record/record_iterator.h"
 
 namespace ottla::log_testing {

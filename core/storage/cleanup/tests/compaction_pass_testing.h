@@ -11,6 +11,7 @@
 
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/io/disk.h"
+#include "core/foundation/model/limits/cleanup.h"
 #include "core/protocol/record/batch_builder.h"
 #include "core/storage/cleanup/compaction_pass.h"
 #include "core/storage/log/files/aborted_index.h"

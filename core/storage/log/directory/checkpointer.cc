@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/units.h"
 
 namespace ottla {
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "core/foundation/base/ascii.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/log.h"
 #include "core/foundation/model/node_event.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/storage/log/journal/journal_recovery.h"

@@ -1,7 +1,7 @@
 #include "core/storage/log/files/aborted_index.h"
 
 #include "core/foundation/base/endian.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/log.h"
 
 namespace ottla {
 namespace {

@@ -2,7 +2,7 @@
 
 #include "core/foundation/base/crc32c.h"
 #include "core/foundation/base/hash_map.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/log.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/storage/log/files/checkpoint_text.h"
 #include "core/storage/log/files/framed_file.h"

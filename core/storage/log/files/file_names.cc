@@ -2,7 +2,7 @@
 #include <charconv>
 
 #include "core/foundation/base/endian.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/protocol.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/storage/log/files/checkpoint_text.h"
 #include "core/storage/log/files/checkpoints.h"

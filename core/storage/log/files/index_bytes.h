@@ -3,7 +3,7 @@
 #pragma once
 
 #include "core/foundation/base/bytes.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/log.h"
 #include "core/storage/log/log_error.h"
 
 namespace ottla {

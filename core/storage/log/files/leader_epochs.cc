@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/log.h"
 #include "core/storage/log/files/checkpoint_text.h"
 
 namespace ottla {

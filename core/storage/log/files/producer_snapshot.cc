@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "core/foundation/base/crc32c.h"
+#include "core/foundation/model/limits/producers.h"
 #include "core/storage/log/files/framed_file.h"
 #include "core/storage/log/producer_state.h"
 

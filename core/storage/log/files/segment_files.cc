@@ -5,7 +5,7 @@
 
 #include "core/foundation/base/crc32c.h"
 #include "core/foundation/io/whole_file.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/log.h"
 #include "core/storage/log/files/checkpoints.h"
 
 namespace ottla {

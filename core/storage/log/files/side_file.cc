@@ -1,4 +1,4 @@
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/log.h"
 #include "core/storage/log/files/checksums.h"
 #include "core/storage/log/files/framed_file.h"
 

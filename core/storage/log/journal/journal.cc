@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/log.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/storage/log/journal/frame_job.h"
 

@@ -4,7 +4,7 @@
 #include <charconv>
 
 #include "core/foundation/base/crc32c.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/units.h"
 
 namespace ottla {
 namespace {

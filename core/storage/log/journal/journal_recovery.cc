@@ -5,7 +5,8 @@
 #include <utility>
 
 #include "core/foundation/base/crc32c.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/log.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/protocol/record/batch_view.h"
 #include "core/storage/log/load/partition_directory.h"
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "core/foundation/base/crc32c.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/log.h"
 #include "core/foundation/model/topic_name.h"
 
 namespace ottla {

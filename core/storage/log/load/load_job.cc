@@ -5,7 +5,8 @@
 
 #include "core/foundation/base/crc32c.h"
 #include "core/foundation/io/whole_file.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/producers.h"
+#include "core/foundation/model/limits/units.h"
 
 namespace ottla {
 namespace {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "core/foundation/io/whole_file.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/log.h"
 #include "core/storage/log/segment/segment_scan.h"
 
 namespace ottla {

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "core/foundation/base/endian.h"
-#include "core/foundation/model/limits.h"
 #include "core/protocol/record/batch_format.h"
 
 namespace ottla {

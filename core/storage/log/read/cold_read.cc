@@ -4,7 +4,7 @@
 
 #include "core/foundation/base/crc32c.h"
 #include "core/foundation/io/whole_file.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/producers.h"
 #include "core/storage/log/files/checkpoints.h"
 #include "core/storage/log/files/segment_files.h"
 

@@ -4,7 +4,7 @@
 #include <atomic>
 #include <utility>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/log.h"
 #include "core/storage/log/log.h"
 #include "core/storage/log/read/cold_read.h"
 #include "core/storage/log/read/offset_for_time.h"

@@ -5,7 +5,7 @@
 
 #include "core/foundation/base/endian.h"
 #include "core/foundation/model/limit_report.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/log.h"
 #include "core/protocol/record/batch_patch.h"
 #include "core/storage/log/load/load_job.h"
 #include "core/storage/log/log.h"

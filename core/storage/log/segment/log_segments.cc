@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "core/foundation/model/limit_report.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/log.h"
 #include "core/storage/log/load/load_job.h"
 #include "core/storage/log/log.h"
 

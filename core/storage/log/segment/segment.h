@@ -24,7 +24,7 @@
 #include <utility>
 
 #include "core/foundation/model/ids.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/storage/log/files/checkpoints.h"
 #include "core/storage/log/segment/byte_ranges.h"
 #include "core/storage/log/segment/file_pool.h"

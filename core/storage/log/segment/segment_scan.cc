@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "core/foundation/base/endian.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/protocol.h"
 
 namespace ottla {
 

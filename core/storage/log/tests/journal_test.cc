@@ -7,6 +7,7 @@
 #include <string>
 
 #include "core/foundation/io/whole_file.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/storage/cleanup/compactor.h"
 #include "core/storage/log/journal/journal_recovery.h"
 #include "core/storage/log/tests/faults/matrix_testing.h"

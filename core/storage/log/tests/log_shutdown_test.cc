@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "core/foundation/io/whole_file.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/storage/log/tests/log_testing.h"
 
 namespace ottla::log_testing {

@@ -6,6 +6,7 @@
 
 #include "core/foundation/base/crc32c.h"
 #include "core/foundation/base/endian.h"
+#include "core/foundation/model/limits/producers.h"
 #include "core/storage/log/producer_state.h"
 
 namespace ottla::producer_testing {

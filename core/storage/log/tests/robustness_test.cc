@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "core/foundation/model/limits/log.h"
 #include "core/storage/log/files/segment_files.h"
 #include "core/storage/log/sync/unsynced_batches.h"
 #include "core/storage/log/tests/log_testing.h"

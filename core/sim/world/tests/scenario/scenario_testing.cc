@@ -5,7 +5,7 @@
 
 #include <deque>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/protocol.h"
 #include "core/protocol/wire/codec.h"
 #include "core/protocol/wire/frame.h"
 #include "core/protocol/wire/registry.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <memory>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/log.h"
 #include "core/storage/log/tests/files/log_files_testing.h"
 
 namespace ottla {

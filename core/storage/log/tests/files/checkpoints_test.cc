@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "core/foundation/base/crc32c.h"
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/log.h"
 #include "core/storage/log/tests/files/log_files_testing.h"
 
 namespace ottla {

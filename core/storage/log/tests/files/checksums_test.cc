@@ -6,7 +6,6 @@
 #include "core/foundation/base/crc32c.h"
 #include "core/foundation/base/endian.h"
 #include "core/foundation/base/prng.h"
-#include "core/foundation/model/limits.h"
 #include "core/storage/log/tests/files/log_files_testing.h"
 
 namespace ottla {

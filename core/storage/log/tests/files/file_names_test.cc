@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/protocol.h"
 #include "core/storage/log/files/checkpoints.h"
 #include "core/storage/log/tests/files/log_files_testing.h"
 

@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 #include <rapidcheck.h>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/log.h"
 #include "core/storage/log/files/offset_index.h"
 #include "core/storage/log/files/time_index.h"
 #include "core/storage/log/tests/files/log_files_testing.h"

@@ -4,7 +4,7 @@
 
 #include <sstream>
 
-#include "core/foundation/model/limits.h"
+#include "core/foundation/model/limits/log.h"
 #include "core/storage/log/tests/files/log_files_testing.h"
 
 namespace ottla {

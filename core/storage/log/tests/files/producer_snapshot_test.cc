@@ -3,6 +3,7 @@
 
 #include "core/foundation/base/crc32c.h"
 #include "core/foundation/base/endian.h"
+#include "core/foundation/model/limits/producers.h"
 #include "core/storage/log/tests/files/log_files_testing.h"
 #include "core/storage/log/tests/producer_testing.h"
 

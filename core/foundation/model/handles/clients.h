@@ -1,7 +1,7 @@
-// Handles for the settings of clients, as settings_handles.h has them for nodes and topics.
+// Handles for the settings of clients.
 #pragma once
 
-#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/handles/handle.h"
 
 namespace ottla::settings {
 
