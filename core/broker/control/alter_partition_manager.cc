@@ -8,11 +8,13 @@ namespace ottla {
 
 namespace {
 
-// These limits are needed because a restarted broker joins the ISRs of all its partitions at once.
+// AlterPartition requests are limited in size and number, because a restarted broker joins the ISRs of all its
+// partitions at once.
 constexpr size_t kAlteredPerRequestMax = 500;
 constexpr size_t kAlterRequestsInFlightMax = 4;
 
-// An error for the whole request says nothing about a partition: its change may have been committed.
+// After an error for the whole AlterPartition request, the outcome for a partition is unknown, because its ISR change
+// may have been committed.
 AlterIsrResult result_of(ErrorCode error) {
   switch (error) {
     case ErrorCode::none:

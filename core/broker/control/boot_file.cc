@@ -12,9 +12,9 @@ constexpr std::string_view kPowerLossMarker = "lost power";
 
 }  // namespace
 
-// After a clean stop, everything is on the disk. After a kill the page cache has it, as long as the machine has kept
-// running and no sync has failed. A loss stays recorded until the controller knows of it, because the node may stop
-// again before it has registered, even cleanly.
+// After a clean stop, all records are on the disk. After a kill they are in the page cache, unless the machine has
+// rebooted or a sync has failed. A possible loss stays in the boot file until the node has registered and so told the
+// controller, because the node may stop again before that, even cleanly.
 ShutdownKind find_last_shutdown(const BrokerRuntime& broker, const OpenDirectories& directories) {
   const BrokerOptions& options = broker.options;
   Disk& disk = *options.disks.front();
@@ -34,9 +34,9 @@ ShutdownKind find_last_shutdown(const BrokerRuntime& broker, const OpenDirectori
   return ShutdownKind::power_lost;
 }
 
-// Suppose that the boot id were written before the registration. A node that loses power, starts, and is killed before
-// it has registered would then report that nothing was lost. Nobody waits for the disk here, because a lost write only
-// costs the node its place among the eligible leader replicas.
+// The boot id is written only after the registration. Otherwise a node that loses power, starts, and is killed before
+// it has registered would report that nothing was lost. The file is not synced, because a lost write only costs the
+// node its place among the eligible leader replicas.
 void write_boot_id(const BrokerOptions& options) {
   Disk& disk = *options.disks.front();
   const std::string_view boot = options.boot_id.empty() ? "unknown" : std::string_view(options.boot_id);

@@ -25,9 +25,9 @@ void ClockCheck::tick(Instant now, Timestamp wall) {
   }
 }
 
-// When all clocks jump together, the first broker to report is compared with the others' earlier reports. So a majority
-// has to persist for a while before the clock is corrected. The correction stays when the majority is lost, because
-// nodes restart. Small changes of the skew are ignored, because they come from delayed heartbeats.
+// The clock is corrected only after a majority has disagreed with it for a while. When all clocks jump together, the
+// first broker to report would otherwise be corrected to the others' old time. The correction stays when the majority
+// is lost, because nodes restart. Small changes of the skew are ignored, because they come from delayed heartbeats.
 void ClockCheck::update_correction(const ClockComparison& comparison) {
   constexpr Duration kConfirmationTime = Duration::from_s(3);
   outvoted_since_ = comparison.is_outvoted ? std::min(outvoted_since_, now_) : Instant::never();

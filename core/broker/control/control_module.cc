@@ -16,8 +16,8 @@
 namespace ottla {
 namespace {
 
-// The controller waits until all brokers have seen new partitions, changed ACLs or credentials, and the shutdown of
-// another broker.
+// Returns whether the controller waits for all brokers to see this change. It does so for new partitions, changed ACLs
+// or credentials, and the shutdown of a broker.
 bool is_awaited(const MetadataDelta& delta) {
   if (delta.after()->brokers().size() > 1 && delta.creates_partitions()) return true;
   const auto stops = [](const auto& each) { return each.second->shutting_down && !each.second->fenced; };
@@ -43,7 +43,8 @@ QuorumOptions quorum_options(const BrokerRuntime& broker, const OpenDirectories&
           .directory = is_new_voter ? directories.voter : first.id,
           .voters = is_new_voter ? std::vector<BrokerId>() : options.voters,
           .awaited_voters = options.awaited_voters,
-          // A node that was removed from the voters may have lost its log, and then no leader contacts it.
+          // The node asks the configured voters who leads, because no leader contacts a node that was removed from the
+          // voters and has lost its log.
           .peers = options.voters.value_or(std::vector<BrokerId>()),
           .ephemeral = options.ephemeral,
           .segment_size_max = node.get(settings::kMetadataLogSegmentBytes),
@@ -157,7 +158,7 @@ Instant ControlModule::next_deadline() const {
 void ControlModule::apply(const MetadataDelta& delta, bool is_first) {
   node_liveness.apply(delta, broker_.now);
   metadata_cache.apply(delta);
-  // The first image has this broker's registration.
+  // The first metadata image contains this broker's registration, so the boot id may be written now.
   if (is_first) {
     write_boot_id(broker_.options);
     if (broker_.image->brokers().size() > 1) clock.await_comparison();
@@ -178,7 +179,7 @@ bool ControlModule::turn_quorum() {
   return quorum_requests_.turn() || has_moved;
 }
 
-// A directory that is closing takes no new partitions, and a broker may be stopped while it still reads the metadata.
+// No more metadata changes are applied once the data directories are closing, because those take no new partitions.
 const MetadataDelta* ControlModule::take_committed() {
   return broker_.is_closing() ? nullptr : controller.take_committed();
 }
@@ -228,7 +229,7 @@ void ControlModule::peer_closed(BrokerId peer, PeerCloseReason loss) {
   processes_.erase(peer);
 }
 
-// If there has been no link to the peer yet, only the metadata know its process.
+// Returns the incarnation id of the peer's process, from its latest link or else from its registration.
 Incarnation ControlModule::last_known(BrokerId peer) const {
   if (const auto known = processes_.find(peer); known != processes_.end()) return known->second;
   const BrokerImage* registered = broker_.image->find_broker(peer);

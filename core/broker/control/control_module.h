@@ -37,7 +37,7 @@ class ControlModule {
 
   // Sets the broker's wall clock time. It is the time of the majority of the brokers if this machine's is wrong.
   void begin_tick(Timestamp own_wall);
-  // Heartbeats report `own_wall`, which is the machine's time without the majority's correction.
+  // Heartbeats report `own_wall`, the machine's wall clock time before any correction to the other brokers' clocks.
   void tick(Timestamp own_wall);
   [[nodiscard]] Instant next_deadline() const;
   void apply(const MetadataDelta& delta, bool is_first);
@@ -91,7 +91,7 @@ class ControlModule {
   ControllerRouter router_;
   AlterPartitionManager alter_partition_;
   Registration registration_;
-  // Each node's process is known from its latest link.
+  // The incarnation id of each node's process, as seen on its latest link.
   std::map<BrokerId, Incarnation> processes_;
   bool cluster_keeps_running_ = false;
   // The current step of the controlled shutdown ends at this time at the latest.

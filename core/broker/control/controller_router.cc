@@ -10,9 +10,10 @@ namespace {
 // A request is retried after this delay when it gets NOT_CONTROLLER, because the receiver may only just have been
 // elected.
 constexpr Duration kRetryDelay = Duration::from_ms(20);
-// A broker's own requests are safe to retry, so it need not wait long for a response that may be lost.
+// A broker's own requests to the controller are safe to retry, so they have a short timeout.
 constexpr Duration kInternalTimeout = Duration::from_s(2);
-// A replaced controller that still runs responds at once, and says whether the request is safe to retry.
+// A request waits this long for a controller that has been replaced. If that controller still runs, it responds at once
+// and says whether the request is safe to retry.
 constexpr Duration kReplacedControllerWait = Duration::from_s(1);
 
 Duration timeout_of(const ControllerRequest& request) {
@@ -55,8 +56,8 @@ void ControllerRouter::tick(Instant now) {
   }
 }
 
-// A request that waits for a controller to be elected needs no retry deadline, because the election itself causes a
-// turn.
+// A request that waits for a controller to be elected needs no retry deadline, because the election wakes the event
+// loop.
 Instant ControllerRouter::next_deadline() const {
   Instant next = Instant::never();
   for (const auto& [id, pending] : pending_) {

@@ -80,7 +80,7 @@ class ControllerRouter final : public ControllerChannel {
     ControllerRequest request;
     Instant deadline;
     Instant next_try;
-    // This node may have received the request.
+    // The node to which the current attempt was sent, or kNoBroker.
     BrokerId sent_to = kNoBroker;
     // This is the correlation id of the current attempt, if the request was sent to another node.
     uint64_t attempt = 0;
@@ -104,10 +104,10 @@ class ControllerRouter final : public ControllerChannel {
   const Options options_;
   Instant now_;
   uint64_t last_id_ = 0;
-  // These are the requests that this node has made.
+  // The controller requests that this node has made and that have not ended.
   std::map<uint64_t, PendingRequest> pending_;
-  // This maps each request to the local controller to its sender. For this node's own requests, the correlation id is
-  // the key in pending_.
+  // The sender of each request that the local controller is handling. For this node's own requests, the correlation id
+  // is the key in pending_.
   std::map<ControllerRequestId, Sender> senders_;
   bool is_stopping_ = false;
   // The controller of this epoch is stopping, and accepts no more client requests.

@@ -46,12 +46,12 @@ class MetadataCache {
 
   explicit MetadataCache(size_t size_max = limits::kMetadataCacheSizeMax) : size_max_(size_max) {}
 
-  // Returns the view for this version and listener, emptied if the brokers have changed. The view lives as long as the
-  // cache.
+  // Returns the cached topics for this API version and listener, after dropping them if the brokers have changed. The
+  // view lives as long as the cache.
   View& view(int16_t version, ListenerId listener, const MetadataImage& image, const NodeLiveness& liveness,
              Instant now);
-  // Caches a topic's bytes. If the cache is full, the other views are emptied. If that is not enough, the topic is not
-  // cached.
+  // Caches a topic's bytes. If the cache is full, the entries for other listeners and API versions are dropped. If that
+  // is not enough, the topic is not cached.
   void put(View& view, const TopicImage& topic, const Bytes& bytes);
   // Removes the topics that have changed from the cache.
   void apply(const MetadataDelta& delta);

@@ -72,8 +72,8 @@ class MetadataLogReplay {
       // A segment ends where the next one begins. Its file may still have batches that were truncated.
       OTTLA_TRY_DONE(replay_segment(base, next == segments.end() ? Offset(INT64_MAX) : next->first, *bytes));
     }
-    // A damaged log is never started, so the batches that exist only in the journal are not written back and count as
-    // lost.
+    // Batches that exist only in the journal count as lost if the log is damaged. Only a start would copy them into the
+    // segments, and a damaged log is never started.
     if (content_.damage.is_found) lose_up_to(manifest_.end());
     MetadataDelta delta(content_.image);
     delta.advance_to(end_, content_.damage.lost.empty() ? kNoLeaderEpoch : manifest_.epochs.latest());
@@ -222,7 +222,7 @@ class MetadataLogReplay {
   Disk& disk_;
   MetadataLogContent& content_;
   const TopicPartition partition_{std::string(kMetadataTopic), PartitionIndex(0)};
-  // The manifest is empty if the journal does not know the log's files.
+  // The journal's description of the metadata log's files. It is empty if the journal does not know them.
   LogManifest manifest_;
   // All records below this offset have been applied or are lost.
   Offset end_;
@@ -331,8 +331,8 @@ Result<void, std::string> make_up_for_loss(const std::map<Uuid, Disk*>& disks, B
   if (content.damage.denies_access) add_denials(*image, records);
   OTTLA_TRY_DONE(extend_image(content.image, records));
 
-  // With other nodes in the cluster, a topic may have partitions that are not on this node, so no topic is rebuilt. Its
-  // folders are then set aside, and nothing is deleted.
+  // Topics are rebuilt from their folders only in a single-node cluster, because otherwise some of their partitions may
+  // be on other nodes. The folders of unknown topics are then set aside, not deleted.
   if (std::ranges::any_of(image->brokers(), [&](const auto& each) { return each.first != node; })) return {};
   OTTLA_TRY(const auto topics, find_topic_folders(disks));
   for (const auto& [id, folders] : topics) {

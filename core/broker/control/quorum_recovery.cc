@@ -26,7 +26,7 @@ constexpr int32_t kRecoveryEpochSkip = 100'000;
 constexpr int64_t kRecoveryProducerIdSkip = 1'000'000'000;
 constexpr int64_t kRecoveryOffsetSkip = 1'000'000'000;
 
-// A locked data directory, and what it knows of the cluster.
+// A locked data directory, and the cluster metadata that it stores.
 struct StoredMetadata : MetadataLogContent {
   std::unique_ptr<DirectoryLock> lock;
   MetaProperties properties;
@@ -79,7 +79,8 @@ Result<StoredMetadata, std::string> read_stored_metadata(Disk& disk) {
   if (files.error().has_value()) return recovery_error(disk, describe(*files.error(), metadata_log_folder()));
   if (const auto& state = files.state(); state.has_value()) {
     stored.vote_epoch = state->epoch;
-    // Broker::start() also takes the directory id from the node's own vote (core/replication/raft/startup.cc).
+    // If the node has voted for itself, the vote names its directory id as a voter. A normal start uses that id too
+    // (core/replication/raft/startup.cc).
     const bool is_own_vote = state->voted == stored.self.id && !state->voted_directory.is_zero();
     if (is_own_vote) stored.self.directory = state->voted_directory;
   }
@@ -168,9 +169,9 @@ Result<RecoveryPlan, std::string> make_recovery_plan(const Disk& disk, const Sto
   return plan;
 }
 
-// No partition has a leader after the recovery, so a broker that the controller fences next stays in the ELR. If this
-// node has all committed records, it becomes the only ISR member. The partition then waits for no other replica, even
-// if a power loss takes this one out of the ELR.
+// Returns a partition's state after the recovery. It has no leader, so that a broker that the controller fences next
+// stays in the ELR. If this node has all committed records, it becomes the only ISR member. The partition then waits
+// for no other replica, even if a power loss takes this one out of the ELR.
 PartitionImage recovered_partition(PartitionImage partition, BrokerId node) {
   if (has_committed_records(partition, node)) {
     ReplicaSets sets;
@@ -188,7 +189,7 @@ PartitionImage recovered_partition(PartitionImage partition, BrokerId node) {
   }
   partition.leader = kNoBroker;
   partition.leader_epoch += kRecoveryEpochSkip;
-  // The new epoch counts as unclean, because the ISR that this node knows may be outdated.
+  // The new leader epoch counts as an unclean election, because the ISR that this node knows may be outdated.
   partition.last_unclean_epoch = partition.leader_epoch;
   return partition;
 }
@@ -291,8 +292,8 @@ Result<void, std::string> follow_quorum_recovery(Disk& disk, Offset id, bool is_
         " is not the id of a recovery; use the id that `ottla quorum recover` printed on the recovered node");
   }
   OTTLA_TRY(const StoredMetadata stored, read_stored_metadata(disk));
-  // A node whose log reaches the recovery id would appear to have the recovery's snapshot, and would start elections
-  // with the wrong voters.
+  // The recovery id is also the end offset of the recovery's snapshot. A node whose log reaches that offset would
+  // appear to have the snapshot, and would start elections with the wrong voters.
   if (stored.properties.recovery != id && stored.image->end() >= id) {
     return recovery_error(disk, "its metadata log is newer than recovery " + std::to_string(id.value()) +
                                     "; this node can join that cluster only with an empty directory");

@@ -14,7 +14,7 @@
 namespace ottla {
 namespace {
 
-// The controller numbers its requests from 1, so this handler starts its own ids high enough to avoid collisions.
+// The ids of quorum requests start here, so that they cannot collide with those that the controller assigns from 1 on.
 constexpr uint64_t kFirstRequest = uint64_t{1} << 63;
 constexpr Duration kRetryMax = Duration::from_s(5);
 
@@ -100,9 +100,9 @@ ControllerRequestId QuorumRequestHandler::send(ControllerRequest request) {
   return id;
 }
 
-// Returns the lowest id that no broker, quorum node or initial voter has, and for which no removed broker has left
+// Returns the lowest node id that no broker, quorum node or initial voter has, and for which no removed broker has left
 // settings behind. Uncommitted registrations count too, because two new nodes may register at the same moment. A node
-// that has missed its response retries, and gets the same id.
+// that retries its registration gets the same id again.
 BrokerId QuorumRequestHandler::free_id(const Incarnation& incarnation) const {
   std::vector<BrokerId> taken;
   for (const QuorumNode& node : options_.quorum->nodes()) taken.push_back(node.node.id);

@@ -55,7 +55,7 @@ class QuorumRequestHandler final : public LocalController {
     Instant retry_until;
     // The request is answered at this time even if the change is not committed yet.
     Instant deadline;
-    // The epoch is set once the change has been written.
+    // The quorum epoch in which the voter change was written, or nothing if it has not been written yet.
     std::optional<LeaderEpoch> epoch;
     // This response is sent when the change is committed.
     ControllerResponse response{};

@@ -57,8 +57,8 @@ void Registration::turn(const MetadataImage& image, BrokerId controller, Replica
   if (in_flight_.has_value() || may_stop() || !error_.empty() || !controller_leads || now_ < next_) return;
   if (!is_registered() || (!has_just_registered_ && !is_new && has_stale_directories(image))) {
     RegisterBroker request = broker_;
-    // The first registration leaves out the full and stalled directories, because the cluster's feature level is not
-    // known yet.
+    // The first registration does not say which directories are full or stalled, because it is not known yet whether
+    // the cluster's feature level supports that.
     if (!is_registered()) request.full = request.stalled = {};
     in_flight_ = controller_.send({.what = std::move(request)});
     has_just_registered_ = is_registered();

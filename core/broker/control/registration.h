@@ -40,8 +40,8 @@ class Registration {
         on_clock_(std::move(on_clock)) {}
 
   void tick(Instant now, Timestamp wall) { now_ = now, wall_ = wall; }
-  // An overdue request sets no deadline. It is waiting for a controller or for the metadata image, and a change of
-  // either causes a turn.
+  // A heartbeat or registration that is overdue sets no deadline. It is waiting for a controller or for the metadata
+  // image, and a change of either wakes the event loop.
   [[nodiscard]] Instant next_deadline() const {
     const bool waits = in_flight_.has_value() || may_stop() || !error_.empty() || next_ <= now_;
     return std::min(waits ? Instant::never() : next_, has_warned_ ? Instant::never() : warn_at_);
@@ -95,7 +95,7 @@ class Registration {
     skipped,
     // The next heartbeat asks the controller for a controlled shutdown.
     wanted,
-    // The last request was such a heartbeat.
+    // The last heartbeat has asked for a controlled shutdown.
     requested,
     allowed,
   };
@@ -124,7 +124,8 @@ class Registration {
   const OnClockComparison on_clock_;
   std::optional<DiskUsage> usage_;
   bool is_usage_sent_ = false;
-  // A heartbeat must follow each re-registration, so that the session stays alive even if the image is behind.
+  // A heartbeat must follow each re-registration. Otherwise a broker whose metadata image lags would only re-register,
+  // and its session would expire.
   bool has_just_registered_ = false;
   bool is_hurried_ = false;
   BrokerId last_controller_ = kNoBroker;
@@ -133,7 +134,7 @@ class Registration {
   // The last heartbeat was sent at this time.
   Instant sent_at_;
   Instant confirmed_at_;
-  // A heartbeat response has named this metadata offset, and the image has not reached it yet.
+  // The controller's metadata offset from a heartbeat response, until this broker's image has reached it.
   std::optional<Offset> unconfirmed_end_;
   // The next registration or heartbeat is due at this time.
   Instant next_;

@@ -32,8 +32,8 @@ void EndOffsetHistory::add(Offset end, Instant now) {
   }
   samples_.push_back({end, now});
   if (samples_.size() <= kSamplesMax) return;
-  // If a sample is dropped, the records before it get the age of the next sample. The error is measured relative to
-  // their age.
+  // Dropping a sample makes the records before it look as young as the next sample. This estimates that error relative
+  // to the records' age.
   const auto error_without = [&](size_t at) {
     return static_cast<double>((samples_[at + 1].seen_at - samples_[at - 1].seen_at).ns()) /
            static_cast<double>((now - samples_[at - 1].seen_at).ns() + 1);
@@ -72,8 +72,8 @@ void GroupLagMonitor::tick() {
   if (broker_.now < due_) return;
   if (!round_.has_value()) {
     round_.emplace(Round());
-    // If this broker cannot ask the other leaders, the round reports nothing, because a partial lag would be
-    // misleading.
+    // If the cluster's feature level does not allow asking other leaders for end offsets, no lag is reported, because a
+    // partial lag would be misleading.
     round_->has_walked = !log_bounds_.may_ask_others() && broker_.image->brokers().size() > 1;
     ++round_number_;
   }

@@ -80,7 +80,7 @@ class GroupLagMonitor {
     OffsetKey key;
     Partition partition;
     Offset offset;
-    // The snapshot is set for a share group, and `offset` is then the share-partition's start offset.
+    // For a share group, `share` is the state of the share-partition, and `offset` is its start offset.
     std::optional<ShareSnapshot> share{};
   };
   struct Watched {
@@ -92,7 +92,7 @@ class GroupLagMonitor {
     Offset least_committed;
   };
   struct Round {
-    // The round continues at the coordinator of this partition.
+    // The partition of __consumer_offsets whose committed offsets are read next.
     PartitionIndex coordinator{0};
     // The next offset key to read, or nothing once all offsets of the current coordinator have been read.
     std::optional<OffsetKey> from = first_key_of({});
@@ -120,7 +120,7 @@ class GroupLagMonitor {
   GroupCoordinators& groups_;
   LogBoundsRouter& log_bounds_;
   const size_t batch_count_max_;
-  // The time of the next step, which is Instant::never() while responses are outstanding.
+  // The time of the next step of the lag measurement. It is Instant::never() while responses are outstanding.
   Instant due_;
   std::optional<Round> round_;
   uint64_t round_number_ = 0;

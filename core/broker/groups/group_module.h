@@ -23,7 +23,7 @@ class GroupModule {
   GroupModule(BrokerRuntime& broker, PartitionModule& partitions);
 
   void tick(const NodeHealth& health) { coordinators.tick(broker_.now, broker_.wall, health); }
-  // This second phase follows the ticks of all coordinators.
+  // Advances the lag measurement. The broker calls this after it has ticked all coordinators.
   void tick_background();
   bool turn() { return coordinators.shards().turn(); }
   [[nodiscard]] Instant next_deadline();

@@ -39,7 +39,7 @@ std::string rough_duration_text(Duration duration) {
       {86'400'000, "days"}, {3'600'000, "hours"}, {60'000, "minutes"}};
   const int64_t ms = std::abs(duration.ms());
   for (const auto& [size, name] : kUnits) {
-    // A unit is used from two upwards, with a small tolerance, so that a value just below two hours is written as "2
+    // The largest unit that fits at least twice is used. A small tolerance makes a value just below two hours "2
     // hours".
     if (ms + size / 100 >= 2 * size) return std::to_string((ms + size / 2) / size) + " " + name;
   }
@@ -83,7 +83,7 @@ void ConditionMonitor::refresh() {
   std::erase_if(found_.symptoms_, [](const auto& each) { return !each.second.is_observed; });
 }
 
-// A condition that spreads is logged again whenever its count has doubled.
+// A condition is logged again whenever the number of things that it affects has doubled.
 void ConditionMonitor::tick() {
   if (node_.broker.now < next_log_) return;
   next_log_ = node_.broker.now + interval();

@@ -29,7 +29,7 @@ class ConditionSet {
   // Raises a condition. The first call for a condition provides the {subject} and the {detail} of its texts. Later
   // calls add to its count and its list of subjects.
   void raise(Condition condition, std::string_view subject = {}, std::string_view detail = {});
-  // Returns how long every run of the checks has observed this symptom in the log at the same `position`. Time in which
+  // Returns how long a log has shown this symptom without interruption and with an unchanged `position`. Time in which
   // the process was paused does not count.
   Duration observe(Condition symptom, LogNumber log, Offset position);
 
@@ -64,7 +64,7 @@ class ConditionMonitor {
   // Both arguments must outlive this object.
   ConditionMonitor(const HealthModule& node, PeerRequests& peers);
 
-  // The monitor needs no deadline, because heartbeats cause turns often enough.
+  // The monitor needs no deadline, because heartbeats wake the event loop often enough.
   void tick();
   // Returns the current conditions in the order of conditions.inc.
   std::vector<ConditionReport> reports();

@@ -43,7 +43,8 @@ DigestServer::~DigestServer() = default;
 
 void DigestServer::receive(const Requester& requester, const DigestRequest& request) {
   auto task = std::ranges::find(tasks_, requester.node, [](const Task& each) { return each.requester.node; });
-  // The links are compared too, because a restarted node reuses its comparison numbers but has a new link.
+  // A request on a new link starts a new task even if its comparison number is the same, because a restarted node
+  // reuses its numbers.
   if (task != tasks_.end() &&
       (task->request.comparison != request.comparison || task->requester.link != requester.link)) {
     remove(task);
@@ -115,7 +116,8 @@ std::optional<DigestResponse> DigestServer::advance(Task& task, bool is_first) {
   if (replicas_.maintenance().is_compacting(replica->log())) return std::nullopt;
   if (!task.request.range.has_value()) {
     if (!replica->is_leader()) return describe(*replica);
-    // Followers may know a higher high watermark than a new leader, and may have compacted up to it.
+    // A new leader cannot choose the range to compare yet. Its followers may know a higher high watermark, and may have
+    // compacted up to it.
     if (!replica->is_high_watermark_current()) return digest_refusal("has just been elected");
     // The leadership check sends the high watermark to the followers, even if no further record is written.
     (void)replica->request_leadership_check();
@@ -173,7 +175,7 @@ std::optional<DigestResponse> DigestServer::begin_digest(Task& task, Replica& re
     (void)log.reader.start_cold_read({.offset = aborted->cold_offset, .end = log.log_end(), .size_max = 1});
     return std::nullopt;
   }
-  // The key map gets half of the job's memory, because its old table exists beside the new one while it grows.
+  // The digest's hash map of keys gets only half of the job's memory, because it holds two tables while it grows.
   DigestPass::Input input{.disk = &replicas_.logs().directory(task.log).disk,
                           .directory = log.directory(),
                           .sources = DigestPass::sources_of(log, range),

@@ -42,7 +42,7 @@ class DirectoryHealth {
 
   // There is one stall check per data directory.
   [[nodiscard]] const std::vector<StallCheck>& stalls() const { return stalls_; }
-  // Returns the indexes of the data directories that have less than half of their reserve left.
+  // Returns the indexes of the data directories that have less than half of their reserved free space left.
   [[nodiscard]] std::span<const size_t> critical_directories() const { return critical_; }
   // Returns the error that stops the broker if the directory with the metadata log has failed, or else an empty string.
   [[nodiscard]] const std::string& fatal_error() const { return fatal_error_; }

@@ -9,8 +9,8 @@ constexpr size_t kForeignNodesMax = 16;
 constexpr size_t kForeignAddressSizeMax = 300;
 // A foreign node stays in the list for this long after its last attempt to open a link.
 constexpr Duration kForeignNodeRetention = Duration::from_s(10);
-// A foreign node can block writes only this soon after the start, so that a stray connection cannot stop an established
-// cluster.
+// A node of another cluster can make this node refuse writes only this soon after the start, so that a stray connection
+// cannot stop an established cluster.
 constexpr Duration kClaimablePeriod = Duration::from_s(60);
 
 }  // namespace

@@ -31,7 +31,8 @@ NodeHealth HealthModule::check() {
   if (broker.is_ready()) directories.watch_syncs(registration, control_.quorum, *control_.controller.latest());
   const bool may_be_replaced = has_peers() && !control_.quorum.has_lost_majority();
   const bool has_changed = isolation.tick(registration.confirmed_at(), may_be_replaced, raft::kElectionTimeout);
-  // A digest holds up a compaction, so it gets the scrub's rate before the replicas use that up.
+  // Digests for replica comparisons share the scrubber's rate limit. They go first, because a log's compaction is
+  // suspended until its digest is done.
   digests_.tick();
   const TimeAdvances* advances = broker.options.time_advances;
   return {.is_clock_trusted = clock.is_trusted() || (advances != nullptr && advances->count() > 0),
@@ -70,8 +71,8 @@ void HealthModule::apply(const MetadataDelta& delta, bool is_first) {
   }
 }
 
-// A broker that is going to be a voter is unfenced only once it votes. A node that is only a controller is never
-// unfenced, so its vote is checked here.
+// The node is not ready until it has become a voter, if it is meant to be one. A broker stays fenced until then anyway,
+// but a node that is only a controller needs the explicit check.
 Readiness HealthModule::readiness() {
   if (broker.stage > BrokerStage::ready || broker.failure.has_value()) return Readiness::stopping;
   if (broker.stage == BrokerStage::starting) return Readiness::starting;

@@ -35,7 +35,7 @@ class HealthModule {
 
   // --- The phases of a tick, in their order
   void begin_tick() { foreign_nodes.tick(); }
-  // Returns what the replicas and the coordinators must know before their ticks.
+  // Checks the node's health, and returns the verdict that the replicas and the coordinators need for their ticks.
   NodeHealth check();
   void tick_background();
 

@@ -27,7 +27,7 @@ class IsolationCheck {
   // Returns whether cut_off_from() has changed. `confirmed_at` is when the metadata was last known to be current.
   // `may_be_replaced` says that the broker is serving clients and that other nodes could take over from it.
   bool tick(Instant confirmed_at, bool may_be_replaced, Duration election_timeout);
-  // Takes the same arguments as tick(), because they may have changed since then in a way that ends the isolation at
+  // The arguments are those of tick(). They may have changed since the last tick in a way that ends the isolation at
   // once.
   [[nodiscard]] Instant next_deadline(Instant confirmed_at, bool may_be_replaced) const;
 
@@ -49,7 +49,8 @@ class IsolationCheck {
   const BrokerState& broker_;
   PeerRequests& requests_;
   const Duration session_timeout_;
-  // The map of peers is empty while the metadata is current.
+  // The brokers that are being asked whether this one is fenced. There are none while this broker's metadata is
+  // current.
   std::map<BrokerId, Peer> peers_;
   std::vector<BrokerId> cut_off_from_;
   Instant replaceable_since_;

@@ -16,7 +16,8 @@ MemoryCheck MemoryCheck::of(const BrokerState& broker, const ReplicaManager& rep
                     .failover_size = size + (broker_count < 2 || is_one_down ? 0 : size / (broker_count - 1)),
                     .size_max = broker.memory.of(MemoryShare::coordinators),
                     .producers_max = broker.memory.producers_max()};
-  // Each data directory has an equal part of the producer limit, so the fullest directory decides.
+  // Each data directory may hold an equal part of the node's producer states, so the count is extrapolated from the
+  // fullest one.
   const auto& directories = replicas.logs().directories();
   for (const OpenDirectory& directory : directories)
     check.producer_count = std::max(check.producer_count, directory.logs->producers.count * directories.size());

@@ -21,8 +21,8 @@ struct MemoryCheck {
 
   // `size` is the memory that the coordinators use now.
   static MemoryCheck of(const BrokerState& broker, const ReplicaManager& replicas, size_t size);
-  // The check fails above 70 %, because from 75 % on the user with the most memory gets no new groups or transactional
-  // ids.
+  // Returns whether the coordinators would use at most 70 % of their memory after a failover. From 75 % on, the user
+  // with the most memory gets no new groups or transactional ids.
   [[nodiscard]] bool could_take_failover() const { return failover_size <= size_max / 10 * 7; }
   [[nodiscard]] bool has_room_for_producers() const { return producer_count <= producers_max / 10 * 9; }
 };

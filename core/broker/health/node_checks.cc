@@ -60,14 +60,15 @@ void check_disks(const HealthModule& node, ConditionSet& found) {
 }
 
 void check_links(const HealthModule& node, ConditionSet& found) {
-  // A node whose syncs hang cannot follow the metadata log either, and its network is not to blame.
+  // Isolation is not reported while syncs hang. Such a node cannot follow the metadata log, so it looks cut off
+  // although its network works.
   if (node.isolation.is_isolated() && std::ranges::none_of(node.directories.stalls(), &StallCheck::is_stalled))
     found.raise(Condition::node_isolated);
   for (const std::string& other : node.foreign_nodes.list()) found.raise(Condition::foreign_node, other);
 
-  // A follower on a link that may be congested gets more time than ottla.replica.stall.timeout.ms, and commits wait
-  // meanwhile. A follower without a replication stream is reported sooner, because the same link may already have kept
-  // clients waiting under the previous leader.
+  // Reports the followers that hold up commits. One on a link that may be congested stays in the ISR for longer than
+  // ottla.replica.stall.timeout.ms. One without a replication stream is reported sooner, because its link may already
+  // have kept clients waiting under the previous leader.
   constexpr Duration kRemovalTime = Duration::from_s(1);
   const Duration stall = IsrTimeouts::of(*node.broker.settings).stall;
   for (const auto& [id, follower] : node.replicas.replication_stats().followers) {

@@ -26,8 +26,8 @@ std::string_view text(Readiness readiness);
 class InitialCatchUp {
  public:
   // Returns whether all replicas have caught up. The image must include the broker's registration, which removed it
-  // from the ISRs. The first call lists the lagging partitions of all unsettled topics. Each call then removes the
-  // partitions that have caught up from that list, and stops at the first one that has not.
+  // from the ISRs. The first call lists the partitions that lag. Each call then removes those that have caught up from
+  // that list, and stops at the first one that has not.
   bool is_done(const MetadataImage& image, BrokerId self);
 
  private:

@@ -103,8 +103,8 @@ Instant ReplicaComparisons::next_deadline() const {
   return std::min(review, std::max(next_attempt_, broker_.now));
 }
 
-// The first directory's scrubber stands for all, because they have the same interval, and only the first directory can
-// never be offline.
+// Only the first directory's scrubber is consulted, because all scrubbers have the same interval, and that directory is
+// never offline.
 bool ReplicaComparisons::has_scrub_ended() const { return replicas_.scrubber(0).pass_count() != scrub_pass_count_; }
 
 void ReplicaComparisons::tick() {
@@ -172,8 +172,8 @@ void ReplicaComparisons::on_response(BrokerId node, PeerRequests::Outcome<Digest
   if (outcome->status == Status::pending && run.step == Step::digesting) return ask(node);
   run.responses[node] = std::move(*outcome);
   if (run.awaited_count > 0) return;
-  // A replica resumes compaction unless it is asked again, so all replicas are polled while one finishes a compaction
-  // pass.
+  // While one replica is still finishing a compaction pass, all are polled, because the others would resume their
+  // compaction if the requests stopped.
   if (std::ranges::any_of(run.responses, [](const auto& each) { return each.second.status == Status::pending; }))
     return ask_all(Step::holding);
   if (run.step == Step::holding) return ask_all(Step::choosing);
@@ -312,8 +312,8 @@ void ReplicaComparisons::end_run(std::optional<Finding> finding) {
     }
     findings_.emplace(run.partition, std::move(*finding));
   }
-  // New differences are saved at the next review, so that many share one write of the file. Other findings wait until
-  // the round ends.
+  // A new difference is saved by the next periodic review of the findings, so that many share one write of the file.
+  // Other findings wait until all partitions have been compared.
   has_unsaved_findings_ |= differs != differed || (!is_in_round_ && earlier.empty() == finding.has_value());
   if (has_unsaved_findings_ && queue_.empty()) save_findings();
 }

@@ -41,7 +41,7 @@ class StallCheck {
     const bool is_stalled = is_stalled_ ? now - slow_at_ < kRecoveryTime : lags;
     return std::exchange(is_stalled_, is_stalled) != is_stalled;
   }
-  // There is no deadline while no sync is running, because heartbeats cause turns often enough.
+  // There is no deadline while no sync is running, because heartbeats wake the event loop often enough.
   [[nodiscard]] Instant next_deadline(Instant sync_began) const {
     return sync_began == Instant::never() ? sync_began : std::max(sync_began, looked_at_) + interval_;
   }
@@ -62,8 +62,7 @@ class StallCheck {
     Instant end;
   };
 
-  // A record that arrives during one sync also waits for the next. So the lag keeps counting if one slow sync follows
-  // another.
+  // Consecutive slow syncs count as one delay, because a record that arrives during one sync also waits for the next.
   void on_other_sync(Instant now, Instant sync_began) {
     const Instant before = std::exchange(sync_began_, sync_began);
     const bool goes_on =

@@ -103,8 +103,8 @@ Result<LeaderAppend, BatchValidationError> BatchValidator::validate(const BatchT
   const auto facts = check_append(*batch, rules, scratch_);
   if (schemas.has_value()) last_work_ = schemas->step_count() / 32;
   if (!facts.ok()) {
-    // The worst case is charged, because it is unknown how far the check got, and the search for the error reads the
-    // records again.
+    // An invalid batch is charged to the turn's work budget at the worst case. It is unknown how far the check got, and
+    // the search for the error reads the records again.
     last_work_ += (batch->size() + (is_compressed ? rules.uncompressed_size_max : 0)) / 128;
     return Failure(find_error(*batch, rules, facts.error(), where));
   }
@@ -178,8 +178,8 @@ Result<Bytes, BatchValidationError> BatchValidator::convert(const BatchView& bat
     converted_.clear();
     return Failure(to_error(BatchErrorKind::size_too_large));
   }
-  // A mostly empty buffer is copied, because a codec reserves space for the worst case, and the log may keep the batch
-  // until its next sync.
+  // The batch is copied out of a mostly empty buffer to free that memory. A codec reserves space for the worst case,
+  // and the log may keep the batch until its next sync.
   const Bytes converted = converted_.freeze();
   return converted.size() < converted.block_size() / 2 ? Bytes::copy_of(converted) : converted;
 }

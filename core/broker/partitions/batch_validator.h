@@ -53,8 +53,8 @@ struct BatchValidationError {
   std::vector<BatchError> records;
   // If this flag is set, the batch is not refused, but has to be validated again in a job.
   bool too_large_for_event_loop = false;
-  // If the findings list needed schemas, the batch is not refused, but has to be validated again after they are looked
-  // up.
+  // If the schema check names schemas that it needs, the batch is not refused, but has to be validated again after they
+  // are looked up.
   SchemaCheck::Findings schemas{};
   // This flag is set if the batch exceeds max.message.bytes.
   bool exceeds_topic_limit = false;

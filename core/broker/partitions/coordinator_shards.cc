@@ -56,11 +56,12 @@ void CoordinatorShards::apply(const ImagePtr& image, const MetadataDelta& delta)
   const TopicImage& topic = *image->find_topic(options_.topic);
   for (size_t i = 0; i < topic.partitions.size(); ++i) {
     const PartitionIndex index(static_cast<int32_t>(i));
-    // The lookup makes the replica catch up with the image, so a coordinator learns of a new leader at once.
+    // Looking the replica up also applies the newest metadata image to it, so that its coordinator learns of a new
+    // leader at once.
     const bool has_left = shards_.contains(index) && options_.replicas->find(topic, index) == nullptr;
     if (topic.partitions[i].leader != options_.self) {
-      // Requests that wait for this coordinator must be rejected now. Their clients continue at the new leader, so if
-      // this broker led again later, an old offset commit would overwrite newer ones.
+      // This broker no longer leads, so the requests that wait for its coordinator must be rejected now. If they ran
+      // when it leads again, an old offset commit would overwrite those that the client has made at the other leader.
       load_ended_ |= shards_.contains(index);
       if (has_left && find_shard(index) != nullptr) shards_.extract(index).mapped().runtime.reset();
     } else if (!is_empty(topic, index)) {
@@ -268,8 +269,8 @@ void CoordinatorShards::tick(Instant now, Timestamp wall) {
       if (!shard.is_active) inactive_deadline_ = std::min(inactive_deadline_, shard.deadline);
     }
   }
-  // Loading coordinators are ticked last, because they use up the budget, and the markers and timeouts of the other
-  // coordinators must not wait for them.
+  // Loading coordinators are ticked last, because they use up the turn's work budget, and the markers and timeouts of
+  // the other coordinators must not wait for them.
   for (size_t at = 0; at < active_.size(); ++at) {
     if (Shard* shard = find_shard(active_[at]); shard != nullptr && !will_load(*shard->runtime)) tick_once(*shard);
   }

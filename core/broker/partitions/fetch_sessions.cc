@@ -21,7 +21,7 @@ void FetchSession::begin_fetch(Instant now) {
   epoch = epoch == INT32_MAX ? 1 : epoch + 1;
   used_ = now;
   advanced.clear();
-  // The totals belong to the previous fetch.
+  // The per-partition totals were counted for the previous fetch, so they are reset.
   for (const uint32_t slot : dirty_) items[slot].totals = {};
 }
 
@@ -47,7 +47,8 @@ void FetchSession::responded() {
     }
   }
   dirty_.erase(dirty_.begin() + static_cast<ptrdiff_t>(kept), dirty_.begin() + static_cast<ptrdiff_t>(count));
-  // A fetch that took several turns has missed the records that arrived after it had read their partition.
+  // Partitions whose logs advanced after the fetch had read them stay dirty, so that the next fetch returns their new
+  // records.
   for (const uint32_t slot : advanced) mark_dirty(slot);
   advanced.clear();
 }
@@ -137,8 +138,8 @@ bool FetchSessions::upsert(FetchSession& session, const FetchPartition& item) {
     known.last_fetched = item.last_fetched;
     known.cold_started = false;
     known.probe_epoch = kNoLeaderEpoch;
-    // The flags below are set in `item` only in a session's first fetch. If that fetch names a partition twice, the
-    // last entry wins.
+    // `item` carries these results of a response only when the session is being created. If its first fetch names a
+    // partition twice, the last entry wins.
     known.returned_records = item.returned_records;
     known.more = item.more;
     known.failed = item.failed;

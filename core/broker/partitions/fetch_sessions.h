@@ -41,7 +41,8 @@ struct FetchTotals {
   bool cold = false;
   // `readable` is set if waiting may bring records from this partition.
   bool readable = false;
-  // `unconfirmed` and `refused` are copied from the FetchRead.
+  // `unconfirmed` is set while an out-of-range offset waits for the followers to confirm the leadership. `refused` is
+  // set if the client must get an error or a redirect without delay.
   bool unconfirmed = false;
   bool refused = false;
 };
@@ -58,8 +59,8 @@ struct FetchPartition {
   LeaderEpoch last_fetched = kNoLeaderEpoch;
   // The log in which the partition was last found, or 0 if it was not found.
   LogNumber log{0};
-  // If the offset is beyond the log end, these are the leader epoch and the number of the probe that checks the
-  // leadership.
+  // Before an offset beyond the log end is refused, the followers must confirm the leadership. These are the leader
+  // epoch and the number of that check.
   LeaderEpoch probe_epoch = kNoLeaderEpoch;
   uint64_t probe_number = 0;
   // `cold_started` is set once a cold read has been started for this offset.

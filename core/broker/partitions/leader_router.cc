@@ -38,8 +38,8 @@ const PartitionImage* LeaderRouter::destination_of(const Request& request) const
   return broker_.image->find_partition(request.topic, request.partition);
 }
 
-// Each attempt gets a new number, so that responses to earlier attempts are ignored. They may carry a token that the
-// new attempt invalidates.
+// Each attempt gets a new number, so that responses to earlier attempts are ignored. An earlier load of a
+// share-partition may return a fencing token that the new attempt invalidates.
 void LeaderRouter::send(Attempt attempt) {
   const PartitionImage* destination = destination_of(attempt);
   if (destination == nullptr) return fail(attempt, ErrorCode::unknown_topic_or_partition);
@@ -83,7 +83,7 @@ void LeaderRouter::check_pending() {
   for (Attempt& request : due) send(std::move(request));
 }
 
-// The backoff is an eighth of the request's age, so it lengthens the pause of a failover by at most an eighth.
+// The backoff is an eighth of the request's age, so it adds at most an eighth to the time that a failover takes.
 void LeaderRouter::retry_later(Attempt& request) {
   const Duration age = timeout_ - (request.deadline - broker_.now);
   request.retry_at = std::min(request.deadline, broker_.now + Duration::from_ms(std::max<int64_t>(5, age.ms() / 8)));

@@ -32,7 +32,7 @@ class LeaderRouter {
     TopicId topic{};
     PartitionIndex partition{0};
     Body what{};
-    // There is one callback for each outcome in the response.
+    // A request may bundle several operations, and has one callback for each.
     std::vector<Callback> callbacks{};
   };
 
@@ -96,7 +96,7 @@ class LeaderRouter {
   // The pending requests are keyed by the number of their last attempt.
   std::map<uint64_t, Attempt> pending_;
   std::vector<std::pair<Callback, ShareResponse::Outcome>> finished_;
-  // The next check is no later than the earliest retry.
+  // The pending requests are checked at this time, which is no later than their earliest retry.
   Instant check_at_ = Instant::never();
   uint64_t last_attempt_ = 0;
   bool is_stopped_ = false;

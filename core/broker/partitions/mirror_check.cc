@@ -28,7 +28,7 @@ size_t MirrorCheckJob::check_next_batch(Run& run) {
     run.error = error;
     run.message = "The batch after offset " + std::to_string(run.end.value()) + " is refused. " + std::string(why);
     run.unchecked = {};
-    // It is unknown how much the failed check has read, so the maximum is charged.
+    // It is unknown how much the failed check has read, so it counts as the largest possible batch.
     return uncompressed_size_max_;
   };
   const auto batch = BatchView::first_of(run.unchecked);

@@ -1,6 +1,6 @@
-// Checks the batches that a copier sends, before the leader appends them the way a follower would. A follower can trust
-// its leader, but these bytes come from a client. The topic's rules for producers do not apply, because the source
-// cluster has already accepted the batches, and they must not change.
+// Checks the batches that a copier sends from another cluster to a mirror topic, before the leader appends them the way
+// a follower would. A follower can trust its leader, but these bytes come from a client. The topic's rules for
+// producers do not apply, because the source cluster has already accepted the batches, and they must not change.
 #pragma once
 
 #include <string>
@@ -21,7 +21,7 @@ class MirrorCheckJob final : public Job {
   // The batches for one partition.
   struct Run {
     Bytes unchecked;
-    // The end offset of the batches before the unchecked ones.
+    // The offset at which the batches checked so far end.
     Offset end;
     ErrorCode error = ErrorCode::none;
     std::string message{};
@@ -35,7 +35,7 @@ class MirrorCheckJob final : public Job {
   [[nodiscard]] const std::vector<Run>& runs() const { return runs_; }
 
  private:
-  // Checks the run's next batch, and returns how many bytes that check has read.
+  // Checks the next batch of one partition, and returns how many bytes that check has read.
   size_t check_next_batch(Run& run);
 
   std::vector<Run> runs_;

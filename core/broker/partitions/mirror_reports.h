@@ -1,6 +1,6 @@
-// Holds what copiers last reported about the partitions of mirror topics. A leader keeps the reports in memory only.
-// They make a mirror's lag part of the cluster's own metrics, which remain available when the source and the copier are
-// gone.
+// Holds the progress that copiers, the clients that fill mirror topics, last reported for each partition. A leader
+// keeps the reports in memory only. They make a mirror's lag part of the cluster's own metrics, which remain available
+// when the source and the copier are gone.
 #pragma once
 
 #include <map>

@@ -6,7 +6,7 @@ PartitionAccess PartitionLookup::access_leader(const TopicImage* topic, Partitio
                                                LeaderEpoch client_epoch) {
   const PartitionImage* partition = topic != nullptr ? topic->find(index) : nullptr;
   if (partition == nullptr) return {.error = ErrorCode::unknown_topic_or_partition};
-  // The lookup may have to create the log, and that work is charged to the request's budget.
+  // The lookup may have to create the log, and that counts against the turn's work budget for requests.
   const int64_t file_work = replicas_.logs().budget().spent();
   Replica* replica = replicas_.find(*topic, index);
   broker_.budget.spend(replicas_.logs().budget().spent() - file_work);
@@ -23,7 +23,8 @@ PartitionAccess PartitionLookup::access_replica(const TopicImage* topic, Partiti
   if (access.error != ErrorCode::not_leader_or_follower) return access;
   Replica* replica = replicas_.find(access.number);
   if (replica == nullptr || replica->leader() == kNoBroker || replica->is_leader_uncertain()) return access;
-  // The error stands if this replica is the leader, or if it is a follower with an older epoch than the client's.
+  // NOT_LEADER_OR_FOLLOWER is still returned if this replica is the leader, or if it is a follower with an older leader
+  // epoch than the client's.
   if (replica->is_leader() || client_epoch > replica->leader_epoch()) return access;
   return {.error = ErrorCode::none, .replica = replica, .number = access.number};
 }

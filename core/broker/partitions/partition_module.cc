@@ -94,8 +94,8 @@ void PartitionModule::finish_apply(const MetadataDelta& delta) {
   if (adds_partitions(delta)) fetch_sessions.partitions_added();
 }
 
-// The request that waits for the job sees the result first. Then the log takes the result, and the log's notice wakes
-// the other requests.
+// The request that waits for the job sees its result first. The log then takes the result over, and wakes the other
+// requests that wait for that log.
 void PartitionModule::completed(JobId id, JobResult result) {
   cold_reads.ended(id);
   broker_.purgatory->job_ended(id, *result);

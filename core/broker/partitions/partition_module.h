@@ -48,7 +48,7 @@ Result<OpenDirectories, StartError> open_directories(BrokerRuntime& broker);
 
 class PartitionModule {
   BrokerRuntime& broker_;
-  // The buffer is empty between two turns, and keeps its capacity.
+  // A scratch buffer for replication messages. It is empty between turns, and keeps its capacity.
   std::vector<ReplicationEnvelope> messages_;
 
  public:
@@ -69,8 +69,8 @@ class PartitionModule {
   void collect(std::vector<PeerEnvelope>& messages);
   void stop();
   [[nodiscard]] int64_t turn_work() const { return replicas.turn_work(); }
-  // At most ottla.metrics.partitions.max logs get their own series. Nothing else on the page grows with the number of
-  // partitions, but the call visits every replica in use.
+  // Writes the Prometheus metrics of the replicas. At most ottla.metrics.partitions.max logs get their own series, so
+  // the text is bounded, but the call visits every replica in use.
   void write_metrics(std::string& text);
 
   OpenDirectories directories;

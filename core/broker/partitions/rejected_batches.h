@@ -103,7 +103,7 @@ class RejectedBatches {
   const Instant& now_;
   Instant advanced_at_;
   HashMap<Key, Refused> batches_;
-  // The entries that batches_ held when it was last full.
+  // The older half of the refusals. When batches_ is full, its entries replace these.
   HashMap<Key, Refused> older_;
 };
 

@@ -40,7 +40,7 @@ struct RegistryCoordinator::Request {
   Requester sender;
   Instant deadline;
   RegistryRequest message;
-  // Only a write has a user.
+  // The user who makes a write. It is empty for a fetch.
   std::string user{};
   UserShares::Place place{};
   JobQueue::Handle job{};
@@ -184,8 +184,8 @@ bool RegistryCoordinator::advance(const RequestPtr& request) {
   }
   Replica& replica = *replicas_.find(access.log);
   auto& shard = static_cast<Shard&>(*access.coordinator);
-  // The shard may still belong to the previous leader epoch, because it is unloaded only when the log notifies its
-  // observer.
+  // The coordinator's state may still belong to the previous leader epoch, because it is unloaded only when the log
+  // reports the change of leader.
   if (!replica.is_leader() || replica.leader_epoch() != epoch || shard.writer.epoch() != epoch) return false;
   const bool is_new = !request->leadership_check.has_value();
   if (is_new) request->leadership_check = replica.request_leadership_check();
@@ -204,8 +204,8 @@ bool RegistryCoordinator::fetch(Request& request, Replica& replica) {
   const RegistryFetch& wanted = std::get<RegistryFetch>(request.message.what);
   RegistryRecords records{.committed_end = replica.high_watermark(),
                           .removed_tombstones_end = replica.log().compaction.removed_tombstones_end()};
-  // The view has to reload, because it may hold a value whose tombstone compaction has removed since the view's last
-  // fetch.
+  // The fetching node has to reload its view from the start if compaction has removed tombstones that it has not seen.
+  // Otherwise it would keep deleted values.
   if (wanted.position > Offset(0) && wanted.position < records.removed_tombstones_end &&
       wanted.removed_tombstones_end != records.removed_tombstones_end) {
     respond(request, {.error = ErrorCode::offset_out_of_range});

@@ -70,7 +70,7 @@ void RegistryRequests::add(HttpCallId id, HttpRequest request, ListenerId listen
   const uint64_t number = ++last_number_;
   std::unique_ptr<Request> added(
       new Request{number, id, broker_.now + kRegistryRequestTimeout, size, listener, address, std::move(request)});
-  // Until authentication begins, the client's address and credentials stand in for the user whose share is charged.
+  // The user is not known yet, so the request's memory is charged to the client's address and credentials.
   const std::string client = address.text + ' ' + std::string(added->http.header("authorization").value_or(""));
   const size_t held_size = registry::request_size(added->http) + client.size();
   if (!added->place.take(shares_, client, held_size))

@@ -17,8 +17,8 @@ void RegistryRouter::create_topic() {
   ask_controller(false, kInternalTopicWait, [this](bool) { is_creating_ = false; });
 }
 
-// The validate-only request changes nothing. Its response is delayed until this node has the image on which the
-// controller based it.
+// Asks the controller to create __schemas with validate-only set, which changes nothing. The response is delayed until
+// this node has the metadata image on which the controller based it.
 void RegistryRouter::confirm_topic(Duration timeout, std::function<void(bool)> callback) {
   ask_controller(true, timeout, std::move(callback));
 }

@@ -12,7 +12,7 @@ namespace ottla {
 struct RegistryView::Contents {
   Contents(registry::Environment& environment, LeaderEpoch leader_epoch)
       : state(timeline, environment), epoch(leader_epoch) {
-    // A view gets only committed records, so its timeline never has to roll back.
+    // A view gets only committed records, so its state needs no history for rollbacks.
     timeline.commit(Offset(INT64_MAX));
   }
 
@@ -107,8 +107,8 @@ bool RegistryView::turn(bool is_ready) {
   }
   if (attempt_.has_value()) return moved;
   if (!is_wanted()) {
-    // A partial load is discarded, because tombstones for the records it has read may be gone by the time it resumes.
-    // The failure is forgotten too, because a leader may be back by then.
+    // Nobody needs the view now, so a partial load is discarded. Compaction might remove tombstones for its records
+    // before it resumed. A failure to reach the leader is forgotten too, because a leader may be back by then.
     loading_.reset();
     failing_since_.reset();
     return moved;

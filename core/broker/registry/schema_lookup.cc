@@ -83,7 +83,7 @@ void SchemaLookup::read_view(const Query& query, bool is_current, JobQueue::Hand
     done(answer);
   };
   if (unparsed.empty()) return finish();
-  // Schemas that do not fit into this job's budget are parsed later by each batch's check, which has its own budget.
+  // Schemas that exceed this job's parsing budget are parsed later, by the schema check of each batch that uses them.
   auto parse = [found, unparsed = std::move(unparsed)](const std::atomic<bool>* is_cancelled) {
     SchemaBudget budget(found->job_size_max);
     budget.watch(is_cancelled);

@@ -60,7 +60,7 @@ class SchemaLookup {
 
   BrokerState& broker_;
   SchemaRegistry* const registry_;
-  // The shares are created by the first lookup.
+  // Divides the memory for looked-up schemas among users. The first lookup creates it.
   std::optional<UserShares> shares_;
   std::list<Held> held_;
   std::shared_ptr<const KnownSchemas> cached_ = std::make_shared<KnownSchemas>();

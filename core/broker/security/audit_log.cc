@@ -97,7 +97,7 @@ void AuditLog::charge(Rate& rate, size_t size) const {
                    broker_.now);
 }
 
-// Charges the pool's common rate limit. A negative size is a refund.
+// Charges `size` bytes to the rate limit that all users of the pool share. A negative size is a refund.
 void AuditLog::charge_common(Pool& pool, int64_t size) const {
   pool.common.take(TokenBucket::cost(static_cast<double>(size), limits::kAuditAllBytesPerSecond), kAuditCommonBurst,
                    broker_.now);
@@ -113,8 +113,8 @@ void AuditLog::charge_share(const Pool& pool, Rate& rate, size_t size) const {
       std::max(rate.share_paid_until, broker_.now) + TokenBucket::cost(static_cast<double>(size), share);
 }
 
-// No change waits for its share while the common rate limit has tokens left. Only a few of the waiting changes can get
-// new tokens, so each retries at most once a second.
+// Returns when a waiting change tries again, which is now if the rate limit that all users share has tokens left.
+// Otherwise it retries at most once a second, because only a few of the waiting changes can get new tokens.
 Instant AuditLog::next_attempt(const Pool& pool, Instant due) const {
   if (pool.common.paid_until() <= broker_.now) return broker_.now;
   return std::min(due, std::max(pool.common.paid_until(), broker_.now + Duration::from_s(1)));

@@ -46,11 +46,12 @@ class AuditLog {
 
   // Returns the time at which the client may make its next change.
   [[nodiscard]] Instant next_admission(const Principal& principal, std::string_view client);
-  // Whether the client may make a change now. If not, the limit is reported.
+  // Returns whether the audit log's rate limits let the client make a change now. If not, it reports that the limit was
+  // hit.
   bool is_within_rate(const Principal& principal, std::string_view client);
   struct Admission {
     size_t paid_size = 0;
-    // The change begins at this time at the latest.
+    // A change that waits for the audit log's rate limits begins at this time at the latest.
     Instant due;
   };
   // Charges the user for a change whose request takes `size` bytes in the entry.
@@ -93,7 +94,7 @@ class AuditLog {
   struct Pool {
     // Each user has a rate limit for each kind of event.
     std::map<std::pair<AuditEvent, std::string>, Rate> rates;
-    // All changes in the pool share this rate limit.
+    // The changes of all users in this pool share this rate limit. Administrators and other users have separate pools.
     TokenBucket common;
     Instant prune_at;
   };
@@ -134,7 +135,7 @@ class AuditLog {
   Pool other_events_;
   // There is one queue per partition of the audit topic.
   std::array<Queue, 2> queues_;
-  // The counts are indexed by Fate.
+  // The numbers of entries that were stored, suppressed and lost, indexed by Fate.
   std::array<uint64_t, 3> counts_{};
   LogRateLimiter loss_log_;
   Instant warn_at_;

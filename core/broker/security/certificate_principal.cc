@@ -10,7 +10,7 @@ Result<Principal, std::string> principal_of_certificate(const MetadataImage& ima
   const std::optional<std::string> name = listener.map_subject ? listener.map_subject(subject) : subject;
   if (!name) return Failure(std::string("no rule of ssl.principal.mapping.rules matches its certificate"));
   Principal principal{"User", *name};
-  // No setting of a node may make somebody the super user of a secure cluster.
+  // Reserved names are refused, so that a node's mapping rules cannot make somebody the super user of a secure cluster.
   if (name->empty() || principal == Principal::anonymous() || (*name == kAdmin && image.feature(kSecure) != 0))
     return Failure("ssl.principal.mapping.rules gives its certificate the reserved name \"" + *name + "\"");
   return principal;

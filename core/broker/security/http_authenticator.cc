@@ -88,8 +88,8 @@ HttpAuthenticator::Pending HttpAuthenticator::authenticate(const HttpRequest& re
                  [this, done, running = sasl.get(), image = broker_.image, client = address.text](
                      const SaslStep& step) { done(conclude(step, std::string(running->user()), *image, client)); });
   if (!sasl->waits()) return nullptr;
-  // The limit applies only to checks that have to wait, so clients with wrong passwords cannot lock out those whose
-  // passwords are cached.
+  // Only the password checks that have to wait are limited in number, so clients with wrong passwords cannot lock out
+  // those whose passwords are cached.
   if (*pending_count_ <= limits::kHttpPasswordChecksMax) return sasl;
   return end_with({Outcome::What::overloaded});
 }

@@ -40,8 +40,8 @@ std::unique_ptr<SaslServer> make_sasl_server(const BrokerState& broker, Password
   }
   if (mechanism == kBearerMechanism) {
     const auto is_local_user = [&broker](std::string_view user) {
-      // A name such as "CN=billing" may be a certificate's principal. A trailing "=" does not count, because base64
-      // names end that way.
+      // A name with "=", such as "CN=billing", may be a certificate's principal, and so is reserved like a local
+      // user's. A trailing "=" does not count, because base64 names end that way.
       const bool is_of_certificate = user.find_first_not_of('=', user.find('=')) != user.npos;
       return is_of_certificate || user == kAdmin || user == Principal::anonymous().name ||
              has_password(*broker.image, user) ||

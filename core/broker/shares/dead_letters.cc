@@ -99,8 +99,8 @@ Result<std::unique_ptr<DeadLetterJob>, std::string> DeadLetterJob::prepare(const
               .now = context.broker.wall,
               .due = std::move(due),
               .bare_end = source.log.log_end()};
-  // Without a leader, the write would wait for the election, and meanwhile keep other groups from one of the node's few
-  // slots for dead-letter writes.
+  // A dead-letter partition without a leader is an error. The write would wait for the election, and meanwhile occupy
+  // one of the node's few slots for dead-letter writes.
   if (topic->find(input.partition)->leader == kNoBroker) {
     return Failure("the topic " + source.settings.dead_letter_topic + " has a partition without a leader");
   }

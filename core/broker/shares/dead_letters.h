@@ -45,7 +45,7 @@ class DeadLetterJob final : public Job {
     std::vector<UnfinishedRange> due;
     // The dead letters for records below this offset get no key and no value.
     Offset bare_end;
-    // The source log's batches from bare_end on.
+    // The source log's batches from offset `bare_end` on, from which keys and values are copied.
     Bytes stored{};
     FailureReasons reasons{};
   };

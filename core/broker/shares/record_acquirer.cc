@@ -51,8 +51,8 @@ bool RecordAcquirer::acquire_unpacked(Offset first, ShareFetchLimits& limits, Ac
 
 Result<void, ReadStop> RecordAcquirer::walk(Log& log, SharePartition::Offsets offsets, ShareFetchLimits& limits,
                                             Acquisition& found) {
-  // The log checks that the whole slice is in memory, so the read should not be much larger than the records to
-  // acquire.
+  // The read is kept close to the expected size of the records to acquire, because the log checks that all of it is in
+  // memory.
   constexpr int64_t kReadSizeMin = 64 * limits::kKiB;
   constexpr int64_t kReadSizeMax = 16 * limits::kMiB;
   const int64_t expected = record_size_ == 0 ? int64_t{limits::kMiB} : 2 * limits.demand.count * record_size_;
@@ -79,8 +79,8 @@ Result<void, ReadStop> RecordAcquirer::walk(Log& log, SharePartition::Offsets of
     if (!deliverable) state_.skip({batch.base, batch.last + 1});
     if (deliverable && !take(batch, limits, found)) break;
     from = state_.first_available(from).value_or(offsets.end);
-    // The walk continues after a transactional batch even if the response is full, because the marker that follows
-    // would count as lag until the next fetch.
+    // The scan continues after a transactional batch even if the response is full, in order to skip the transaction
+    // marker that follows. That marker would otherwise count as lag until the next fetch.
     if (from <= batch.last || (limits.demand.count <= 0 && !batch.attributes.transactional())) break;
   }
   return {};
@@ -106,7 +106,7 @@ bool RecordAcquirer::take(const Header& batch, ShareFetchLimits& limits, Acquisi
   return true;
 }
 
-// All transactions below `end` are decided, so the cached list of aborted transactions stays correct.
+// All transactions below `end` have committed or aborted, so the cached list of aborted transactions stays correct.
 Result<bool, ReadStop> RecordAcquirer::is_deliverable(Log& log, const Header& batch, Offset end) {
   constexpr int64_t kOffsetsPerList = 4096;
   if (batch.attributes.control() || batch.record_count <= 0) return false;

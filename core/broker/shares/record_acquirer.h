@@ -68,7 +68,7 @@ class RecordAcquirer {
   int64_t record_size_ = 0;
 
   std::optional<UnpackedBatch> unpacked_;
-  // The header's offsets cover only the part of the batch that is still unpacked.
+  // The header of the unpacked batch, with its offsets narrowed to the records that are still held.
   Header unpacked_header_;
   // The base offset of the latest batch that could not be unpacked.
   Offset too_large_{-1};

@@ -27,7 +27,7 @@ template <class AwaitedJob>
 class ShareJobWait final : public DelayedOperation {
  public:
   explicit ShareJobWait(std::function<void(const AwaitedJob&)> ended) : ended_(std::move(ended)) {}
-  // The wait has no deadline, so it is woken only when the broker stops.
+  // The wait for the job has no deadline, so wake() is called only when the broker stops.
   bool wake(Wake, LogNumber) override { return true; }
   bool job_ended(const Job& job) override {
     ended_(finished<AwaitedJob>(job));
@@ -79,7 +79,8 @@ void SharePartitionLeader::unpin() {
   if (--pin_count_ == 0) request_poll();
 }
 
-// A new subscriber triggers a save, which detects whether the group was reset while it had no members.
+// A session that begins to fetch the partition triggers a save of its state. The coordinator refuses that save if the
+// group was reset while it had no members.
 void SharePartitionLeader::subscribe(const ShareWaitSlot& slot) {
   slots_.push_back(&slot);
   if (SharePartition* loaded = change()) loaded->request_save();

@@ -146,9 +146,9 @@ class SharePartitionLeader {
 
   size_t pin_count_ = 0;
   std::vector<const ShareWaitSlot*> slots_;
-  // The waits for the state are ordered from oldest to newest.
+  // The requests that wait for the state to load, from oldest to newest.
   std::vector<StateWait> state_waits_;
-  // The waits for saves are in the order of their saves.
+  // The requests that wait for a save, in the order of their saves.
   std::vector<SaveWait> save_waits_;
   bool is_due_ = false;
   decltype(ShareContext::by_log)::iterator log_entry_;

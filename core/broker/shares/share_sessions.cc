@@ -56,7 +56,8 @@ bool ShareSessions::add(ShareSession& session, const ShareTopicPartition& partit
     session.fetched.insert(std::move(entry));
   }
   if (!session.fetched.try_emplace(partition).second) return true;
-  // The node's limit exempts small sessions, so that a few large ones cannot lock the others out.
+  // Small sessions are exempt from the node's limit on session partitions, so that a few large ones cannot lock the
+  // others out.
   const size_t memory_max = context_.broker.memory.of(MemoryPart::share_sessions);
   const bool is_node_full = ++partition_count_ > limits::kShareSessionsPartitionsMax || memory_size() > memory_max / 2;
   // A session may always have this many partitions. The limit on the number of sessions bounds their total.

@@ -28,8 +28,8 @@ class TransactionRouter::CombinedResult {
   }
   void on_result(size_t begin, const TransactionCheckResult& part) {
     std::copy(part.errors.begin(), part.errors.end(), combined_.errors.begin() + static_cast<std::ptrdiff_t>(begin));
-    // The coordinator may have been replaced between two parts, so the combined result takes the oldest coordinator
-    // epoch. A part without an epoch is an error for all its partitions, and says nothing about the other parts.
+    // The coordinator may have been replaced between two parts of the check, so the combined result takes the oldest
+    // coordinator epoch. A part without an epoch has failed for its own partitions only.
     const bool is_first = combined_.coordinator_epoch == kNoLeaderEpoch;
     if (part.coordinator_epoch != kNoLeaderEpoch &&
         (is_first || part.coordinator_epoch < combined_.coordinator_epoch)) {
