@@ -26,7 +26,7 @@
 namespace ottla {
 namespace {
 
-// A turn repeats its round until no module makes progress, but at most this often. The next turn does the rest.
+// A turn calls all modules repeatedly until none makes progress, but at most this often. The next turn does the rest.
 constexpr int kRoundsMax = 64;
 // A client that reads no responses delays a stop by at most this time.
 constexpr Duration kClientDrainMax = Duration::from_s(3);
@@ -41,7 +41,8 @@ Connections::Options connection_options(const BrokerRuntime& broker) {
   options.quotas = QuotaOptions::of(node);
   // A negative time turns the limit off, as in Kafka.
   if (*options.idle_max < Duration()) options.idle_max.reset();
-  // With 0 a connection whose request waits would be due at every tick, and the loop would never rest.
+  // An idle timeout of 0 would expire at every tick for a connection with a waiting request, so the event loop would
+  // spin.
   if (options.idle_max == Duration()) options.idle_max = Duration::from_ms(1);
   return options;
 }
@@ -137,8 +138,8 @@ void Broker::take_effects(Effects& effects) {
   p.continue_shutdown();
   p.partitions->sync();
   p.collect(effects);
-  // A drained broker goes on to close, whatever arrives before the next turn. A client may keep sending for ever, but
-  // its requests are no longer begun.
+  // Once all begun requests are answered, a stopping broker closes in the next turn, whatever arrives until then.
+  // Otherwise a client that keeps sending could delay the stop.
   if (p.stage == BrokerStage::draining && p.is_drained()) p.drain_until = p.now;
 }
 
@@ -208,7 +209,7 @@ void Broker::completed(JobId id, JobResult result) {
   p.is_woken = true;
   p.append_queue->flush();
   p.jobs->ended(*result);
-  // A throttled read is passed on even if it was cancelled, because its log waits for its end.
+  // A read from disk is passed on even if it was cancelled, because its log waits for the job to end.
   if (result->is_cancelled() && !result->is_throttled()) return;
   if (p.security->completed(id, *result) || p.registry->completed(*result)) return;
   if (p.control->completed(id, *result) || p.health->completed(id, *result)) return;
@@ -250,7 +251,8 @@ void Broker::Parts::update_stage() {
     has_been_ready = true;
     connections.set_running(true);
   }
-  // The last broker to stop begins no new requests. It could no longer create a topic, and no other broker would.
+  // The cluster's last running broker begins no new requests once it is stopping. A request might need a new topic,
+  // which no node could create any more.
   if (stage == BrokerStage::controlled_shutdown && control->is_last_broker()) connections.set_running(false);
 }
 

@@ -152,7 +152,7 @@ class Broker {
   // --- Faults that only tests inject, and that no request can cause
   // Makes a replica the leader of its partition. Does nothing if this node cannot elect that replica now.
   void force_leader(const ForcedElection& election);
-  // Starts a rebalance of the group. Fails if the group has no members, or if this broker cannot serve as its
+  // Starts a rebalance of a consumer group. Fails if the group has no members, or if this broker cannot serve as its
   // coordinator now.
   ErrorCode force_rebalance(std::string_view group);
 

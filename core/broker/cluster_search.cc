@@ -15,7 +15,8 @@ constexpr Duration kMemberTimeout = Duration::from_s(2);
 // How long the search waits while another process has this node's id. That process may be an earlier incarnation of
 // this node whose machine has failed, which the cluster has not detected yet.
 constexpr Duration kDuplicateIdTimeout = Duration::from_s(10);
-// The most contacts that one round queries. Later rounds query the rest, because any contact may be the controller.
+// One round of the search queries at most this many contact addresses. Later rounds query the rest, because any of them
+// may be the controller.
 constexpr size_t kQueriesMax = 16;
 
 }  // namespace
@@ -29,7 +30,8 @@ bool has_metadata_records(Disk& disk) {
   const auto entries = disk.list(folder);
   return entries.ok() && std::ranges::any_of(*entries, [&](const DirectoryEntry& entry) {
            if (!entry.name.ends_with(".log") && !entry.name.ends_with(".checkpoint")) return false;
-           // The first bytes are checked, because a power cut may have left zeros in place of the first batch.
+           // A metadata file that begins with zeros counts as empty, because a power cut may have left zeros in place
+           // of its first batch.
            std::array<uint8_t, 16> head{};
            const auto file = disk.open(folder + "/" + entry.name, Access::read);
            return file.ok() && read_exactly(**file, 0, head).ok() && head != decltype(head){};
@@ -136,7 +138,8 @@ bool ClusterSearch::check(size_t at, const NodeDescription& description) {
          ". One of the two nodes may have lost its disk and bootstrapped a new cluster, so find out which has your "
          "records before you remove anything. To join that cluster, use another directory (log.dirs)");
   } else if (is_foreign && is_member_) {
-    // A foreign contact is not fatal, because the other members of this node's cluster may still be running.
+    // A contact that belongs to another cluster is not fatal, because the members of this node's cluster may still be
+    // running.
     contact.problem = "belongs to another cluster";
     options_.sink->warn("a contact belongs to a different cluster than this node's data",
                         {{"address", contact.at.address}, {"directory", options_.directory}});
@@ -168,8 +171,8 @@ void ClusterSearch::learn(size_t contact, const NodeDescription& description) {
   duplicate_id_deadline_ = Instant::never();
   has_seen_cluster_ = true;
   found_.has_existed |= options_.joins || description.leader != kNoBroker;
-  // A cluster without a leader can still lose its cluster id if a single disk is lost. So a node without a node id,
-  // which has to wait for a leader anyway, adopts the cluster id only then.
+  // Until a cluster has a quorum leader, losing a single disk can change its cluster id. A node without a node id has
+  // to wait for a leader anyway, so it adopts the cluster id only once there is one.
   if (self().cluster.empty() && (self().id != kNoBroker || description.leader != kNoBroker)) {
     found_.self.cluster = node.cluster;
     found_.self.founding = node.founding;
@@ -180,8 +183,8 @@ void ClusterSearch::learn(size_t contact, const NodeDescription& description) {
     if (found_.addresses.emplace(id, other).second && options_.joins) contacts_.push_back({{.address = other}});
   }
   if (self().id != kNoBroker) return;
-  // Only the controller is asked for admission. Any other node would refuse, and could keep the request from reaching
-  // the controller in every round.
+  // Only the controller is asked to admit this node to the cluster. Any other node would refuse, and could keep the
+  // request from reaching the controller in every round.
   if (description.leader == node.id) return request_admission(address);
   contacts_[contact].problem = "this node is not the controller";
 }
@@ -238,7 +241,8 @@ void ClusterSearch::conclude() {
     const bool is_alone = options_.has_metadata && all([](const Contact& contact) { return !contact.problem.empty(); });
     if (has_waited || is_alone || (found_.has_existed && self().id != kNoBroker)) finish();
   } else if (is_founder()) {
-    // Other nodes learn the new cluster id only from the broker, which has stored it by then.
+    // The new cluster id is not revealed during the search. Other nodes learn it from this node's broker, which has
+    // stored it by then.
     if (!options_.is_secure)
       found_.self.cluster =
           options_.new_cluster_id.empty() ? Uuid::random(*options_.entropy).text() : options_.new_cluster_id;

@@ -55,9 +55,9 @@ class ClusterSearch {
     // `self` includes the node id and the cluster id if they are known already.
     PeerNode self;
     std::vector<VoterAddress> contacts{};
-    // If `joins` is false, the contacts are the initial voters.
+    // If `joins` is false, the contact addresses are those of the initial voters.
     bool joins = false;
-    // A node that has metadata knows the voters, and need not wait for its contacts.
+    // A node that already has a metadata log knows the voters, so it need not wait for other nodes to respond.
     bool has_metadata = false;
     // The other nodes of this node's cluster whose addresses it knows.
     std::vector<BrokerId> known_nodes{};

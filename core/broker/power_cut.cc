@@ -60,8 +60,8 @@ IoResult<> erase_frame(Disk& disk, const JournalFile& name, FrameNumber number) 
 
 UnsyncedTails find_unsynced_tails(LogDirectory& logs) {
   UnsyncedTails found{std::string(logs.disk.name())};
-  // A frame that ends a checkpoint may already have freed the older journal file. So during a checkpoint, the frame
-  // survives the power cut.
+  // During a checkpoint, the journal frame that is being written survives the power cut. That frame may end the
+  // checkpoint, and the older journal file may already have been deleted.
   const std::vector<JournalFile>& journal = logs.journal.files();
   const bool keeps_frame = journal.size() > 1;
   TopicPartition position{};

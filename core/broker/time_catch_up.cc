@@ -14,7 +14,7 @@ void TimeCatchUp::apply(const MetadataDelta& delta) {
     for (const PartitionIndex index : change.partitions) {
       if (advances_.find({change.after->id, index}) != nullptr) enqueue({change.after->id, index});
     }
-    // Any change of a topic causes a step, because a coordinator may have moved to this broker.
+    // The coordinators are checked again after any change of a topic, because one may have moved to this broker.
     next_step_ = progress_at_ = broker_.now;
   }
 }
@@ -34,7 +34,7 @@ void TimeCatchUp::tick() {
   visit_partitions();
   pending_coordinator_ = transactions_.shards().catch_up(round_);
   if (pending_coordinator_.empty()) pending_coordinator_ = groups_.shards().catch_up(round_);
-  // The pause between steps grows while the round makes no progress.
+  // The longer the catch-up has made no progress, the longer it pauses before it checks again.
   const Duration pause = std::clamp((broker_.now - progress_at_) / 8, Duration::from_ms(1), Duration::from_s(1));
   next_step_ = pending_.empty() && pending_coordinator_.empty() ? Instant::never() : broker_.now + pause;
 }

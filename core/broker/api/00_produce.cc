@@ -75,9 +75,9 @@ class ProduceOperation {
   void fail_remaining(ErrorCode error);
   // Takes the results of the job that validated the large batches.
   void on_batches_validated(const BatchValidationJob& job);
-  // Returns whether the request has to be parked anew. That is needed to start a validation job, to be woken by a
-  // pending transaction check or schema lookup, or to watch the logs again after a pause. The result is always false
-  // while a job runs or the request is paused.
+  // Returns whether the request has to be parked anew: to start a validation job, to be woken by a pending transaction
+  // check or schema lookup, or to watch its logs again after it has paused for the next turn. The result is always
+  // false while a job runs or the request is paused.
   [[nodiscard]] bool needs_repark() const {
     return !has(Stage::validating) && !is_paused_ &&
            (has_paused_ || has(Stage::needs_validation_job) || (check_ != nullptr && !check_->waiting.has_value()) ||
@@ -131,13 +131,13 @@ class ProduceOperation {
   struct PartitionStatus {
     const wire::ProduceRequest::Partition* request = nullptr;
     wire::ProduceResponse::Partition* response = nullptr;
-    // This index applies to the topics of both the request and the response.
+    // This is the index of the partition's topic, both in the request and in the response.
     uint32_t topic = 0;
     // In the stages `verified` and `validated`, this is an index into verified_.errors or validated_.
     uint32_t result = 0;
     Stage stage = Stage::needs_append;
     LogNumber log{0};
-    // The guard is set only if this batch begins a transaction in the partition.
+    // The verification guard (KIP-890) is set only if this batch begins a transaction in the partition.
     VerificationGuard guard{0};
     // This is true once the transaction coordinator has approved the partition.
     bool checked = false;
@@ -162,12 +162,13 @@ class ProduceOperation {
     std::optional<TransactionCheckResult> result;
     std::optional<DelayedId> waiting;
   };
-  // Tracks a schema lookup. Its query only grows, so each answer also covers the partitions of earlier lookups.
+  // Tracks a lookup of the schemas that the request's batches name. Schemas are only ever added to its query, so each
+  // answer also covers the batches of earlier lookups.
   struct PendingLookup {
     SchemaLookup::Query query;
     SchemaLookup::Answer answer;
     JobQueue::Handle job;
-    // This is true while an answer has arrived that the waiting partitions have not taken yet.
+    // This is true if the schema lookup has been answered, but the partitions that wait for it have not continued yet.
     bool is_answered = false;
     std::optional<DelayedId> waiting;
   };
@@ -234,14 +235,14 @@ class ProduceOperation {
   // While the request is parked, this lists which partition waits for which log, sorted by log.
   std::span<WatchedLog> watched_;
   wire::ProduceResponse response_;
-  // The pointer is set only while a transaction check is in flight.
+  // The pointer is set only while a check with the transaction coordinator is in flight.
   std::shared_ptr<PendingVerification> check_;
-  // The lookup is created when the first partition needs schemas.
+  // The schema lookup is created when the first partition needs it.
   std::shared_ptr<PendingLookup> lookup_;
   // This counts the record errors that the response lists so far, across all partitions.
   size_t record_errors_ = 0;
   bool failed_ = false;
-  // These two members hold the results for the partitions in the stages `verified` and `validated`.
+  // These hold the transaction coordinator's results and the validation job's results, until the partitions take them.
   TransactionCheckResult verified_;
   std::vector<Result<LeaderAppend, BatchValidationError>> validated_;
   // The request's memory account is charged this many bytes for validated_.
@@ -250,9 +251,9 @@ class ProduceOperation {
   size_t next_part_ = 0;
   // The request is paused if append_all() ran out of budget before the last partition.
   bool is_paused_ = false;
-  // This is true if the request has paused since it last began to watch its logs.
+  // This is true if the request has paused for a later turn, and so has stopped watching its logs.
   bool has_paused_ = false;
-  // Batches may be queued only when the request has just arrived and is held by the ProduceQueue.
+  // A request may put batches into the ProduceQueue only on arrival, and not after it has been parked.
   bool may_queue_ = false;
 };
 
@@ -267,7 +268,7 @@ class ProduceQueue final : public AppendQueue {
   // appended.
   bool add(ProduceOperation& operation, ProduceOperation::PartitionStatus& part, Replica& replica,
            const TopicImage& topic, LeaderAppend& batch);
-  // Appends the queued batches. Their requests continue in flush().
+  // Appends the queued batches to their logs. Their requests continue in flush().
   void write();
   bool flush() override;
 
@@ -286,7 +287,7 @@ class ProduceQueue final : public AppendQueue {
   size_t write_first(std::span<const Entry> entries);
 
   Services& services_;
-  // This vector must never reallocate, because the entries point into it.
+  // This vector must never reallocate, because entries_ holds pointers to its elements.
   std::vector<ProduceOperation> operations_;
   std::vector<Entry> entries_;
   std::vector<LeaderAppend> batches_;
@@ -329,7 +330,8 @@ TopicLookup ProduceOperation::find_topic(const RequestAuthorizer& auth, Permissi
                                                     : auth.find_topic(permission, topic.name.view());
 }
 
-// The topic may have been deleted since the first lookup, or the permission revoked.
+// Looks the topic up again, because it may have been deleted or the client's permission revoked while the request
+// waited.
 TopicLookup ProduceOperation::refresh_topic(const PartitionStatus& part) const {
   return find_topic(RequestAuthorizer(*services_, *context_).quiet(), AclOperation::write, part);
 }
@@ -528,7 +530,7 @@ void ProduceOperation::look_up_schemas() {
 void ProduceOperation::take_lookup_result() {
   if (!has_lookup_result()) return;
   lookup_->is_answered = false;
-  // The next lookup may be answered at once, and must not wake this request while it is running.
+  // The next schema lookup may be answered at once, and must not wake this request while it is running.
   lookup_->waiting.reset();
   for (PartitionStatus& part : parts_) {
     if (part.stage != Stage::awaiting_schemas) continue;
@@ -592,8 +594,8 @@ void ProduceOperation::on_appended(PartitionStatus& part, const Replica& replica
 void ProduceQueue::begin(ProduceOperation&& operation) {
   if (operations_.size() == limits::kQueuedRequestsMax) flush();
   ProduceOperation& begun = operations_.emplace_back(std::move(operation));
-  // Batches with acks=0 are never queued. Their producer may close its connection at once, and requests that wait
-  // behind queued ones would then be lost.
+  // Batches with acks=0 are appended at once and never queued. Their producer may close its connection right after
+  // sending, which would drop its later requests if they were still waiting behind a queued one.
   begun.may_queue_ = begun.request_->acks != 0;
   const bool is_answered = begun.advance();
   begun.may_queue_ = false;
@@ -602,7 +604,7 @@ void ProduceQueue::begin(ProduceOperation&& operation) {
   operations_.pop_back();
 }
 
-// The first batch of a transaction is not queued, because the next one has to find the transaction open.
+// The first batch of a transaction is appended at once, so that the producer's next batch finds the transaction open.
 bool ProduceQueue::add(ProduceOperation& operation, ProduceOperation::PartitionStatus& part, Replica& replica,
                        const TopicImage& topic, LeaderAppend& batch) {
   const size_t size = batch.batch.size();
@@ -676,8 +678,8 @@ bool ProduceQueue::flush() {
 void ProduceOperation::check_committed(PartitionStatus& part) {
   const Replica* replica = services_->partitions->replicas.find(part.log);
   if (replica == nullptr) return fail(part, ErrorCode::not_leader_or_follower);
-  // The leader epoch is checked first. After a leader change the batch may have been truncated, and the high watermark
-  // may still rise past its offset.
+  // The leader epoch is checked before the high watermark. After a leader change the batch may have been truncated, and
+  // the high watermark may still rise past its offset.
   if (replica->leader_epoch() != part.epoch || !replica->is_leader()) {
     return fail(part, ErrorCode::not_leader_or_follower);
   }
@@ -721,8 +723,8 @@ bool ProduceOperation::check_transaction_start(PartitionStatus& part, Replica& r
   part.unchecked = !adds && !services_->settings->get(settings::kTransactionPartitionVerificationEnable);
   if (part.unchecked) return true;
   part.guard = replica.log().appender.start_verification(batch->producer_id(), batch->producer_epoch());
-  // There is no guard if the transaction is already open in this partition, or if the producer's epoch is stale. In the
-  // second case the log will refuse the batch.
+  // The log issues no verification guard if the transaction is already open in this partition, or if the producer's
+  // epoch is stale. In the second case the log will refuse the batch.
   if (part.guard == VerificationGuard(0)) return true;
   // With transactions v2 every transaction has its own epoch, so its first batch has sequence 0. A batch with another
   // sequence has overtaken the first one. (A non-transactional producer may start at any sequence, because the log may
@@ -744,7 +746,7 @@ void ProduceOperation::send_check() {
   for (PartitionStatus& part : parts_) {
     if (part.stage != Stage::needs_verification) continue;
     const TopicLookup topic = refresh_topic(part);
-    // The topic may have been deleted, or the permission revoked, since the first lookup.
+    // The topic may have been deleted, or the client's permission revoked, since the request arrived.
     if (topic.image == nullptr) {
       fail(part, lookup_error(topic, ErrorCode::unknown_topic_or_partition));
       continue;
@@ -793,8 +795,8 @@ void ProduceOperation::append_verified(PartitionStatus& part) {
   if (error != ErrorCode::none) return fail_verification(part, error);
   part.checked = true;
   set_stage(part, Stage::needs_append);
-  // The previous transaction's marker may have arrived in the meantime and cleared the guard. Taking a new guard is
-  // safe. The current transaction cannot have ended too, because its marker would have raised the epoch.
+  // The previous transaction's marker may have cleared the verification guard while the coordinator was asked. Taking a
+  // new guard is safe, because a marker of the current transaction would have raised the producer's epoch.
   if (replica != nullptr && context_->version() >= kTransactionV2MinVersion) {
     part.guard = replica->log().appender.start_verification(batch.producer_id(), batch.producer_epoch());
   }
@@ -889,7 +891,7 @@ void ProduceOperation::wait(ProduceOperation&& operation) {
   if (lookup != nullptr) lookup->waiting = id;
 }
 
-// A paused request does not watch its logs. This returns the logs that may have finished loading during the pause.
+// Returns the logs that may have finished loading while the request was paused and did not watch them.
 std::vector<LogNumber> ProduceOperation::logs_loaded_meanwhile() const {
   std::vector<LogNumber> loaded;
   for (const PartitionStatus& part : parts_) {
@@ -953,7 +955,7 @@ void ProduceOperation::append_validated(PartitionStatus& part) {
   } else if (!result.ok()) {
     on_not_validated(part, *topic.image, result.error());
   } else if (!access.replica->ready()) {
-    // The log was ready when the job began, but is being repaired now.
+    // The log was ready when the validation job began, but is being repaired now.
     fail(part, ErrorCode::not_leader_or_follower);
   } else {
     append(part, *access.replica, *topic.image, *result);

@@ -46,8 +46,8 @@ namespace {
 // the request waits for more.
 class FetchOperation {
  public:
-  // The policy says what an attempt may keep waiting for instead of responding. A read from disk may be awaited beyond
-  // max_wait_ms, because the client's next fetch would otherwise have to wait for the same read.
+  // Says what a fetch with too few records may still wait for. A read from disk may be awaited beyond max_wait_ms,
+  // because the client's next fetch would otherwise have to wait for the same read.
   enum class WaitPolicy : uint8_t { for_records, for_disk, no_wait };
 
   FetchOperation(Services& services, RequestContextPtr context, const wire::FetchRequest& request)
@@ -60,7 +60,7 @@ class FetchOperation {
   // responded. Otherwise the caller must call wait(). The attempt pauses when the turn's budget is used up, and the
   // next call continues it.
   bool attempt(WaitPolicy wait_policy, bool may_pause = true);
-  // Checks only the partition whose log has advanced. Returns true if an attempt would respond now.
+  // Checks only the partition whose log has advanced. Returns true if the fetch can be answered now.
   bool recheck(LogNumber log, WaitPolicy wait_policy);
   // Parks the request until more records may be available. If `past_max_wait` is true, max_wait_ms no longer applies.
   // The request then waits only for the disk or for a leadership confirmation, and is answered when that wait ends.
@@ -87,7 +87,8 @@ class FetchOperation {
   // Holds one partition's part of the response. It is allocated in the request's arena, while the file slice with its
   // records is kept in the FetchScratch.
   struct PartitionResult {
-    // The item is in the request's arena or in the session, and does not move during an attempt.
+    // The requested partition is stored in the request's arena or in the fetch session, and does not move while the
+    // fetch reads.
     FetchPartition* item = nullptr;
     wire::FetchResponse::Partition response;
     // This is the size of the records, in bytes.
@@ -137,7 +138,7 @@ class FetchOperation {
   Instant served_since_;
   // These are the partitions that the request names. An incremental fetch names only those that have changed.
   std::span<FetchPartition> items_;
-  // The id is 0 unless the request continues an existing session.
+  // The fetch session's id is 0 unless the request continues an existing session.
   int32_t session_id_ = 0;
   bool begins_session_ = false;
 
@@ -145,27 +146,27 @@ class FetchOperation {
   size_t part_count_ = 0;
   // This many bytes of records have been copied into the arena.
   size_t copied_size_ = 0;
-  // The attempt continues at this index, in items_ or among the session's dirty items.
+  // The fetch continues reading at this index, in items_ or among the session's partitions that may have changed.
   size_t position_ = 0;
-  // The attempt still has to read this many partitions.
+  // The fetch still has to read this many partitions before it can respond.
   size_t unread_count_ = 0;
   std::optional<PausedAttempt> paused_;
-  // If the attempt has paused, logs may have advanced since it read them.
+  // If the fetch has paused for a later turn, logs may have advanced since it read them.
   bool has_paused_ = false;
-  // This many parts of the response were read before the attempt last paused.
+  // The fetch had read this many partitions of its response when it last paused for a later turn.
   size_t taken_count_ = 0;
-  // These are the file slices of the parts that were read before the last pause.
+  // These file slices hold the records that the fetch had read when it last paused for a later turn.
   std::vector<FileSlice> slices_;
 
   // These are the sums of the FetchTotals of all partitions, each as of its last read.
   int64_t accumulated_bytes_ = 0;
   int64_t cold_count_ = 0;
-  // This count is used only by a fetch without a session.
+  // This counts the partitions that have no error or are still loading. Only a fetch without a session uses it.
   int64_t readable_count_ = 0;
   int64_t unconfirmed_count_ = 0;
   bool refused_ = false;
 
-  // While a fetch without a session is parked, this lists which item reads which log, sorted by log.
+  // While a fetch without a session is parked, this maps each log to its requested partition, sorted by log.
   std::span<WatchedLog> watched_;
 };
 
@@ -220,8 +221,8 @@ std::span<FetchPartition> FetchOperation::read_items() {
   return items;
 }
 
-// A session serves one fetch at a time, and a fetch that has lost its session would wait in vain. So the session's
-// parked fetch is answered now, which may remove the session.
+// Answers the fetch that is parked in this session, because a session serves only one fetch at a time. Answering it may
+// remove the session.
 void FetchOperation::complete_delayed_fetch(int32_t session_id) {
   const FetchSession* fetch_session = services_->partitions->fetch_sessions.find(session_id);
   if (fetch_session == nullptr || fetch_session->parked == DelayedId(0)) return;
@@ -285,7 +286,7 @@ FetchLimits FetchOperation::request_limits() const {
                              ClientThrottle::fetch_size_max(*context_), static_cast<int64_t>(limits::kFetchSizeMax)})};
 }
 
-// The decision uses the accumulated totals, so no partition has to be read again.
+// Decides from the fetch's running totals whether it can be answered, so no partition has to be read again.
 bool FetchOperation::can_complete(WaitPolicy wait_policy) const {
   const bool enough =
       accumulated_bytes_ >= std::max(request_->min_bytes, 0) || accumulated_bytes_ >= request_limits().size_left;
@@ -301,9 +302,9 @@ void FetchOperation::begin_attempt(FetchSession* fetch_session) {
   refused_ = has_paused_ = false;
   slices_.clear();
   unread_count_ = fetch_session != nullptr ? fetch_session->dirty_count() : items_.size();
-  // The partitions whose logs have advanced are marked dirty, so this attempt reads them anyway.
+  // The partitions whose logs have advanced are also marked dirty, and all dirty partitions are about to be read.
   if (fetch_session != nullptr) fetch_session->advanced.clear();
-  // The parts are allocated once for all attempts, because the arena never frees memory.
+  // The partitions' results are allocated only once per fetch, because the arena never frees memory.
   if (!parts_.empty()) return;
   const size_t count = fetch_session != nullptr ? fetch_session->size() : items_.size();
   parts_ = std::span(static_cast<PartitionResult*>(context_->arena().allocate(count * sizeof(PartitionResult))), count);
@@ -323,8 +324,8 @@ void FetchOperation::take_from_scratch() {
   services_->partitions->fetch_scratch.clear();
 }
 
-// Returns the logs that have changed since the attempt read them, because a fetch without a session does not watch its
-// logs during a pause. A partition with an error has no high watermark, so it counts as changed.
+// Returns the logs that have changed since the fetch read them. A fetch without a session does not watch its logs while
+// it is paused for a later turn. A partition with an error has no high watermark, so it counts as changed.
 std::vector<LogNumber> FetchOperation::logs_changed_since_read() const {
   std::vector<LogNumber> changed;
   for (const PartitionResult& part : parts_.first(part_count_)) {
@@ -365,8 +366,8 @@ bool FetchOperation::attempt(WaitPolicy wait_policy, bool may_pause) {
     has_paused_ = true;
     return false;
   }
-  // While one partition awaits a leadership confirmation, the records of the others wait too. Otherwise a consumer of a
-  // busy partition would never learn that its offset in another partition is out of range.
+  // While one partition waits for the followers to confirm the leadership, the records of the others wait too.
+  // Otherwise a consumer of a busy partition would never learn that its offset in another partition is out of range.
   if (awaits_confirmation() ? wait_policy != WaitPolicy::no_wait : !can_complete(wait_policy)) return false;
   respond();
   return true;
@@ -376,7 +377,7 @@ bool FetchOperation::attempt(WaitPolicy wait_policy, bool may_pause) {
 FetchRead FetchOperation::read_partition(FetchPartition& item, FetchLimits& limits) {
   services_->metrics->fetch_read();
   FetchRead read = read_for_fetch(*services_, item, limits);
-  // Returning records costs more, because it takes a search and a system call that copies or sends them.
+  // A read that returns records costs more of the turn's budget, because it takes a search and a system call.
   services_->budget.spend(read.records.size == 0 && !read.cold ? 1 : 8 + read.records.size / 4096);
   if (FetchSession* fetch_session = session()) {
     services_->partitions->fetch_sessions.watch(*fetch_session, item, read.log);
@@ -436,7 +437,7 @@ void FetchOperation::recheck(FetchPartition& item) {
   FetchLimits limits = request_limits();
   const int64_t others = accumulated_bytes_ - item.totals.size;
   limits.size_left = std::max<int64_t>(limits.size_left - others, 0);
-  // A batch that exceeds the partition's limit but was already counted must stay in the total.
+  // If an earlier read returned one batch above the partition's size limit, this read must return that batch too.
   limits.at_least_one = others == 0 || item.totals.size > item.size_max;
   const bool cold_started = item.cold_started;
   const bool was_refused = refused_;
@@ -445,8 +446,8 @@ void FetchOperation::recheck(FetchPartition& item) {
   // redirected to that replica.
   if (read.response.preferred_read_replica >= 0 && item.offset.value() >= read.response.high_watermark)
     refused_ = was_refused;
-  // The next attempt reads the same records again, and has to know that they were already read from disk. It then takes
-  // them even if they have since left memory, and reports an error if the disk read failed.
+  // The records are read again when the fetch responds, and that read has to know that they were already loaded from
+  // disk. It then takes them even if they have since left memory, and reports an error if the disk read failed.
   if (!item.totals.cold) item.cold_started = cold_started;
 }
 
@@ -475,15 +476,15 @@ class DelayedFetch final : public DelayedOperation {
         if (operation_.is_paused()) return resume();
         const WaitPolicy wait_policy = operation_.is_past_deadline() ? WaitPolicy::for_disk : WaitPolicy::for_records;
         const bool awaited_confirmation = operation_.awaits_confirmation();
-        // If the totals say that there is enough, the attempt responds even if it finds a little less. Partitions
-        // return whole batches, which may fit the size limit worse together than one by one.
+        // Once the partitions together have min_bytes, the fetch responds even if the final read finds a little less.
+        // Partitions return whole batches, which may fit the response's size limit worse together than one by one.
         if (operation_.recheck(log, wait_policy) && operation_.attempt(WaitPolicy::for_disk)) return true;
         if (operation_.is_paused()) {
           FetchOperation::wait(std::move(operation_), past_max_wait_);
           return true;
         }
         if (operation_.awaits_confirmation() && !awaited_confirmation) {
-          // The fetch is parked anew, because the wait for a confirmation has its own deadline.
+          // The fetch is parked anew, because waiting for the followers to confirm the leadership has its own deadline.
           FetchOperation::wait(std::move(operation_), true);
           return true;
         }
@@ -541,9 +542,9 @@ Instant FetchOperation::deadline() const {
 
 void FetchOperation::wait(FetchOperation&& operation, bool past_max_wait) {
   constexpr Duration kDiskWaitMax = Duration::from_s(30);
-  // The wait is short, because a replica that has to confirm may be down for a long time, and the consumer's other
-  // partitions wait too. But it must cover a round trip to a distant replica, because the consumer's next fetch begins
-  // a new check.
+  // A fetch waits only briefly for the followers to confirm the leadership, because one may be down for long and the
+  // consumer's other partitions wait too. But the wait must cover a round trip to a distant follower, because the
+  // consumer's next fetch asks for a new confirmation.
   constexpr Duration kConfirmationWaitMax = Duration::from_ms(500);
   std::span<LogNumber> logs;
   std::vector<LogNumber> changed;
@@ -658,7 +659,7 @@ int32_t FetchOperation::update_session(std::span<const PartitionResult> parts) {
     item.sent_log_start = part.response.log_start_offset;
     item.returned_records = part.size > 0;
     item.failed = part.response.error_code != 0 || part.response.diverging_epoch.end_offset >= 0;
-    // Nobody watched the logs during the pause, so a new session must read every partition again.
+    // If the fetch has paused, it may have missed appends, so its new session must read every partition again.
     item.more |= begins_session_ && has_paused_;
     missing_count += item.log == LogNumber(0) ? 1 : 0;
   }

@@ -73,7 +73,7 @@ struct Search {
   std::optional<Timestamp> timestamp;
   // A record at or above this offset counts as not found.
   Offset end;
-  // A search that fails is repeated only once.
+  // A failed search for a timestamp is repeated only once.
   bool has_failed = false;
 };
 
@@ -92,7 +92,7 @@ class DelayedSearch final : public DelayedOperation {
   explicit DelayedSearch(Operation&& operation, JobQueue::Handle job = {})
       : operation_(std::move(operation)), job_(std::move(job)) {}
 
-  // The search is woken only at its deadline or when the broker stops.
+  // Apart from the end of its job, only the deadline or the broker's stop wakes the request.
   bool wake(Wake, LogNumber) override {
     for (Search& search : operation_.searches) {
       search.result->error_code = static_cast<int16_t>(ErrorCode::request_timed_out);
@@ -104,7 +104,7 @@ class DelayedSearch final : public DelayedOperation {
     const auto& search = finished<OffsetForTime>(job);
     // If the log was truncated meanwhile, the record that was found may be gone. The search is repeated then.
     const Replica* replica = operation_.services->partitions->replicas.find(operation_.searches[0].log);
-    // A job that had to open the segment itself may find it deleted or compacted. That search is repeated once.
+    // The segment may have been deleted or compacted before the job opened it, so a failed search is repeated once.
     const bool may_be_stale = search.damage().has_value() || (search.error() && *search.error() == IoError::not_found);
     const bool is_repeated = may_be_stale && !std::exchange(operation_.searches[0].has_failed, true);
     if (replica != nullptr && replica->log().generation() == search.generation() && !is_repeated) {
@@ -179,7 +179,7 @@ void list_segments(const Log& log, int64_t timestamp, int32_t count_max, Offset 
     segments.emplace_back(std::max(segment.base(), log.log_start()), segment.content().largest_timestamp().ms());
   }
   if (!log.segments.active().empty()) segments.emplace_back(end, INT64_MAX);
-  // This counts the segments that are old enough, starting from the oldest.
+  // This counts the segments whose time is at or before the requested timestamp, starting from the oldest.
   size_t count = 0;
   if (timestamp == kLatest) {
     count = segments.size();

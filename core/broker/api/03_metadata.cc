@@ -54,9 +54,9 @@ constexpr wire::Version kTopicIdsMinVersion = 12;
 constexpr wire::Version kListenerNotFoundMinVersion = 6;
 // Smaller topics are not cached, because their bytes would be copied into the response anyway.
 constexpr size_t kCachedPartitionsMin = 128;
-// Describing this many partitions costs one unit of work.
+// Describing this many partitions costs one unit of TurnBudget.
 constexpr size_t kDescribedPerWork = 4;
-// A response may do this much work in each turn, even if other responses have used up the budget.
+// A response may do this much work in each turn, even if other responses have used up the turn's budget.
 constexpr int64_t kOwnWork = 16;
 constexpr Duration kCreationWait = Duration::from_s(5);
 constexpr wire::Version kCreateVersion = Created::kApi.versions.last;
@@ -164,7 +164,8 @@ class ResponseBuilder {
       return false;
     }
     add_brokers();
-    // The connection is closed only if the request names its topics. Tools that list all topics keep their connection.
+    // If the listed leaders may be stale, the connection is closed so that the client asks another broker. Tools that
+    // list all topics keep their connection.
     if (draft_.may_be_stale && draft_.wanted) context_.close_after_response();
     response_.cluster_id = std::string_view(services_.cluster_id);
     if (request_.ottla_include_founding_id) response_.ottla_founding_id = services_.partitions->directories.founding;
@@ -364,12 +365,12 @@ class ResponseBuilder {
   ClusterView view_;
   RequestAuthorizer auth_;
   MetadataCache& cache_;
-  // The view is null until a large topic needs it.
+  // This view of the MetadataCache is null until a large topic needs it.
   MetadataCache::View* cached_ = nullptr;
   bool must_finish_ = false;
   int64_t work_ = 0;
   wire::Arena arena_;
-  // These topics are not encoded yet. They follow the draft's pieces in the response.
+  // These topics are not encoded yet. In the response they follow the topics that are already encoded.
   std::vector<Response::Topic> topics_;
   Response response_;
 };
@@ -408,8 +409,8 @@ class DelayedMetadata final : public DelayedOperation {
   DelayedMetadata(Services& services, RequestContextPtr context, const Request& request, MutationCharge mutations = {})
       : services_(services), context_(std::move(context)), request_(request), mutations_(std::move(mutations)) {}
 
-  // Each new metadata image may end or shorten the wait for new leaders. Losing another node in the meantime does not
-  // extend the wait beyond `limit`.
+  // Responds once the partitions of a dead node have new leaders, or are overdue for them. Losing another node in the
+  // meantime does not extend the wait beyond `limit`.
   static void respond_with_new_leaders(Services& services, RequestContextPtr context, const Request& request,
                                        Instant limit = Instant::never()) {
     const Instant due = std::min(services.control->node_liveness.new_leaders_due(*services.image), limit);

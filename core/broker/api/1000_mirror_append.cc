@@ -38,8 +38,8 @@ Instant deadline_of(const RequestContext& context, const Request& request) {
          std::clamp(Duration::from_ms(request.timeout_ms), kConfirmationWait, Duration::from_s(60));
 }
 
-// Returns the batches to append in one step, from the front of the already checked `batches`. The slice ends at a large
-// gap in the offsets, because the log may have to start two segments for such a gap.
+// Returns the first of the validated `batches`, as many as one step may append. The result ends at a large gap in the
+// offsets, because the log may have to start two segments for such a gap.
 BytesView first_slice(BytesView batches, Offset log_end, TopicMetrics& counts) {
   constexpr size_t kSliceSize = 256 * limits::kKiB;
   size_t size = 0;
@@ -165,7 +165,7 @@ class MirrorOperation {
       return refuse(ErrorCode::invalid_request, "skipTo is above 2^62.");
     const BytesView batches = partition.records.view();
     if (!batches.empty()) {
-      // The batches are unchecked if the client was granted its permission only after the request arrived.
+      // No job has validated the batches if the client was granted its permission only after the request arrived.
       if (checked_.empty()) return ErrorCode::cluster_authorization_failed;
       if (const auto& run = checked_[next_run_]; run.error != ErrorCode::none) return refuse(run.error, run.message);
     }
@@ -202,8 +202,8 @@ class MirrorOperation {
     return appended;
   }
 
-  // Completes a partition after its last slice. The request may also skip offsets, abort transactions and raise the log
-  // start offset.
+  // Completes a partition after its last batch is appended. The request may also skip offsets, abort transactions and
+  // raise the log start offset.
   LogResult<> complete(Replica& replica, const Request::Partition& partition, Response::Partition& result) {
     if (const Offset end(partition.skip_to); end > replica.log_end())
       OTTLA_TRY_DONE(append(replica, make_empty_batch(end)));
@@ -246,19 +246,18 @@ class MirrorOperation {
   const Request& request_;
   std::vector<MirrorCheckJob::Run> checked_;
   std::span<Response::Topic> topics_ = context_->arena().array<Response::Topic>(request_.topics.size());
-  // These are the results of the current topic.
   std::span<Response::Partition> results_;
   size_t topic_ = 0;
   size_t partition_ = 0;
   size_t next_run_ = 0;
   // This many bytes of the current partition's batches have been appended.
   size_t appended_size_ = 0;
-  // The log must still end at this offset when the next slice is appended.
+  // The log must still end at this offset when the next step appends more batches.
   Offset expected_end_;
   // This is the work of the current step, in units of TurnBudget.
   int64_t work_ = 0;
   std::vector<LeadershipProbe> probes_;
-  // Each of these results waits for the probe at the same index.
+  // Each of these partitions waits until the followers have confirmed the entry of probes_ at the same index.
   std::vector<Response::Partition*> waiting_;
 };
 

@@ -90,7 +90,7 @@ class CoordinatorListing {
  public:
   CoordinatorListing(const Services& services, RequestContextPtr context, const Request& request)
       : services_(services), context_(std::move(context)), request_(request) {
-    // The connection's next request must wait until the size of this response is known.
+    // The connection's next request waits until this response is built, so that large responses cannot pile up.
     context_->mute_connection();
   }
 

@@ -57,10 +57,10 @@ struct Listing {
   Services& services;
   RequestContextPtr context;
   const Request& request;
-  // Each log identifies one coordinator.
+  // These logs of __consumer_offsets stand for the group coordinators whose groups are listed.
   std::vector<LogNumber> logs{};
   size_t next = 0;
-  // This caches whether each combination of state and type passes the filters.
+  // This caches whether a combination of group state and group type passes the request's filters.
   std::map<std::pair<std::string_view, std::string_view>, bool> verdicts{};
   ArenaList<Response::Group> groups{};
   Response response{};

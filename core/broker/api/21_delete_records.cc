@@ -39,7 +39,7 @@ ErrorCode delete_records(Services& services, const TopicImage& topic, Replica& r
   return deleted.error() == LogError::not_ready ? ErrorCode::offset_not_available : error_code(deleted.error());
 }
 
-// If a log is loading, the whole request starts over later, which repeats the deletions in the other partitions.
+// If a log is loading, the whole request is handled again later. That repeats the deletions in the other partitions.
 class RecordDeletion : public PartitionSteps<Request, Response> {
  public:
   using PartitionSteps::PartitionSteps;
@@ -97,9 +97,10 @@ class RecordDeletion : public PartitionSteps<Request, Response> {
   }
 
  private:
-  // A follower that acknowledges a probe has stored the new log start offset, which travels with the probe.
+  // Each probe asks a partition's followers to confirm the leadership, and carries the new log start offset. A follower
+  // stores that offset before it confirms.
   std::vector<LeadershipProbe> probes_;
-  // Each of these results waits for the probe at the same index.
+  // Each of these partitions waits until the followers have confirmed the entry of probes_ at the same index.
   std::vector<Response::Partition*> unconfirmed_;
 };
 

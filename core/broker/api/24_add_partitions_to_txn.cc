@@ -194,7 +194,7 @@ void handle(Services& services, RequestContextPtr context, const wire::AddPartit
     return wait_until_loaded(services, services.transactions->coordinators->shards(), std::move(context), request,
                              &handle);
   const auto shared = std::make_shared<SharedResponse>(std::move(context), transactions);
-  // A request may change each transaction only once, because every change rewrites all its partitions.
+  // A request may change each transaction only once, because every change logs the transaction's whole partition list.
   std::set<std::string_view> changed;
   for (size_t i = 0; i < transactions.size(); ++i) {
     if (transactions[i].verify_only || changed.insert(transactions[i].transactional_id.view()).second) {

@@ -104,7 +104,8 @@ void handle(Services& services, RequestContextPtr context, const wire::TxnOffset
       const bool abortable = (*kept)->version() >= kAbortableErrorMinVersion;
       refuse(**kept, request, error_for_producer(error, abortable, ErrorCode::coordinator_load_in_progress));
     }
-    // The guard is dropped even if the group has refused the offsets, or it would count against the partition's limit.
+    // The verification guard is dropped even if the group has refused the offsets, because a partition keeps only a
+    // limited number of guards.
     if (Replica* guarded = services.partitions->replicas.find(number); guarded != nullptr && guard.has_value())
       guarded->log().appender.drop_verification(id, *guard);
   };

@@ -123,7 +123,7 @@ class ConfigDescriber {
     }
   }
 
-  // Selects the settings that the request asks for. They are indexed by their position in the table of settings.
+  // Selects the settings that a DescribeConfigs request asks for.
   class Filter {
    public:
     Filter(const Request::Resource& resource, SettingScope scope, wire::Arena& arena)

@@ -52,11 +52,11 @@ class Filter {
   }
 
  private:
-  // A matching entity must have all parts that are set here.
+  // A matching quota entity must have each component (user, client id or address) that is set here.
   QuotaEntity required_;
-  // A matching entity must have exactly these names, in the parts that are set here.
+  // For each component that is set here, a matching quota entity must have exactly this name.
   QuotaEntity names_;
-  // A strict filter rejects entities that have any parts beyond the required ones.
+  // A strict filter rejects quota entities that have components which the filter does not name.
   bool is_strict_ = false;
   // A filter with an empty name matches nothing, because no entity has an empty name.
   bool has_empty_name_ = false;

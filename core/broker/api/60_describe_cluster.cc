@@ -93,9 +93,9 @@ void handle(Services& services, RequestContextPtr context, const wire::DescribeC
 
   const bool has_schemas = find_internal_topic(services, kSchemasTopic) != nullptr;
   if (request.ottla_confirm_no_schemas && !has_schemas && context->may_retry() && !listener.is_controller_listener) {
-    // This node's metadata image may not show the first schema registration yet. So a validate-only request is sent to
-    // the controller, which changes nothing but makes the response wait until the image has caught up. If no controller
-    // responds, the local image is used, because topics must stay writable.
+    // The client wants to be sure that __schemas does not exist, but this node's metadata image may lag. A
+    // validate-only CreateTopics request changes nothing, and makes the response wait until the image has caught up
+    // with the controller. If no controller responds, the local image is used, because topics must stay writable.
     context->set_may_retry(false);
     services.purgatory->send_to_controller(
         {make_internal_topic_request(services, "schema-registry", kSchemasTopic, true)},

@@ -48,7 +48,7 @@ class ProducerLookup : public PartitionSteps<Request, Response> {
     if (run.size() == 0) return 1;
     const int32_t index = topic.partition_indexes[run.begin];
     if (!named_.emplace(topic.name.view(), index).second) return 1;
-    // The charge approximates the size of the new node in the set.
+    // The request's memory account is charged the approximate size of the new entry in named_.
     context_->memory().charge(64);
     Response::Partition& result = results_[described.partitions.size()];
     described.partitions = results_.first(described.partitions.size() + 1);

@@ -7,8 +7,8 @@
 namespace ottla::api::unregister_broker {
 
 void handle(Services& services, RequestContextPtr context, const wire::UnregisterBrokerRequest& request) {
-  // The quorum may refuse before the controller has authorized the client, and unauthorized clients must not learn who
-  // the voters are.
+  // The client is authorized before forwarding, because the quorum's refusal may name the voters and comes before the
+  // controller's own check.
   if (!RequestAuthorizer(services, *context).cluster(AclOperation::alter)) {
     return respond_with_top_level_error<wire::UnregisterBrokerResponse>(
         *context, request, ErrorCode::cluster_authorization_failed,

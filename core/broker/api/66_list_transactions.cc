@@ -97,7 +97,7 @@ struct Listing {
   std::optional<Pattern> wanted;
   std::bitset<static_cast<size_t>(TransactionStatus::prepare_epoch_fence) + 1> states{};
   std::span<int64_t> producers{};
-  // Each log identifies one coordinator.
+  // These logs of __transaction_state stand for the coordinators whose transactions are listed.
   std::vector<LogNumber> logs{};
   size_t next = 0;
   // The next step continues at this transactional id.

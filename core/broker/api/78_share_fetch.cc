@@ -175,8 +175,8 @@ void ShareFetchOperation::acquire(const ShareTopicPartition& id, SharePartitionL
   auto found = leader->acquire(limits_, budget);
   if (!found.ok()) return fail(id, found.error());
   if (found->ranges.empty()) return;
-  // Partitions take turns at coming first in a response, because a record's last delivery attempt can be made only in
-  // that position.
+  // Partitions take turns at coming first in a response, because only the first partition may deliver a record that has
+  // reached its last delivery attempt.
   if (is_first) session_->last_served = id;
   Part& part = parts_[id];
   part.fetch_error = ErrorCode::none;

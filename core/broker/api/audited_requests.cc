@@ -79,7 +79,7 @@ class RedactedMessage {
     // Binary data and free text are left out. That includes error messages, which may quote a secret value.
     if (field.kind == wire::Kind::bytes || field.kind == wire::Kind::records) return true;
     if (is_one_of(name, {"errorMessage", "committedMetadata", "timeoutMs", "throttleTimeMs"})) return true;
-    // A CreateTopics response lists all settings of the new topic, which the entry does not need.
+    // A CreateTopics response lists all settings of the new topic, which the audit entry does not need.
     if (name == "configs" && schema.find("errorCode") != nullptr) return true;
     if (field.null_in(structure)) return false;
     const void* member = field.in(structure);
@@ -195,8 +195,8 @@ AuditEntry entry_for(const Services& services, const RequestContext& context, Au
 
 class AuditedRequest final : public RequestObserver {
  public:
-  // `paid_size` is what the audit log's rate limit has charged for this request. It is 0 unless the request was
-  // admitted as a change.
+  // `paid_size` is the number of bytes that this request was charged against the audit log's rate limit. It is 0 unless
+  // the request was audited as a change to the cluster.
   AuditedRequest(Services& services, AuditEvent event, const void* request, size_t paid_size)
       : services_(services), event_(event), request_(request), paid_size_(paid_size) {}
 
@@ -229,13 +229,14 @@ class DelayedAdmission final : public DelayedOperation {
   DelayedAdmission(Services& services, RequestContextPtr context, Resume resume)
       : services_(services), context_(std::move(context)), resume_(std::move(resume)) {}
 
-  // The request has not begun yet, so it counts as read-only and does not delay a shutdown.
+  // A request that waits for the audit log has changed nothing yet, so it counts as read-only and does not delay a
+  // shutdown.
   [[nodiscard]] bool is_read_only() const override { return true; }
   [[nodiscard]] bool abandoned() const override { return !context_->open(); }
   bool wake(Wake why, LogNumber) override {
-    // The request is dropped if its user's password has changed, because a connection that is changing passwords
-    // survives that (Connection::revoke_session()). It is also dropped after a half-close, because the client may have
-    // given up and made other changes since.
+    // The request is dropped if its user's password changed while it waited, since the connection may have stayed open
+    // (Connection::revoke_session()). It is also dropped after a half-close, because the client may have given up and
+    // made other changes since.
     if (why == Wake::stopping || abandoned() || context_->is_half_closed() ||
         !has_same_password(*image_, *services_.image, context_->principal().name)) {
       context_->close_connection("its request timed out waiting for the audit log");
@@ -325,15 +326,15 @@ void handle_audited_change(Services& services, RequestContextPtr context, Decode
   const void* request = decode_body(*context, services);
   if (request == nullptr) return;
   if (!log.records(AuditEvent::change)) {
-    // AlterConfigs and IncrementalAlterConfigs are observed anyway, because they may turn the audit log on.
+    // AlterConfigs and IncrementalAlterConfigs are observed even while auditing is off, because they may turn it on.
     if (const int16_t key = context->header().api_key; key == kAlterConfigsKey || key == kIncrementalAlterConfigsKey)
       context->set_observer(std::make_unique<AuditedRequest>(services, AuditEvent::change, request, 0));
     return handler(services, std::move(context), request);
   }
   const RedactedMessage whole(context->api().request(), request, context->version(), limits::kAuditRequestSizeMax);
   services.budget.spend(static_cast<int64_t>(whole.text.size() / kAuditedPerUnit));
-  // A request that does not fit into an entry is refused. If the entry were truncated, a client could hide a change
-  // behind padding.
+  // A request that does not fit into an audit entry is refused. If the entry were truncated, a client could hide a
+  // change behind padding.
   if (whole.is_truncated) {
     AuditEntry entry = entry_for(services, *context, AuditEvent::change);
     entry.outcome = AuditOutcome::failure;

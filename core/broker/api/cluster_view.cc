@@ -35,8 +35,8 @@ ClusterView::KnownBroker ClusterView::look_up(BrokerId broker) const {
 
 const ListenerImage* ClusterView::endpoint(BrokerId broker) const { return look_up(broker).endpoint; }
 
-// A drained broker is named as the controller only as a last resort, because librdkafka's admin client would keep
-// waiting for it after it has stopped for good.
+// A broker whose replicas are being moved away is named as the controller only as a last resort. It will soon stop for
+// good, and librdkafka's admin client would keep waiting for it.
 BrokerId ClusterView::controller(BrokerId self) const {
   for (const bool takes_drained : {false, true}) {
     const auto fits = [&](BrokerId id) {

@@ -54,7 +54,7 @@ bool diverges(const FetchPartition& item, const Log& log, FetchRead& read, const
 }
 
 // Adds the aborted transactions to the response. Returns false if they are not all in memory, in which case either a
-// cold read has started or the response has an error.
+// job has started to read them from disk or the response has an error.
 bool list_aborted(Services& services, Log& log, const FetchPartition& item, Offset end, FetchRead& read,
                   const FetchLimits& limits) {
   auto found = log.reader.aborted_in(item.offset, end);
@@ -86,13 +86,13 @@ void read_records(Services& services, Log& log, FetchPartition& item, Offset end
                             .at_least_one = limits.at_least_one,
                             .may_block = waited,
                             .is_kept = true};
-  // After a cold read, the log may have to verify a whole chunk again.
+  // After a read from disk, the log may have to verify a whole chunk of the segment again, which costs extra work.
   if (waited) services.budget.spend(kChunkSize / 4096);
   auto found = log.reader.read(request);
   if (!found.ok()) return refuse(read, error_code(found.error()), limits);
   if (found->needs_cold_read) {
-    // If the records are still not in memory right after their cold read, the disk cannot read them. At any later time,
-    // the cause may just be that their segment has dropped its indexes again.
+    // If the records are still not in memory right after a job has read them, the disk has failed. If they are missing
+    // at a later time, their segment may just have dropped its indexes again.
     const bool has_failed = waited && (item.totals.cold || item.totals.refused);
     if (has_failed || !services.partitions->cold_reads.start(log, request)) {
       item.cold_started = false;
@@ -164,12 +164,14 @@ FetchRead read_for_fetch(Services& services, FetchPartition& item, FetchLimits& 
       any_replica ? services.partitions->lookup.access_replica(topic, index, item.current_leader_epoch)
                   : services.partitions->lookup.access_leader(topic, index, item.current_leader_epoch);
   read.log = access.number;
-  // A probe for another log does not count, because a recreated topic reuses the same leader epochs.
+  // A leadership confirmation that was requested for another log does not count, because a recreated topic reuses the
+  // same leader epochs.
   if (read.log != item.log) item.probe_epoch = kNoLeaderEpoch;
   if (access.error != ErrorCode::none) {
     const bool unknown = access.error == ErrorCode::unknown_topic_or_partition;
     refuse(read, topic == nullptr && by_id ? ErrorCode::unknown_topic_id : access.error, limits);
-    // An unknown partition does not end the wait, because it may be created while the fetch waits for other partitions.
+    // An unknown partition does not end the fetch, because it may be created while the fetch waits for other
+    // partitions.
     read.refused = !unknown;
     return read;
   }
@@ -198,8 +200,8 @@ FetchRead read_for_fetch(Services& services, FetchPartition& item, FetchLimits& 
   read.response.high_watermark = replica.high_watermark().value();
   read.response.last_stable_offset = replica.last_stable_offset().value();
   read.response.log_start_offset = log.log_start().value();
-  // Records that this replica copied as a follower may already have been compacted, so the result covers everything
-  // below the current epoch.
+  // Records that this replica copied as a follower may already have been compacted. So the response says that
+  // tombstones may be missing anywhere below the start of the current leader epoch.
   if (limits.includes_compaction && !log.epochs().empty()) {
     read.response.ottla_removed_tombstones_end =
         log.compaction.removed_tombstones_end(log.epochs().lines().back().start_offset).value();
@@ -218,8 +220,8 @@ FetchRead read_for_fetch(Services& services, FetchPartition& item, FetchLimits& 
     if (closest != kNoBroker) {
       read.response.preferred_read_replica = closest.value();
       read.refused = true;
-      // The partition stays dirty, because a consumer that cannot read from the other replica returns to this session
-      // without naming the partition again.
+      // The session's next fetch reads this partition again, because a consumer that cannot reach the preferred replica
+      // returns to the session without naming the partition.
       read.more = true;
       return read;
     }

@@ -39,7 +39,7 @@ struct FetchRead {
   FileSlice records;
   // The log that the fetch has to watch, or 0 if there is none.
   LogNumber log{0};
-  // `cold` is set while a cold read is running. The log sends a notification when the read ends.
+  // `cold` is set while a job reads the records from disk. The log wakes the fetch when that read ends.
   bool cold = false;
   // `more` is set if records may have been left out, because they did not fit, were not in memory, or should be read
   // from another replica.

@@ -119,7 +119,6 @@ class PartitionSteps {
   const Request& request_;
   std::span<typename Response::Topic> topics_ =
       context_->arena().template array<typename Response::Topic>(request_.topics.size());
-  // These are the results of the current topic.
   std::span<typename Response::Partition> results_;
 
  private:

@@ -83,7 +83,7 @@ ErrorCode ShareOperation::check_access(const ShareTopicPartition& id) const {
 void ShareOperation::acknowledge() {
   for (auto& [id, part] : parts_) {
     if (part.has_acknowledgements) part.acknowledge_error = acknowledge(id, part);
-    // The vectors are freed now, because a fetch may wait for a long time.
+    // The applied acknowledgements are freed now, because a ShareFetch may go on to wait for a long time.
     part.acknowledgements = std::vector<SharePartition::Acknowledgement>();
     part.reasons = std::vector<FailureReason>();
   }
@@ -113,8 +113,8 @@ void ShareOperation::await_save(Part& part, SharePartitionLeader& leader, SaveSe
   leader.await_save(save, shared_from_this());
 }
 
-// A partition may wait for two saves. The save of its acknowledgements always ends before the save of its acquired
-// records.
+// A partition may wait for two saves of its state. The save of its acknowledgements always ends before the save of its
+// acquired records.
 void ShareOperation::on_save_ended(SharePartitionLeader& partition, bool is_committed) {
   Part& part = parts_.at({partition.key().topic, partition.key().partition});
   if (std::exchange(part.awaits_confirmation, false) && !is_committed) {

@@ -24,19 +24,19 @@ class ShareOperation : public ShareWaiter, public std::enable_shared_from_this<S
 
   // The state of one partition in the response.
   struct Part {
-    // The leader stays pinned until the operation has responded.
+    // The share-partition's leader is pinned, so that it stays alive until the operation has responded.
     SharePartitionLeader* leader = nullptr;
     bool has_acknowledgements = false;
     std::vector<SharePartition::Acknowledgement> acknowledgements;
     std::vector<FailureReason> reasons;
-    // This flag is set until the save that covers the acknowledgements has ended.
+    // This flag is set until the coordinator has saved the share-partition state that includes the acknowledgements.
     bool awaits_confirmation = false;
     // The records that the acknowledgements caused the group to give up on.
     SharePartition::Dropped dropped;
     Refusal acknowledge_error;
     ErrorCode fetch_error = ErrorCode::none;
     Acquisition acquisition;
-    // The leader's generation at the time when the records were acquired.
+    // This was the leader's generation when the records were acquired. It changes if the leader drops its state.
     uint64_t generation = 0;
   };
 
@@ -46,7 +46,7 @@ class ShareOperation : public ShareWaiter, public std::enable_shared_from_this<S
   bool read_request(const Request& request);
   bool continue_session(int32_t epoch);
   void acknowledge();
-  // Sends the response, either now or when the last outstanding save has ended.
+  // Sends the response, either now or when the coordinator has saved all state changes of the request.
   void finish();
 
   bool refuse(ErrorCode error, std::string_view message);
@@ -85,7 +85,7 @@ class ShareOperation : public ShareWaiter, public std::enable_shared_from_this<S
   [[nodiscard]] int32_t lock_duration_ms() const;
   [[nodiscard]] CurrentLeader current_leader(const ShareTopicPartition& id) const;
 
-  // Counts the saves that are outstanding, plus one until the operation itself calls finish().
+  // Counts the outstanding saves of share-partition state, plus one until the operation itself calls finish().
   size_t wait_count_ = 1;
 };
 

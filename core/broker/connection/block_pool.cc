@@ -20,8 +20,8 @@ struct BlockPool::Block : BytesBlock {
 };
 
 struct BlockPool::FreeList {
-  // Any thread may push a block onto this list. The event loop always takes the whole list and never pops a single
-  // block, so there is no ABA problem.
+  // Any thread may push a released block onto this lock-free list. The event loop always takes the whole list and never
+  // pops a single block, so there is no ABA problem.
   std::atomic<Block*> returned{nullptr};
   // Only the event loop accesses this list.
   Block* free = nullptr;

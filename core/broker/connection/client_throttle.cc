@@ -87,8 +87,8 @@ void ClientThrottle::charge(QuotaType type, double amount) {
   wait_for(type);
 }
 
-// The request quota also delays heartbeats. Its debt is therefore capped at one quota window, so that throttling does
-// not make a group member's session expire.
+// The request quota also delays heartbeats. Its throttle time is therefore capped at one quota window, so that a group
+// member's session does not expire.
 void ClientThrottle::charge_time(Duration time) {
   QuotaBucket* found = bucket(QuotaType::request);
   if (found == nullptr) return;

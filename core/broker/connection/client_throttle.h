@@ -21,13 +21,14 @@ namespace ottla {
 
 class ClientThrottle {
  public:
-  // This limit is above the default delivery.timeout.ms, so a producer with a higher debt has already timed out.
+  // A client's debt is the time that it needs to get back within its quota. This limit on the debt is above the default
+  // delivery.timeout.ms, so a producer that exceeds it has already timed out.
   static constexpr Duration kDebtMax = Duration::from_s(300);
 
   // The quota manager and the user name must outlive this object.
   ClientThrottle(QuotaManager& quotas, std::string_view user) : quotas_(quotas), user_(user) {}
 
-  // Looks up the buckets, if the client id or the quotas have changed. Returns whether any quota applies.
+  // Looks up the client's token buckets, if its id or the quotas have changed. Returns whether any quota applies.
   bool select(std::string_view client_id);
   // Shortens the throttle time if the changed quotas allow that.
   void on_quotas_changed();
@@ -39,8 +40,8 @@ class ClientThrottle {
   // Charges a response, and returns it with the throttle time filled in.
   OutgoingResponse charge_response(const RequestContext& context, OutgoingResponse response);
 
-  // Returns the bucket that MutationCharge charges, or null if there is none. Debt in this bucket throttles the
-  // connection only after a call to wait_for_mutations().
+  // Returns the token bucket for controller_mutation_rate, or null if that quota does not apply. Exceeding the quota
+  // throttles the connection only after a call to wait_for_mutations().
   [[nodiscard]] std::shared_ptr<QuotaBucket> mutation_bucket() const {
     return buckets_[static_cast<size_t>(QuotaType::mutation)];
   }
@@ -61,7 +62,7 @@ class ClientThrottle {
   QuotaManager& quotas_;
   std::string_view user_;
   std::string client_id_;
-  // The buckets were looked up in this generation of the quotas.
+  // The token buckets were looked up when QuotaManager::generation() had this value.
   std::optional<uint64_t> generation_;
   std::array<std::shared_ptr<QuotaBucket>, kQuotaTypes.size()> buckets_;
   Instant until_;

@@ -83,7 +83,8 @@ std::span<uint8_t> Connection::free_space() {
   if (frame_left > 0 && whole > std::max(admitted_size_, limits::kReceiveBufferMin) && !admit_frame(whole)) return {};
 
   if (!has_space) {
-    // The last growth step is larger than the others, so that no step copies more than half of the frame.
+    // The receive buffer doubles, but grows straight to the frame's size once it holds a quarter of a large frame. So
+    // no step copies more than half of the frame.
     size_t capacity = std::max(limits::kReceiveBufferMin,
                                size > limits::kMiB && whole <= 4 * size ? std::max(whole, 2 * size) : 2 * size);
     if (reads_ahead || admitted_size_ > 0)
@@ -92,11 +93,12 @@ std::span<uint8_t> Connection::free_space() {
     if (header_ == Header::first_unchecked) capacity = std::min(capacity, limits::kReceivedBeforeHeaderMax);
     OTTLA_ASSERT(capacity > size, capacity, size);
     receive_.move_to(capacity, all_.blocks_);
-    // A small buffer need not be counted here, because it is counted at the end of the turn.
+    // The memory of a large receive buffer is counted at once. A small one is counted at the end of the turn.
     if (capacity > limits::kReceiveBufferMin) count_memory();
   }
   if (reads_ahead) return receive_.free_space();
-  // The read is kept small, so that the bytes of a frame that has to wait fit into the smallest block.
+  // While memory is scarce, little is read beyond the current frame. If the next frame has to wait for memory, its
+  // first bytes then fit into the smallest block.
   constexpr size_t kSmallRead = BlockPool::kSizes[0] - wire::kFramePrefixSize;
   return receive_.free_space().first(std::min(receive_.free_size(), std::max(frame_left, kSmallRead)));
 }
@@ -330,7 +332,7 @@ void Connection::end_authentication(const SaslStep& step) {
   } else if (all_.options_.failed_authentication_delay == Duration()) {
     close(LogLevel::debug, "authentication failed");
   } else {
-    // The connection still counts as a pending authentication during the delay, so their limits still apply to it.
+    // Until the delayed failure is sent, the connection still counts against the limit on unauthenticated connections.
     authentication_ = Authentication::failed;
     all_.failed_authentications_.emplace_back(
         all_.now_ + std::min(all_.options_.failed_authentication_delay, PendingAuthentications::kTimeout), id_);
@@ -541,7 +543,7 @@ void Connection::update_reading() {
     reading_ = reading_ == Reading::active ? Reading::pausing : Reading::paused;
   } else {
     reading_ = reading_ == Reading::paused ? Reading::resuming : Reading::active;
-    // The broker caused the pause, so it must not count as idle time of the client.
+    // The broker had stopped reading the connection, so that time must not count towards the client's idle timeout.
     all_.mark_active(*this);
   }
 }

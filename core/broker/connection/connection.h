@@ -71,7 +71,7 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
  private:
   friend class Connections;
 
-  // A list of gaps is reused for the next response only if its capacity is at most this large.
+  // A response's list of file slices and shared buffers is reused only if its capacity is at most this large.
   static constexpr size_t kGapsRetainedMax = 128;
 
   enum class State : uint8_t {
@@ -103,7 +103,7 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   struct Slot {
     BytesBuffer out;
     std::vector<ResponseGap> gaps;
-    // The size includes the gaps.
+    // The response's size includes the file slices and shared buffers in `gaps`.
     size_t size = 0;
     size_t memory_size = 0;
     size_t request_size = 0;
@@ -113,7 +113,7 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   // group, and the older group's memory is released when its last byte has been sent.
   struct UnsentMemory {
     size_t older = 0;
-    // This many bytes of the older group are still unsent.
+    // This many bytes of the older group of outputs are still unsent.
     size_t older_left = 0;
     size_t newer = 0;
 
@@ -198,7 +198,7 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   ConnectionMemory::User* user_;
   // This account is charged for the connection's requests and for buffers_size_.
   MemoryAccount memory_;
-  // This account tracks the part of memory_ that waiting cannot free (see connection_memory.h).
+  // This account tracks the part of memory_ that is not freed when requests end (see connection_memory.h).
   MemoryAccount idle_memory_;
   size_t buffers_size_ = 0;
   // This is the memory that the broker and the host need for the connection even while it is idle.
@@ -234,7 +234,7 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   std::vector<Slot*> slots_;
   size_t first_slot_ = 0;
 
-  // The throttle is null until a request arrives while the cluster has quotas.
+  // The quota throttle is null until a request arrives while the cluster has quotas.
   std::unique_ptr<ClientThrottle> throttle_;
   // While this time is set, the connection is listed in Connections::throttled_ and adds 1 to mute_count_.
   std::optional<Instant> throttled_until_;
@@ -249,7 +249,7 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   size_t out_expected_ = 0;
   // This is the total frame size of the requests in flight.
   size_t in_flight_size_ = 0;
-  // This many response bytes wait in slots for earlier responses.
+  // This many bytes of finished responses wait until earlier requests are answered.
   size_t waiting_size_ = 0;
   // This many bytes were handed to the host and have not been sent yet.
   size_t unsent_ = 0;

@@ -33,7 +33,8 @@ namespace ottla {
 class ConnectionMemory {
  public:
   static constexpr Duration kWaitMax = Duration::from_s(5);
-  // This is twice the time after which a lagging follower leaves the ISR by default.
+  // If a user has waited this long for memory, even connections that wait for the broker are closed. The time is twice
+  // that after which a lagging follower leaves the ISR by default.
   static constexpr Duration kBacklogMax = Duration::from_s(60);
 
   struct User {
@@ -44,7 +45,7 @@ class ConnectionMemory {
     MemoryAccount memory;
     // Idle memory is also counted in `memory`.
     MemoryAccount idle;
-    // The count includes closed connections whose requests have not ended yet.
+    // The user's connection count includes closed connections whose requests have not ended yet.
     size_t connection_count = 0;
     size_t waiting_count = 0;
     Instant waits_since;
@@ -70,7 +71,7 @@ class ConnectionMemory {
   void stop_waiting(User& user, ConnectionId connection);
   [[nodiscard]] bool has_waiting() const { return !waiting_.empty(); }
 
-  // The result reflects the state at the last call of admit_next().
+  // Returns whether a user had waited for memory for at least kWaitMax at the last call of admit_next().
   [[nodiscard]] bool is_stalled() const { return has_waiting() && stalled_size_.has_value(); }
   [[nodiscard]] std::optional<Eviction> eviction() const;
 
@@ -80,8 +81,8 @@ class ConnectionMemory {
   [[nodiscard]] bool is_scarce() const { return size() > scarce_size(); }
   // Returns whether the user may take `size` more bytes even though memory is scarce.
   [[nodiscard]] bool is_within_part(const User& user, size_t size) const;
-  // A user that is locked out may not begin requests. Otherwise it could pile up requests that outlive their
-  // connections.
+  // A user that holds far more than the memory limit of all connections may not begin requests. Otherwise it could pile
+  // up requests that outlive their connections.
   [[nodiscard]] bool is_locked_out(const User& user) const { return user.memory.size() > size_max_ + half() / 2; }
   [[nodiscard]] bool is_exceeded() const { return size() > size_max_; }
 
@@ -98,8 +99,8 @@ class ConnectionMemory {
   MemoryAccount idle_;
   std::map<std::string, User, std::less<>> users_;
   FairQueue<Frame> waiting_;
-  // Among the users that have waited for kWaitMax, this is the least memory that one would hold if its frame were
-  // admitted. The size is 0 once a user has waited for kBacklogMax.
+  // This is set while some users have waited for memory for kWaitMax. It is the least memory that one of them would
+  // hold with its next frame, or 0 once one has waited for kBacklogMax.
   std::optional<size_t> stalled_size_;
 };
 

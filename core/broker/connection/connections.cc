@@ -119,7 +119,7 @@ std::span<uint8_t> Connections::receive_buffer(ConnectionId id) {
   const auto* connection = connections_.find(id);
   if (connection == nullptr) return {};
   const std::span<uint8_t> buffer = (*connection)->free_space();
-  // Touching the connection releases the buffer at the end of the turn if no bytes arrive.
+  // touch() makes the connection release its receive buffer at the end of the turn if no bytes arrive.
   if (!buffer.empty()) (*connection)->touch();
   return buffer;
 }
@@ -197,7 +197,8 @@ void Connections::admit_waiting() {
 
 void Connections::collect(ConnectionEffects& effects) {
   evict_unauthenticated(effects);
-  // Stuck connections are found before this turn's outputs are added, because no client has had time to read those.
+  // Clients that do not read their responses are looked for before this turn's outputs are added, because no client has
+  // had time to read those.
   if (memory_.is_stalled() && now_ >= next_stuck_check_) close_stuck();
   collect_touched(effects);
   if (!memory_.has_waiting() && !memory_.is_exceeded()) return;
@@ -224,8 +225,8 @@ void Connections::close_stuck() {
   }
 }
 
-// The requests of closed connections will end soon, so their memory counts as freed, but only up to a limit. This
-// function cannot free that memory, so a user with many such requests loses all its connections.
+// Closes a user's connections to free memory. The requests of its closed connections will end soon, so a limited amount
+// of their memory counts as freed. A user with many more such requests loses all its connections.
 void Connections::close_largest(const ConnectionMemory::Eviction& eviction) {
   const auto size_of = [&](const Connection* at) {
     return at->memory_.size() - (eviction.counts_idle ? 0 : at->idle_memory_.size());
@@ -286,7 +287,7 @@ void Connections::apply_quotas(const MetadataDelta& delta) {
   if (!delta.client_quotas_changed()) return;
   for (const auto& [end, id] : std::vector(throttled_.begin(), throttled_.end())) {
     Connection& connection = **connections_.find(id);
-    // Only connection_creation_rate is throttling this connection, and that lasts at most one quota window.
+    // A connection without a ClientThrottle is delayed only by connection_creation_rate, for at most one quota window.
     if (connection.throttle_ == nullptr) continue;
     connection.throttle_->on_quotas_changed();
     shorten_throttle(connection, connection.throttle_->until());

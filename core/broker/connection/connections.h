@@ -150,8 +150,8 @@ class Connections {
   Options options_;
   ConnectionMemory memory_{options_.memory_max};
   const size_t frame_size_max_ = std::min(options_.frame_size_max, memory_.half());
-  // Read-ahead gets only a small part of the memory, because up to four requests may share a block and each is charged
-  // for the whole block.
+  // Reading beyond the current frame is allowed only while little memory is in use, because up to four requests may
+  // then share a block and each is charged for the whole block.
   const size_t read_ahead_size_max_ = std::min(limits::kReceiveBuffersExpectedMax, options_.memory_max / 16);
   RequestSink& requests_;
   LogSink& sink_;
@@ -165,7 +165,7 @@ class Connections {
   std::set<std::pair<Instant, ConnectionId>> half_closed_;
   // These connections wait for the turn's budget. Some of them may have closed in the meantime.
   FairQueue<ConnectionId> waiting_;
-  // This connection has just left the queue for the budget, and may begin one request.
+  // This connection has just had its wait for the turn's budget ended, and may begin one request.
   const Connection* admitted_ = nullptr;
   bool running_ = false;
   bool has_abandoned_ = false;

@@ -43,7 +43,8 @@ MutationCharge::MutationCharge(const BrokerState& broker, const RequestContext& 
   if (throttle == nullptr) return;
   bucket_ = throttle->mutation_bucket();
   if (bucket_ == nullptr || !first_strict_version(api_key_)) return;
-  // A refusal does not depend on the topics, or it would tell an unauthorized client which of them exist.
+  // The quota refuses a request whatever topics it names. Otherwise an unauthorized client could tell which of them
+  // exist.
   const Duration debt = bucket_->tokens.debt(broker.now);
   is_refused_ = debt > (knows_throttling_error(context) ? Duration() : ClientThrottle::kDebtMax);
   if (is_refused_) {

@@ -49,8 +49,8 @@ std::shared_ptr<QuotaBucket> QuotaManager::find_bucket(QuotaType type, const Quo
   forget_full_buckets();
   std::string key = bucket_key(*quota, client);
   if (buckets_.size() >= options_.buckets_max && !buckets_.contains(key)) {
-    // At the limit, all further clients of a default quota share one bucket. That way no debt is forgotten, and no
-    // client escapes its quota.
+    // Once the number of buckets has reached its limit, all further clients of a default quota share one bucket. That
+    // way no bucket in use is dropped, and no client escapes its quota.
     report_limit(sink_, Limit::quota_buckets, quota->key);
     key = bucket_key(*quota, quota->entity);
   }
@@ -76,7 +76,8 @@ void QuotaManager::forget_full_buckets() {
   }
 }
 
-// A refused connection is not charged. Otherwise a client that keeps retrying would never be admitted.
+// A refused connection does not count against connection_creation_rate. Otherwise a client that keeps retrying would
+// never be admitted.
 QuotaManager::Admission QuotaManager::admit_connection(std::string_view address) {
   const std::string ip = canonical_ip_address(address).value_or(std::string(address));
   const std::shared_ptr<QuotaBucket> bucket = find_bucket(QuotaType::connection, {.ip = ip});

@@ -59,7 +59,8 @@ class QuotaManager {
   void tick(Instant now) { now_ = now; }
   void apply(const MetadataDelta& delta);
   [[nodiscard]] bool has_quotas() const { return image_ != nullptr; }
-  // The generation changes with the quotas. The holder of a bucket must then look the bucket up again.
+  // The generation is a number that changes whenever the quotas do. The holder of a token bucket must then look it up
+  // again.
   [[nodiscard]] uint64_t generation() const { return generation_; }
 
   // Returns null if no quota of this type applies to the client.

@@ -24,7 +24,7 @@ Bytes ReceiveBuffer::take(size_t skip, size_t size, BlockPool& pool) {
   }
   begin_ += skip + size;
   if (begin_ == end_) {
-    // The bytes of a slice must never change, so the block is filled from its beginning again only if no slice is left.
+    // Requests may still hold slices of the block, so it is refilled from its beginning only if no slice is left.
     if (block_->references.load(std::memory_order_acquire) == 1) {
       begin_ = end_ = 0;
     } else if (free_size() < limits::kFrameCopiedMax) {

@@ -229,12 +229,13 @@ class RequestPool {
 
 // A gap marks where bytes from a file or a shared buffer must be inserted into an encoded response.
 struct ResponseGap {
-  // The gap is inserted after this many bytes of the response's buffer.
+  // The gap's bytes belong at this position in the response's buffer.
   size_t position;
   Bytes bytes;
   FileSlice slice;
   [[nodiscard]] size_t size() const { return slice.file ? static_cast<size_t>(slice.size) : bytes.size(); }
-  // Returns the memory that the gap holds until it is sent. Responses that share cached bytes also share their cost.
+  // Returns the memory that the inserted bytes occupy until they are sent. Responses that share cached bytes also share
+  // their cost.
   [[nodiscard]] size_t memory_size() const {
     if (slice.file) return 4 * sizeof(Output) + (slice.file->descriptor() < 0 ? size() : 0);
     return 4 * sizeof(Output) + size() / (std::max<size_t>(bytes.reference_count(), 2) - 1);

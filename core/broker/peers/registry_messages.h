@@ -12,10 +12,11 @@
 
 namespace ottla {
 
-// A node's view of the schema registry asks for the committed records from `position` on.
+// A node asks the leader of __schemas for the committed records from `position` on, to update its copy of the registry.
 struct RegistryFetch {
   Offset position{0};
-  // This repeats the value from the last response, so that the leader can tell whether tombstones were removed since.
+  // The sender repeats this offset from the last response, so that the leader can tell whether compaction has removed
+  // tombstones since.
   Offset removed_tombstones_end{0};
 };
 
@@ -36,7 +37,7 @@ struct RegistryRequest {
 };
 
 struct RegistryRecords {
-  // The response holds only whole batches. It has none if no batch lies between the position and the committed end.
+  // The response holds only whole batches. It has none if no committed batch follows the requested position.
   Bytes batches{};
   // This is the high watermark, read after the request had arrived and the leadership was confirmed.
   Offset committed_end{0};
@@ -52,8 +53,8 @@ struct RegistryWriteResult {
 };
 
 struct RegistryResponse {
-  // After request_timed_out it is unknown whether the write has happened. After offset_out_of_range the view may have
-  // missed a tombstone, and has to read the log from the start. After any other error nothing has happened, and the
+  // After request_timed_out it is unknown whether the write has happened. After offset_out_of_range the sender may have
+  // missed a tombstone, and has to read __schemas from the start. After any other error nothing has happened, and the
   // sender may retry.
   ErrorCode error = ErrorCode::none;
   std::variant<RegistryRecords, RegistryWriteResult> what{};

@@ -12,7 +12,7 @@
 
 namespace ottla {
 
-// A broker asks another node for its conditions on behalf of a client that cannot reach that node.
+// A broker asks another node for its health conditions on behalf of a client that cannot reach that node.
 struct ConditionsRequest {};
 
 struct ConditionsResponse {
@@ -27,9 +27,9 @@ struct DigestRequest {
   TopicId topic;
   PartitionIndex index;
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
-  // Without a range, the replica only pauses its compaction and describes its log.
+  // Without a range of offsets to checksum, the replica only pauses its compaction and describes its log.
   std::optional<DigestRange> range{};
-  // This was the leader's high watermark when the range was chosen.
+  // This was the leader's high watermark when the range of offsets to compare was chosen.
   Offset committed_end{0};
 
   struct Difference {
@@ -37,7 +37,8 @@ struct DigestRequest {
     BrokerId outlier = kNoBroker;
     int32_t partition_epoch = -1;
   };
-  // If this is set, the request only reports the result of a comparison, which the replica remembers.
+  // If this is set, the request only tells the replica how the partition's replicas differ, and the replica remembers
+  // that.
   std::optional<Difference> difference{};
 };
 

@@ -16,9 +16,9 @@ namespace ottla {
 struct ShareStateRequest {
   struct Operation {
     SharePartitionKey key;
-    // Only a load has a leader epoch.
+    // The leader epoch is set only when the share-partition's state is loaded.
     LeaderEpoch leader_epoch = kNoLeaderEpoch;
-    // Only a save has a token, a sequence and an encoded snapshot.
+    // The token, the sequence and the encoded snapshot are set only when the share-partition's state is saved.
     ShareToken token = kNoShareToken;
     int64_t sequence = 0;
     std::string snapshot{};
@@ -39,7 +39,7 @@ struct DeadLettersRequest {
 struct ShareResponse {
   struct Outcome {
     ErrorCode error = ErrorCode::none;
-    // Only the outcome of a load has a token and an encoded snapshot.
+    // Loading a share-partition returns its encoded snapshot, and a token that later saves must present.
     ShareToken token = kNoShareToken;
     std::string snapshot{};
   };

@@ -39,7 +39,7 @@ struct BrokerOptions {
   bool ephemeral = false;
   // The initial voters of the metadata quorum. Without this list, the broker forms a single-node cluster.
   std::optional<std::vector<BrokerId>> voters;
-  // If this node bootstraps a cluster alone, the awaited voters become its other voters once they have joined.
+  // If this node bootstraps a cluster alone, these nodes become voters of the metadata quorum once they have joined.
   std::vector<BrokerId> awaited_voters;
   // New data directories get this cluster id, which is set if the nodes have agreed on one.
   std::optional<std::string> cluster_id;
@@ -47,10 +47,11 @@ struct BrokerOptions {
   bool joined = false;
   // The host knows the addresses of these other nodes, even if `voters` lists only this node.
   std::vector<BrokerId> known_nodes;
-  // New data directories get the recovery id and the founding id of the cluster that the node joins.
+  // New data directories store these ids of the cluster that the node joins (see Broker::recovery() and
+  // Broker::founding()).
   Offset recovery{0};
   Uuid founding{};
-  // The incarnation is set if other nodes already know this process by it.
+  // The incarnation identifies this process. The host sets it if it has already told other nodes one.
   std::optional<Incarnation> incarnation;
   // Identifies the machine's current boot. The page cache keeps what a killed process wrote until the machine reboots.
   // If the id is empty, a killed process counts as a power loss.

@@ -56,8 +56,8 @@ void BrokerRuntime::forget_topics(const MetadataDelta& delta) {
   }
 }
 
-// Three kinds of requests get a budget each, so that none can starve another. The first are those that earlier turns
-// left undone. The second are those whose deadline has come. The third begin or are woken in the rest of this turn.
+// The budget for requests is renewed for each of three groups, so that none can starve another: requests that earlier
+// turns left undone, requests whose deadline has come, and requests that begin or are woken in the rest of this turn.
 void BrokerRuntime::expire_requests() {
   purgatory->wake_deferred();
   earlier_work_ = budget.spent();

@@ -69,7 +69,7 @@ struct BrokerRuntime : BrokerState {
   // Modules log to `sink`, which counts the reports of limits, and not to the sink in these options.
   const BrokerOptions options;
   BrokerStage stage = BrokerStage::starting;
-  // A broker that is stopped while it starts skips the stage `ready`, so the stage does not tell this.
+  // This cannot be derived from `stage`, because a broker that is stopped while it starts skips the stage `ready`.
   bool has_been_ready = false;
   // An input has arrived since the last turn, or a turn has left work undone. The next turn must not wait.
   bool is_woken = false;
@@ -83,7 +83,7 @@ struct BrokerRuntime : BrokerState {
   std::unique_ptr<Purgatory> purgatory;
 
  private:
-  // Requests have done this work in the current turn, before their budget was last renewed.
+  // This is the work that requests did earlier in the current turn, before their TurnBudget was last renewed.
   int64_t earlier_work_ = 0;
 };
 

@@ -19,7 +19,7 @@ namespace ottla {
 
 class Purgatory {
  public:
-  // The budget must outlive the purgatory. Once the budget is used up, operations are woken in a later turn.
+  // The turn's budget must outlive the purgatory. Once that budget is used up, operations are woken in a later turn.
   explicit Purgatory(TurnBudget& budget) : budget_(budget) {}
   ~Purgatory();
   Purgatory(const Purgatory&) = delete;
@@ -39,8 +39,8 @@ class Purgatory {
   DelayedId await_job(JobId job, std::unique_ptr<DelayedOperation> parked, Instant deadline);
   // Wakes the operation if it is still parked.
   void wake(DelayedId id, DelayedOperation::Wake why, LogNumber log = LogNumber(0));
-  // Wakes the operation with Wake::advanced in a later turn. An operation that has used up the budget continues this
-  // way.
+  // Wakes the operation with Wake::advanced in a later turn. An operation that has used up the turn's budget continues
+  // this way.
   void wake_later(DelayedId id, LogNumber log = LogNumber(0));
 
   // --- For the broker
@@ -52,7 +52,7 @@ class Purgatory {
   // Delivers the controller's response. The request is woken once the metadata image has caught up with the response.
   void on_response(ControllerReply reply, Offset image_end);
   void image_reached(Offset image_end);
-  // Wakes the requests that were deferred to a later turn, until the budget is used up.
+  // Wakes the requests that were deferred to a later turn, until the turn's budget is used up.
   void wake_deferred();
   void tick(Instant now);
   // Schedules an early search for abandoned requests. Call this when a client has disconnected.
@@ -128,18 +128,18 @@ class Purgatory {
   DelayedOperationPool memory_;
   ControllerChannel* controller_ = nullptr;
   TurnBudget& budget_;
-  // paused_ holds requests that used up a budget themselves, and deferred_ holds those that found it already used up.
-  // The two queues take turns at going first, so a small request does not wait behind all large ones.
+  // paused_ holds requests that used up a turn's budget themselves, and deferred_ holds those that found it already
+  // used up. The two queues take turns at going first, so a small request does not wait behind all large ones.
   std::deque<std::pair<DelayedId, LogNumber>> paused_;
   std::deque<std::pair<DelayedId, LogNumber>> deferred_;
   bool are_paused_first_ = false;
-  // This set holds the entries of both queues, so that none is queued twice.
+  // This set holds the entries of paused_ and deferred_, so that none is queued twice.
   std::set<std::pair<DelayedId, LogNumber>> deferred_set_;
   std::vector<Entry> entries_;
   std::vector<uint32_t> free_entries_;
   std::vector<Watch> watches_;
   std::vector<uint32_t> free_watches_;
-  // A log keeps its entry when nobody watches it, because most logs will be watched again.
+  // A log stays in this map when no request watches it, because most logs will be watched again.
   CounterMap<LogNumber, Watched> by_log_;
   size_t watched_count_ = 0;
   // The deadlines form a min-heap. Some of them belong to requests that are no longer parked.
@@ -147,7 +147,8 @@ class Purgatory {
   uint64_t next_sequence_ = 0;
   HashMap<ControllerRequestId, DelayedId> controller_requests_;
   CounterMap<JobId, DelayedId> jobs_;
-  // The waiters are in the order in which their responses arrived.
+  // These requests wait for the metadata image to catch up with the controller's response, in the order of those
+  // responses.
   std::vector<ImageWaiter> wait_for_image_;
   std::vector<DelayedId> waking_;
   size_t count_ = 0;
