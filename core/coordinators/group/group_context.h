@@ -53,8 +53,8 @@ struct GroupContext {
   // No offsets or groups expire while the wall clock is not trusted.
   bool is_clock_trusted = true;
 
-  // Charges work that depends on the size of a group rather than of the request. Once the budget is spent, later
-  // requests wait for the next turn of the event loop.
+  // Charges the turn's request budget for work that depends on the size of a group rather than of the request. Once
+  // that budget is spent, later requests wait for the next turn of the event loop.
   void spend(size_t work) const {
     if (request_budget != nullptr) request_budget->spend(static_cast<int64_t>(work));
   }

@@ -46,7 +46,7 @@ template <wire::WireMessage Response>
 void respond_with_error(const GroupError& failure, CoordinatorWriter& writer, GroupReplyPtr reply) {
   Response response;
   response.error_code = static_cast<int16_t>(failure.error);
-  // The writer returns this error code without a message.
+  // CoordinatorWriter returns group_max_size_reached without a message when memory runs out, so one is added here.
   if (failure.error == ErrorCode::group_max_size_reached)
     response.error_message = wire::String(
         "The coordinators have used up their share of ottla.memory.budget.bytes, or the group has too many "

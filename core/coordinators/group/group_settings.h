@@ -38,7 +38,7 @@ struct GroupSettings {
   Duration consumer_heartbeat_interval;
   bool is_consumer_heartbeat_interval_set;
   size_t consumer_size_max;
-  // The first assignor is the default.
+  // The first assignor in the list is the default for consumer groups.
   std::vector<std::string> consumer_assignors;
 
   // group.consumer.migration.policy decides whether a group with members may change to the consumer protocol, and back.

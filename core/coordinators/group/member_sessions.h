@@ -19,7 +19,7 @@ class MemberSessions {
   // keeps its deadline.
   void start_rebalance_timeout(const MemberKeyView& member, Instant deadline);
   void cancel_rebalance_timeout(const MemberKeyView& member);
-  // Returns true on the first call for each session. All sessions start anew when the coordinator is loaded.
+  // Returns true for the first heartbeat of a member's session. Loading the coordinator restarts all sessions.
   bool take_first_heartbeat(const MemberKeyView& member) {
     return !std::exchange(find_or_add(member).has_heartbeat, true);
   }

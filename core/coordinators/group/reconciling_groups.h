@@ -92,7 +92,7 @@ class ReconcilingGroups : public GroupKind {
     std::optional<Units> owned;
     // If a static member has rejoined, this is its previous member id.
     std::optional<std::string> replaced;
-    // The pointer is valid until the records are written.
+    // The pointer to the member's old state is valid until the update's records are written.
     const Member* old_member = nullptr;
     Member member;
     Assignment old_assignment;
@@ -134,8 +134,8 @@ class ReconcilingGroups : public GroupKind {
   [[nodiscard]] bool needs_target(const MemberUpdate& update) const {
     return update.group_epoch > target_epoch(update.group);
   }
-  // Returns the group's members as they are after the update. The updated member is the last. set_targets() takes a
-  // target for each of them.
+  // Returns the group's members as they will be after the update, with the updated member last. set_targets() takes
+  // their target assignments in that order.
   [[nodiscard]] std::vector<Assignee> assignees(const MemberUpdate& update) const;
   void set_targets(MemberUpdate& update, std::vector<Units> targets) const;
   // Reconciles the member's assignment, writes all records, and renews the session. Returns the error of the write.

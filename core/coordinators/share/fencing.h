@@ -16,7 +16,8 @@
 namespace ottla {
 
 struct StoredShareState {
-  // The token and `load_epoch` belong to the last load. `sequence` is the number of the last save with that token.
+  // The last leader to load this state got `token`, in the leader epoch `load_epoch`. `sequence` is the number of that
+  // leader's last save.
   ShareToken token = kNoShareToken;
   int64_t sequence = 0;
   LeaderEpoch load_epoch = kNoLeaderEpoch;
@@ -32,8 +33,8 @@ Result<StoredShareState, ErrorCode> state_after_load(const StoredShareState& sto
 // Refuses a save with an old token or a lower sequence number. The last save may be repeated.
 Result<StoredShareState, ErrorCode> state_after_save(const StoredShareState& stored, ShareToken token, int64_t sequence,
                                                      std::string_view snapshot);
-// Makes the group start again at `next`, which may be ShareSnapshot::kUnsettled. A new share-partition is created by
-// resetting a default state.
+// Resets the share-partition so that the group starts at offset `next`, which may be ShareSnapshot::kUnsettled. A new
+// share-partition is created by resetting a default state.
 StoredShareState state_after_reset(const StoredShareState& stored, Offset next);
 
 }  // namespace ottla

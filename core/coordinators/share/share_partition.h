@@ -66,16 +66,17 @@ class SharePartition {
   struct LogBounds {
     Offset start;
     Offset end;
-    // This is the log's divergence_offset() from the snapshot. It is unused if the snapshot has no leader epoch.
+    // The log may differ from the one that the snapshot describes from this offset on (divergence_offset()). The offset
+    // is unused if the snapshot has no leader epoch.
     Offset epoch_end;
   };
   // Says how many more records one fetch response can take, across all its partitions.
   struct Demand {
     int64_t count = 0;
-    // If the demand is not exact, the count is rounded up to the end of a batch.
+    // If this is false, the response may exceed `count` to finish a batch.
     bool is_exact = true;
     bool has_records = false;
-    // The count is reduced when the response takes records whose delivery has failed often.
+    // True once `count` was lowered because the response takes records whose delivery has failed often.
     bool is_reduced = false;
   };
   // All verdicts but `unstarted` have the protocol's numbers. `unstarted` releases a record without counting the
@@ -94,17 +95,17 @@ class SharePartition {
     friend auto operator<=>(const Dropped&, const Dropped&) = default;
   };
   struct Revival {
-    // The first `handled_count` of the requested offsets will be delivered. `revived_count` of those had been finished
-    // or dead.
+    // The first `handled_count` of the offsets passed to revive() will be delivered. `revived_count` of those had been
+    // finished or dead.
     int32_t handled_count = 0;
     int32_t revived_count = 0;
-    // A string literal says why the next requested offset has to wait.
+    // Says why the first unhandled offset cannot be redelivered yet. The text is a string literal.
     std::string_view obstacle{};
     SaveSequence save = 0;
   };
   struct Refusal {
     ErrorCode error = ErrorCode::none;
-    // The message is a string literal.
+    // The error message is a string literal, so the view never dangles.
     std::string_view message{};
   };
 
@@ -157,8 +158,8 @@ class SharePartition {
   // Ends the locks and the back-offs that are due.
   void expire(Instant now);
   [[nodiscard]] Instant next_deadline() const;
-  // Finishes a range of offsets without delivering them, except for records that are held or dead. The range begins at
-  // or below next(). Returns the number of offsets that were finished.
+  // Finishes a range of offsets without delivering them, except for records that a consumer holds or that wait for
+  // their dead letter. The range begins at or below next(). Returns the number of offsets that were finished.
   int64_t skip(Offsets offsets, ShareOutcome why = ShareOutcome::skipped);
 
   // --- Dead letters
@@ -191,7 +192,7 @@ class SharePartition {
     dropped_ = Dropped();
     return std::exchange(counts_, {});
   }
-  // Returns the records that were dropped since the last take_counts().
+  // Returns the records that were given up without a dead letter since the last take_counts().
   [[nodiscard]] Dropped dropped() const { return dropped_; }
 
   friend auto operator<=>(const SharePartition&, const SharePartition&) = default;
@@ -200,7 +201,7 @@ class SharePartition {
   // Returns the index of the first range that ends above `offset`.
   [[nodiscard]] size_t index_of(Offset offset) const;
   size_t split_at(Offset offset);
-  // Splits ranges at both offsets, and returns those in between.
+  // Splits the ranges of unfinished records at `first` and `end`, and returns the ranges in between.
   std::span<Range> isolate(Offset first, Offset end);
   // Removes finished ranges and merges equal neighbours.
   void coalesce();

@@ -56,8 +56,8 @@ struct ShareSnapshot {
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
   // The ranges are sorted, disjoint, not empty and below `next`. There are at most limits::kShareRangesMax of them.
   std::vector<UnfinishedRange> unfinished{};
-  // Counts the records that were rejected or ran out of attempts since the last reset, with or without a dead letter.
-  // Reviving a record lowers the count by one.
+  // Counts the records that were rejected or ran out of attempts since the last offset reset, with or without a dead
+  // letter. Making such a record available again lowers the count by one.
   int64_t dead_count = 0;
   // Tells operators why dead letters cannot be written, and is empty if nothing is wrong. Only the first
   // limits::kDeadLetterProblemSizeMax bytes are stored.

@@ -20,7 +20,7 @@ struct TransactionSettings {
 class ProducerIdSource {
  public:
   virtual ~ProducerIdSource() = default;
-  // Returns nothing when no id is available; a new block has been requested then, and the caller should retry later.
+  // Returns an unused producer id, or nothing while a new block of ids is being requested. The caller then retries.
   virtual std::optional<ProducerId> take() = 0;
 };
 

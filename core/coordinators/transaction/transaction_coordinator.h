@@ -128,9 +128,10 @@ class TransactionCoordinator final : public CoordinatorShard {
     uint64_t request_id = 0;
     Backoff backoff;
     CoordinatorMemory::Charge charge;
-    // A transaction is inherited if an earlier coordinator may have written its decision.
+    // True if an earlier coordinator may have written the decision to commit or abort.
     bool is_inherited = false;
-    // The flag is set once send_markers() has run, so any further wait is a backoff.
+    // True once send_markers() has run for the transaction. Before that, its markers must be due as soon as the
+    // decision is committed.
     bool was_due = false;
   };
   // The soft state is rebuilt from the hard state after a load or a rollback.
@@ -174,7 +175,7 @@ class TransactionCoordinator final : public CoordinatorShard {
     // An EndTxn is a retry if the transaction has already ended in the requested way, and the response was lost.
     bool is_retry = false;
   };
-  // Neither validation function is called while a transaction is ending.
+  // These functions validate an EndTxn request. They are not called while the transaction's markers are being written.
   [[nodiscard]] static EndTxnValidation validate_end_txn(const Transaction& txn, const ProducerIdAndEpoch& producer,
                                                          bool commit);
   [[nodiscard]] static EndTxnValidation validate_end_txn_v2(const Transaction& txn, const ProducerIdAndEpoch& producer,
@@ -203,7 +204,7 @@ class TransactionCoordinator final : public CoordinatorShard {
   std::optional<Instant> rolled_back_at_;
   SoftState soft_state_;
   uint64_t marker_request_count_ = 0;
-  // The shared pointer's value becomes null when this coordinator is destroyed.
+  // Replies that outlive this coordinator reach it through this pointer, which is set to null when it ends.
   std::shared_ptr<TransactionCoordinator*> self_;
   wire::Arena arena_;
   Instant now_;

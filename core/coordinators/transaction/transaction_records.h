@@ -9,8 +9,8 @@
 
 namespace ottla {
 
-// Only readers that know transactions v2 understand version 1. Version 0 leaves out previous_producer, next_producer
-// and client_version.
+// Only readers that know transactions v2 understand record version 1. Record version 0 leaves out previous_producer,
+// next_producer and client_version.
 void add_transaction(CoordinatorRecords& records, std::string_view id, const Transaction& transaction,
                      wire::Version version);
 void add_transaction_tombstone(CoordinatorRecords& records, std::string_view id);

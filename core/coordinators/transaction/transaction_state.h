@@ -28,8 +28,8 @@
 
 namespace ottla {
 
-// The numbers are Kafka's. Ottla never writes the last two, because an expired id gets a tombstone, and fencing is an
-// ordinary abort.
+// The statuses have Kafka's numbers. Ottla never writes the last two statuses, because an expired transactional id gets
+// a tombstone, and fencing is an ordinary abort.
 enum class TransactionStatus : int8_t {
   empty = 0,
   ongoing = 1,
@@ -53,8 +53,8 @@ inline size_t owned_size(const TopicPartition& partition) { return owned_size(pa
 struct Transaction {
   ProducerId producer = kNoProducer;
   ProducerEpoch epoch = kNoProducerEpoch;
-  // This producer id had the previous epoch, if the same producer continued from there. It is unset if another producer
-  // took over. It distinguishes a retry after a lost response from a fenced producer that tries to come back (KIP-360).
+  // The producer id before the last epoch bump, or unset if another producer took over the transactional id. It
+  // distinguishes a retry after a lost response from a fenced producer that tries to come back (KIP-360).
   ProducerId previous_producer = kNoProducer;
   // If the epoch of `producer` is exhausted, this field holds the producer's next id while the transaction ends.
   ProducerId next_producer = kNoProducer;

@@ -40,7 +40,7 @@ struct ClassicMember {
   std::vector<Protocol> protocols;
   std::string assignment;
 
-  // A new member has not received its id yet, so it cannot send heartbeats.
+  // A new member is waiting for its first JoinGroup response, and cannot send heartbeats yet.
   bool is_new = false;
   // These are the replies to the member's JoinGroup and SyncGroup requests while those requests wait.
   GroupReplyPtr awaiting_join;
@@ -71,7 +71,7 @@ class ClassicGroup {
   bool is_initial_rebalance = false;
   // The initial rebalance delay is extended if a member has joined since its last extension.
   bool new_member_added = false;
-  // The initial rebalance delay may still be extended by this much.
+  // The wait for more members before an empty group's first rebalance may still be extended by this much.
   Duration initial_delay_remaining;
   int32_t generation = 0;
   std::optional<std::string> protocol_type;
@@ -95,7 +95,7 @@ class ClassicGroup {
   // The group's memory is charged to the user who joined last.
   std::string owner;
 
-  // The group id counts three times, because ClassicGroups keeps two more copies of it.
+  // The memory estimate counts the group id three times, because ClassicGroups keeps two more copies of the id.
   [[nodiscard]] auto owned_parts() const {
     return std::tie(id_, id_, id_, protocol_type, protocol, leader, members, static_members, pending,
                     pending_sync_members, topics);

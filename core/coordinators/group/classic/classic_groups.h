@@ -40,7 +40,8 @@ class ClassicGroups final : public GroupKind {
   [[nodiscard]] const ClassicGroup* find(std::string_view group) const;
   // Describes a group. `out` keeps views into the group, which are valid until the next turn of the event loop.
   static void describe(const ClassicGroup& group, wire::Arena& arena, wire::DescribeGroupsResponse::Group& out);
-  // Writes an empty group for each id. No group of any kind may have one of these ids. Returns the error of the write.
+  // Writes the record of an empty classic group for each id. The ids must not be in use. Returns the error of the
+  // write.
   ErrorCode create_empty(const std::set<std::string>& ids);
 
   // --- Upgrade and downgrade. The caller writes the records.

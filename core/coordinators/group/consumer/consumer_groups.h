@@ -71,7 +71,7 @@ class ConsumerGroups final : public ReconcilingGroups<ConsumerProtocol> {
     // These topic names have yet to be matched against the expression.
     std::vector<std::string> candidates;
     CoordinatorMemory::Charge charge;
-    // The group's list of matching topics was last filtered with the permissions of this member.
+    // This member's permissions were the last to filter the group's list of matching topics.
     std::string resolver;
 
     [[nodiscard]] size_t memory_size(std::string_view pattern) const {
@@ -82,13 +82,13 @@ class ConsumerGroups final : public ReconcilingGroups<ConsumerProtocol> {
   struct SoftState {
     // GroupContext::topics_changed had this value when the group's subscriptions were last compared with the topics.
     std::optional<Offset> topics_changed;
-    // The key is the regular expression.
+    // Maps each regular expression that a member subscribes with to the topics that it matches.
     std::map<std::string, Matches> matches;
   };
   struct Update : MemberUpdate {
-    // The client's reply is needed to authorize topics.
+    // The reply to the heartbeat also checks which topics its client may access.
     const GroupReply* client = nullptr;
-    // Maps each regular expression of the whole group to its topics.
+    // Maps the regular expression of every member of the group to the topics that it matches.
     std::map<std::string, std::vector<std::string>, std::less<>> patterns;
     // If a regular expression is not fully resolved yet, a later heartbeat continues the work.
     bool has_unresolved_patterns = false;

@@ -61,8 +61,8 @@ class CommittedOffsets {
   template <class Request, class Response>
   void commit(const Request& request, ErrorCode validation_error, const ProducerIdAndEpoch& transaction,
               std::optional<Timestamp> expires_at, Timestamp wall, GroupReplyPtr reply);
-  // The sorted partitions in which a group may have an offset. known_partitions() returns nothing if there are
-  // `count_max` or more.
+  // The sorted partitions in which a group may have an offset. known_partitions() returns nothing if the group has
+  // `count_max` or more of them.
   using KnownPartitions = std::optional<std::vector<std::pair<std::string_view, int32_t>>>;
   [[nodiscard]] KnownPartitions known_partitions(std::string_view group, size_t count_max) const;
   void fetch_partition(const OffsetKeyView& key, bool require_stable, bool marks_copies,

@@ -19,9 +19,9 @@
 
 namespace ottla {
 
-// Returns the partitions of a topic that the subscriber of this rank gets, in ascending order. If the topic has at most
-// 64 partitions, every subscriber gets all, so that none is idle while there is a backlog. In a larger topic the
-// subscribers' ranges overlap evenly and cover the topic.
+// Returns the sorted partitions of a topic that one subscriber gets. `rank` is its index among the subscribers. If the
+// topic has at most 64 partitions, every subscriber gets all, so that none is idle while there is a backlog. In a
+// larger topic the subscribers' ranges overlap evenly and cover the topic.
 std::vector<int32_t> share_assignment(size_t partition_count, size_t subscriber_count, size_t rank);
 
 class ShareGroups final : public GroupKind {

@@ -33,7 +33,7 @@ class ShareOffsets {
   void remove(const wire::DeleteShareGroupOffsetsRequest& request, GroupReplyPtr reply);
   ErrorCode remove_group(std::string_view group);
 
-  // From `start` on, tick() looks for the state of deleted topics, and removes it.
+  // Makes tick() remove the share state of deleted topics, beginning at the time `start`.
   void schedule_cleanup(Instant start);
   void tick(Instant now);
   [[nodiscard]] Instant next_deadline() const { return cleanup_at_; }
@@ -52,7 +52,6 @@ class ShareOffsets {
   const GroupContext& context_;
   CoordinatorWriter& writer_;
   const ShareState& hard_state_;
-  // store() reuses this buffer.
   CoordinatorRecords records_;
   Instant cleanup_at_ = Instant::never();
   SharePartitionKey cleanup_from_{};

@@ -16,7 +16,7 @@ void append_record_part(const M& part, wire::Version version, BytesBuffer& out) 
 }
 template <wire::WireMessage K, wire::WireMessage V>
 void add_record(CoordinatorRecords& records, const K& key, const V& value, wire::Version version) {
-  // Each key repeats the group id, so an oversized batch must not grow any further.
+  // Nothing is added once the records exceed a batch. Each key repeats the group id, so they could become huge.
   if (records.is_oversized()) return;
   records.add([&](BytesBuffer& out) { append_record_part(key, 0, out); },
               [&](BytesBuffer& out) { append_record_part(value, version, out); });

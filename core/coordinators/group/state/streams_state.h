@@ -40,7 +40,7 @@ struct StreamsGroup {
   int32_t epoch = 0;
   // The hash covers the topics of the topology.
   int64_t metadata_hash = 0;
-  // This is the topology's epoch while all its topics exist and have matching partition counts.
+  // Holds the topology's epoch while all its topics exist and have matching partition counts, and else kNotReady.
   int32_t validated_topology_epoch = kNotReady;
   // The number of standby replicas is unset during the initial rebalance delay.
   std::optional<int64_t> standby_replicas;

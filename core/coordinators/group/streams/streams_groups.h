@@ -61,8 +61,8 @@ class StreamsGroups final : public ReconcilingGroups<StreamsProtocol> {
     Instant delayed_until;
     Instant next_creation;
     std::string creation_refusal;
-    // A change of this counter tells members that their list of endpoints is stale. The counter starts at a
-    // random value, so that it differs after a load.
+    // A change of this counter tells members that their list of interactive query endpoints is stale. The counter
+    // starts at a random value, so that the next coordinator does not repeat its values.
     uint32_t endpoint_changes = 0;
     std::optional<std::string> shutdown_requester;
     CoordinatorMemory::Charge charge;

@@ -92,7 +92,7 @@ struct StreamsStatus {
 // A topology applied to the topics of a cluster. The counts are empty if source topics are missing, or if partition
 // counts do not match.
 struct ConfiguredTopology {
-  // The tasks can run only if there is no problem.
+  // If a problem is set, it says why the topology's tasks cannot run yet.
   std::optional<StreamsStatus> problem;
   // There is one task count for each subtopology.
   std::vector<int32_t> task_counts = {};
