@@ -45,7 +45,7 @@ struct Partition {
   int64_t size = 0;
   // The replicas that are not in the ISR.
   std::vector<int32_t> lagging{};
-  // Balancing does not move a pinned partition.
+  // A partition is pinned if its replicas were chosen by hand. Balancing does not move it.
   bool is_pinned = false;
 };
 

@@ -34,7 +34,7 @@ class AutoBalancer {
       : node_(node), jobs_(jobs), sink_(sink), changed_at_(now) {}
 
   void on_usage(BrokerId broker, const DiskUsage& usage) { usage_[broker] = usage; }
-  // The balancer needs no deadline, because heartbeats cause regular turns.
+  // The balancer sets no timer, because broker heartbeats wake the event loop often enough.
   [[nodiscard]] bool is_due(Instant now) const { return now >= next_step_; }
   // Returns the moves to start now. They are valid for `image`.
   std::vector<PlannedMove> step(const ImagePtr& image, const BrokerSessions& sessions, Instant now);
@@ -53,7 +53,7 @@ class AutoBalancer {
   [[nodiscard]] std::string find_outage(const MetadataImage& image) const;
   // Reassignments that cannot complete.
   struct StuckMoves {
-    // The stuck moves that the controller may cancel or give another target.
+    // The stuck reassignments that the controller may cancel or redirect to other brokers.
     std::vector<PlannedMove> changed;
     size_t other_count = 0;
   };

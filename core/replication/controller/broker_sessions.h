@@ -24,7 +24,8 @@
 
 namespace ottla {
 
-// Whether the journal positions that a broker reports differ from those that the image has for it.
+// Whether a broker reports other journal positions than the metadata image has for it. A journal position is the last
+// durable frame in the journal of a data directory.
 [[nodiscard]] bool are_new_positions(const MetadataImage& image, BrokerId broker,
                                      const std::vector<DirectoryPosition>& positions);
 
@@ -71,7 +72,7 @@ class BrokerSessions {
   void forget(BrokerId broker) { sessions_.erase(broker); }
   void postpone(BrokerId broker);
 
-  // Whether expired() will return the broker if it stays silent.
+  // Whether the controller keeps a session for the broker, which expires unless the broker sends heartbeats.
   [[nodiscard]] bool is_watched(BrokerId broker) const { return sessions_.contains(broker); }
   // `waiting_count` returns how many responses to a broker wait for their commits.
   void check_invariants(const InvariantCheck& check, const std::function<int64_t(BrokerId)>& waiting_count) const;

@@ -55,13 +55,14 @@ struct RegisterBroker {
   std::vector<FeatureRange> features = registered_features();
   // How the broker's previous incarnation ended. This decides whether its replicas stay in their ELRs.
   ShutdownKind last_shutdown = ShutdownKind::power_lost;
-  // True if the controller's own node has checked the broker's invitation. The flag is never sent to another node.
+  // True if the controller's own node has verified the broker's invitation to join a secure cluster. The flag is never
+  // sent to another node.
   bool is_invited = false;
   // `machine`, `full` and `stalled` mean the same as in BrokerImage.
   std::string machine{};
   std::vector<Uuid> full{};
   std::vector<Uuid> stalled{};
-  // The journal positions that the broker found in its data directories at startup.
+  // How far the journal of each data directory reached when the broker started.
   std::vector<DirectoryPosition> positions{};
 };
 struct BrokerHeartbeat {
@@ -73,7 +74,7 @@ struct BrokerHeartbeat {
   bool wants_shutdown = false;
   // The broker's logs of the partitions that need unclean recovery.
   std::vector<ReplicaLogInfo> log_infos{};
-  // The disk usage is sent only if it is new to this controller.
+  // The broker sends its disk usage only if the active controller does not have these figures yet.
   std::optional<DiskUsage> usage{};
   std::vector<DirectoryPosition> positions{};
   // The broker's wall clock. Earlier releases do not send it.

@@ -55,7 +55,7 @@ void add_changes(Operation& operation, const ConfigResource& resource, const Con
 // This function writes this node's values for the settings that the image lacks, and removes per-broker overrides.
 void write_cluster_wide_settings(Operation& operation);
 // Whether the setting must be kept when a request resets the others to their defaults. That applies to cluster-wide
-// settings and to those of a mirror.
+// settings and to those that configure mirroring.
 bool is_required_config(const Operation& operation, const ConfigResource& resource, std::string_view name);
 
 // Returns the current value of a list setting, which may be its default, so that entries can be added or removed.

@@ -58,16 +58,17 @@ namespace ottla {
 class ControllerRuntime final : public ControllerChannel, private ReplicatedLog::Observer {
  public:
   struct Options {
-    // The incarnation of this node's broker, or zero if it has none. No image is published before it is registered.
+    // The incarnation of this node's broker, or zero if the node has no broker. No image is published before that
+    // incarnation is registered.
     Incarnation incarnation{};
     // `node`, `entropy`, `sink` and `log` must outlive the runtime.
     const SettingValues* node = nullptr;
     Entropy* entropy = nullptr;
     LogSink* sink = nullptr;
     ReplicatedLog* log = nullptr;
-    // The leadership check is null if no other node can become the leader.
+    // Confirms that this node still leads the metadata log. It is null if no other node can become the leader.
     LeadershipCheck* check = nullptr;
-    // If admin credentials are set, this node secures the cluster with them when it becomes the leader.
+    // If these credentials are set, this node turns on security and creates the admin user when it becomes the leader.
     std::optional<AdminCredentials> admin{};
     // `jobs` must outlive the runtime. If it is null, the work of jobs is done synchronously.
     Jobs* jobs = nullptr;
@@ -123,7 +124,8 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   // The reason is set if the metadata log cannot be read or contradicts itself. The node must then stop.
   [[nodiscard]] const std::optional<std::string>& failed() const { return failed_; }
 
-  // Both checks are defined in controller_invariants.cc. The second one holds only right after take_responses().
+  // These invariant checks are defined in controller_invariants.cc. check_no_response_is_due() holds only right after
+  // take_responses().
   void check_invariants(const InvariantCheck& check) const;
   void check_no_response_is_due(const InvariantCheck& check) const;
 
@@ -247,7 +249,7 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   std::deque<std::unique_ptr<MetadataDelta>> to_publish_;
   // The delta that take_committed() returned last, which the owner may still be using.
   std::unique_ptr<MetadataDelta> taken_;
-  // The committed end is 0 until the log has first reported it.
+  // The metadata log is committed up to this offset, which is 0 until the log first reports a commit.
   Offset committed_end_{0};
   std::optional<LeaderEpoch> leader_epoch_;
   Offset epoch_start_{0};
@@ -278,11 +280,11 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   Instant reconcile_at_;
   Instant balance_at_;
   Instant positions_at_;
-  // The end of the last record with journal positions.
+  // The end offset of the last metadata record that stores the brokers' journal positions.
   Offset positions_end_{0};
-  // True if a heartbeat has reported journal positions that are not recorded yet.
+  // True if a heartbeat has reported journal positions that are not in the metadata log yet.
   bool has_new_positions_ = false;
-  // The end of the image in which reconciliation last found nothing to do.
+  // The end offset of the last image in which reconcile_partitions() found nothing to do.
   Offset reconciled_end_{0};
   uint64_t last_request_ = 0;
   // These responses wait for the records that they depend on to be committed.

@@ -18,7 +18,7 @@ class ImageLoad final : public Job {
  public:
   static constexpr std::string_view kName = "load metadata image";
 
-  // `before` is null if nobody needs the changes.
+  // `before` is the image to compute the changes from, or null if nobody needs them.
   ImageLoad(ImagePtr before, ReplicatedLog::Snapshot snapshot);
   ImageLoad(ImagePtr before, ImagePtr image);
 
@@ -35,7 +35,7 @@ class ImageLoad final : public Job {
   MetadataResult<> apply_some();
 
   ImagePtr before_;
-  // The snapshot keeps only the batches that are not applied yet.
+  // Batches are removed from this snapshot as they are applied to the new image.
   ReplicatedLog::Snapshot snapshot_;
   std::unique_ptr<MetadataDelta> loading_;
   DecompressionScratch scratch_;

@@ -86,13 +86,13 @@ struct Operation {
   // The authorizer and the client are null if the request needs no authorization.
   const Authorizer* authorizer = nullptr;
   const ForwardedRequest* client = nullptr;
-  // The quorum is null if there are no other nodes.
+  // The leader's view of the metadata quorum, or null if there are no other nodes.
   const LeadershipCheck* quorum = nullptr;
   // True if a data directory of this node is on a case-insensitive file system.
   bool disk_ignores_case = false;
 
   RecordList records;
-  // The first permission that authorize() has denied. It is kept for the log.
+  // The first permission that authorize() has denied. It is kept so that the denial can be logged.
   std::optional<DeniedAction> denied_action{};
 
   OperationProgress progress{};
@@ -169,11 +169,11 @@ struct OperationContext {
   const BrokerSessions& sessions;
   Entropy& entropy;
   Offset next_offset;
-  // The quorum is null if there are no other nodes.
+  // The leader's view of the metadata quorum, or null if there are no other nodes.
   const LeadershipCheck* quorum = nullptr;
   // The authorizer for the image. If it is null, clients may do everything.
   const Authorizer* authorizer = nullptr;
-  // The admin credentials are set if the cluster has to be secured.
+  // If these credentials are set, the controller turns on security and creates the admin user with them.
   const AdminCredentials* admin = nullptr;
   // The budget of one step.
   int64_t work_max = INT64_MAX;
@@ -202,8 +202,8 @@ ControllerResult start_moves(const OperationContext& context, std::span<const Pl
 ControllerResult force_leader(const OperationContext& context, const ForcedElection& election);
 // Returns the first records of an empty metadata log.
 ControllerResult bootstrap(const OperationContext& context);
-// Returns the records that an existing cluster lacks, because an earlier version wrote its log or because it has to be
-// secured.
+// Returns the metadata records that an existing cluster lacks, because an earlier release wrote its log or because
+// security has to be turned on.
 ControllerResult upgrade(const OperationContext& context);
 
 }  // namespace ottla

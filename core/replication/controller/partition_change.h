@@ -87,7 +87,7 @@ struct PartitionChange {
   std::optional<BrokerId> leader;
   std::optional<std::vector<BrokerId>> isr;
   std::optional<std::vector<BrokerId>> elr;
-  // The list holds the last leader while the partition has none, and is empty otherwise.
+  // While the partition has no leader, the list holds the broker that led it last. Otherwise the list is empty.
   std::optional<std::vector<BrokerId>> last_leader;
   std::optional<Assignment> assignment{};
   // True if the new leader may lack acknowledged records.

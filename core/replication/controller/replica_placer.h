@@ -25,7 +25,7 @@ class ReplicaPlacer {
   // refuse. Partitions of a topic that is refused later count as well. `existing_count` is the number of partitions
   // that the topic already has.
   ApiError check_partition_limit(size_t partition_count, size_t existing_count = 0);
-  // Checks that each of the brokers may take one more replica, and counts it.
+  // Checks that each broker stays within its replica limit with one more replica, and adds that replica to its count.
   ApiError check_replica_limit(std::span<const BrokerId> brokers);
 
   // Returns the replication factor for a request that names none, which is default.replication.factor. If that setting
@@ -53,7 +53,7 @@ class ReplicaPlacer {
     size_t follower_count = 0;
   };
 
-  // Takes the next suitable broker of the rack. At most `beside_max` of the `taken` brokers may be on its machine.
+  // Returns the rack's next suitable broker, which shares its machine with at most `beside_max` of the `taken` brokers.
   const BrokerImage* take(Rack& rack, const std::vector<BrokerId>& taken, bool active_only, size_t beside_max = 0);
 
   const MetadataImage& image_;

@@ -26,8 +26,8 @@ enum class VoterChange : uint8_t {
   written,
   // The node to add is already a voter, or the node to remove is not one.
   no_change,
-  // The request is recorded, and is final once voters_committed() is true. Two voters would be less available than one,
-  // so the node is promoted only together with a third node.
+  // The request to add the voter is in the log, and is final once voters_committed() is true. Two voters would be less
+  // available than one, so the node is promoted only together with a third node.
   awaits_third_voter,
   // The caller should try again. Another change may be under way, or a majority of the new voters may lag. If the
   // leader itself is to be removed, it has begun to transfer the leadership, and the next leader can remove it.

@@ -25,7 +25,7 @@ class ElectionState {
   // Returns the epoch in which the node takes part. It is -1 until the node has voted or followed a leader since it
   // started.
   [[nodiscard]] LeaderEpoch epoch() const { return epoch_; }
-  // A vote whose write has failed may be on disk anyway. So the vote binds the node, and is written again before
+  // A vote whose write has failed may be on disk anyway. So the node must honor that vote, and writes it again before
   // anything depends on it.
   [[nodiscard]] const Vote& vote() const { return vote_; }
   [[nodiscard]] bool is_vote_durable() const { return is_vote_durable_; }
@@ -41,7 +41,8 @@ class ElectionState {
 
   void on_epoch_reported(LeaderEpoch epoch) { reported_epoch_ = std::max(reported_epoch_, epoch); }
 
-  // This check runs before quorum-state is written, and again afterwards.
+  // Asserts that the epoch does not go back and the node does not vote twice. It runs before and after each write of
+  // quorum-state.
   void assert_may_record(const Vote& next) const {
     OTTLA_ASSERT(next.epoch >= vote_.epoch, next.epoch, vote_.epoch);
     const bool has_voted = next.epoch == vote_.epoch && vote_.candidate.id != kNoBroker;
@@ -94,8 +95,8 @@ class ElectionTimer {
   void postpone(Duration time) { deadline_ = deadline_ + time; }
   void reset_backoff() { round_count_ = 0; }
 
-  // Leaves a leader whose process has exited out of the staggering, so that no voter waits for its slot. With
-  // kNoBroker, no slot is skipped.
+  // Voters start elections one after the other. This call skips the turn of a leader whose process has exited, so that
+  // no voter waits for it. With kNoBroker, nobody is skipped.
   void skip_slot_of(BrokerId node) { skipped_ = node; }
   [[nodiscard]] BrokerId skipped() const { return skipped_; }
 

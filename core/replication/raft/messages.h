@@ -33,7 +33,7 @@ struct BootstrapRequest {
 };
 
 struct BootstrapResponse {
-  // The round is copied from the request.
+  // Echoes the round number of the BootstrapRequest.
   uint64_t round = 0;
   Voter node;
   bool is_empty = false;
@@ -48,7 +48,7 @@ struct VoteRequest {
 };
 
 struct VoteResponse {
-  // The epoch is copied from the request.
+  // Echoes the epoch of the VoteRequest.
   LeaderEpoch epoch = kNoLeaderEpoch;
   bool pre_vote = false;
   bool granted = false;
@@ -84,7 +84,7 @@ struct StreamRequest {
 struct StreamResponse {
   LeaderEpoch epoch = kNoLeaderEpoch;
   uint64_t stream = 0;
-  // The log position is copied from the request.
+  // Echoes the follower's log position from the StreamRequest.
   LogPosition requested;
   // If the logs match, batches follow. Otherwise the follower truncates its log, and sends a new request.
   bool matches = false;

@@ -52,15 +52,15 @@ class MetadataLog {
   [[nodiscard]] Offset high_watermark() const { return high_watermark_; }
   void advance_high_watermark(Offset offset);
   void store_high_watermark();
-  // Returns the current high watermark, or the one in the journal if that is higher.
+  // Returns the current high watermark, or the one that the data directory's journal has stored if that is higher.
   [[nodiscard]] Offset known_committed_end() const { return std::max(high_watermark_, log_->last_high_watermark()); }
 
-  // Returns the checksum of the batch that began the epoch, or 0 if that is no longer known. Voters that have forgotten
-  // an epoch may use its number again, and the checksum tells the two epochs apart.
+  // Returns the checksum of the batch that began the epoch, or 0 if that is no longer known. Voters that have lost
+  // their state may use an epoch number again, and the checksum tells the two epochs apart.
   [[nodiscard]] uint32_t epoch_id(LeaderEpoch epoch) const;
   void note_epoch_start(const BatchView& batch, LeaderEpoch epoch);
 
-  // This reader serves followers and startup. The log's observer has a reader of its own.
+  // This reader is used at startup and to send batches to followers. The controller reads with a separate one.
   RecordsReader& reader() { return reader_; }
   // Whether the batches are whole, and their checksums match.
   bool are_intact(BytesView batches);
@@ -88,7 +88,7 @@ class MetadataLog {
   [[nodiscard]] const QuorumSnapshots& snapshots() const { return snapshots_; }
 
  private:
-  // The partition is stored because every turn needs it, and its name is so long that constructing it would allocate.
+  // The metadata log's TopicPartition is cached, because every turn needs it and constructing its long name allocates.
   const TopicPartition partition_;
   LogDirectory& directory_;
   Log* log_ = nullptr;

@@ -125,7 +125,7 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   [[nodiscard]] Offset committed_end() const override { return context_.log.high_watermark(); }
   [[nodiscard]] Offset last_stable_offset() const override { return context_.log.high_watermark(); }
   [[nodiscard]] std::optional<LeaderEpoch> leading() const override;
-  // Drops the log no further than to the end of the older of the two retained snapshots.
+  // Deletes the start of the log up to `end`, but never beyond the end of the older of the two retained snapshots.
   LogResult<> drop_prefix(Offset end) override;
   std::optional<Snapshot> take_snapshot() override { return context_.log.snapshots().take_found_snapshot(); }
   [[nodiscard]] bool should_snapshot() const override;
@@ -156,7 +156,7 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   // The leader that this node followed last. It is remembered during the election that replaces it.
   struct LastLeader {
     BrokerId id = kNoBroker;
-    // The time of the last message from that node, whatever its role was then.
+    // The time of the last message from the former leader, even if it no longer led when it sent that message.
     Instant last_contact;
     // The high watermark that the leader had reported when this node stopped following it. The leader's last message
     // and its exit may arrive in one turn, and those records are still committed.
@@ -169,7 +169,7 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
     BrokerId to;
   };
 
-  // What the observer has been notified of.
+  // The events that were already reported to the log's observer.
   struct Notified {
     bool failure = false;
     bool snapshot = false;

@@ -15,7 +15,7 @@ namespace ottla {
 
 // --- Bootstrap
 
-// What the other configured voters have reported to this node.
+// What a node knows when it decides whether to bootstrap a new cluster.
 struct BootstrapState {
   Voter self;
   // The number of configured voters, including this node.
@@ -89,8 +89,8 @@ bool needs_snapshot(const LogPosition& follower, Offset log_start, LeaderEpoch b
 // True if the follower's log is a prefix of the leader's. `leader_end` is where the follower's last epoch ends in the
 // leader's log.
 bool log_matches(const LogPosition& follower, const EpochEnd& leader_end);
-// Whether the follower's last epoch only shares its number with the leader's epoch, and is really another one. An id is
-// 0 if it is not known (MetadataLog::epoch_id()).
+// Whether the follower's last epoch has the number of one of the leader's epochs, but began with a different batch. The
+// arguments are from MetadataLog::epoch_id(), and are 0 if unknown.
 bool is_reused_epoch(uint32_t leader_epoch_id, uint32_t follower_epoch_id);
 // Returns the offset to which a follower truncates a log that does not match, before it sends a new request.
 // `leader_end` is from the leader's response, and `own_end` is where that epoch ends in the follower's log. Returns

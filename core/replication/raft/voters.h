@@ -91,8 +91,8 @@ struct QuorumMembers {
   // The old directories of voters that came back with new disks. The next change makes such a node a voter again, also
   // if another leader writes it.
   VoterSet replaced{};
-  // The initial voters that have not voted yet, in a cluster that one of them has bootstrapped alone. No other node takes
-  // their places. Their directories are not known.
+  // If one node has bootstrapped the cluster alone, these are the other initial voters that have yet to be promoted. No
+  // other node takes their places. Their directory ids are not known.
   VoterSet awaited{};
 
   friend bool operator==(const QuorumMembers&, const QuorumMembers&) = default;

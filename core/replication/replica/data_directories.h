@@ -83,7 +83,7 @@ struct DataDirectoryOptions {
   std::optional<std::string> cluster_id;
   // The value of `ottla.joined` for directories that are formatted now.
   bool joined = false;
-  // `recovery` and `founding` are used only if all directories are new.
+  // `recovery` and `founding` are written to meta.properties only if all data directories are new.
   Offset recovery{0};
   Uuid founding{};
   // True if there is no other node from which this one could get the metadata log.
@@ -94,7 +94,7 @@ struct DataDirectoryOptions {
 struct DirectoryError {
   // The message tells the operator which directory is affected, what is wrong, and what was expected.
   std::string text;
-  // The I/O error is not set if the directory is readable but is the wrong one.
+  // The I/O error is unset if the directory is readable but fails a check, such as that of its cluster id.
   std::optional<IoError> cause;
 };
 // Returns the meta.properties of the first formatted directory. The call blocks, and changes nothing.

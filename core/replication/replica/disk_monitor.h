@@ -49,7 +49,7 @@ class DiskMonitor {
   bool was_full_ = false;
   std::optional<bool> holds_reserve_;
   Instant next_read_;
-  // The free space is read again when LogHost::written_size exceeds this value.
+  // The disk's free space is read again once the logs have written this many bytes in total (LogHost::written_size).
   int64_t read_at_size_ = 0;
   uint64_t seen_error_count_ = 0;
   Instant next_probe_ = Instant::never();

@@ -22,7 +22,7 @@ struct FolderCopy {
   std::map<std::string, int64_t> sizes;
   // The topic id is zero if the folder's partition.metadata is missing or damaged.
   TopicId topic_id;
-  // The change count from the folder's side file, if that is readable.
+  // The number of truncations and segment replacements that the folder's side file records, if that file is readable.
   std::optional<uint32_t> change_count;
 
   // The call blocks on disk I/O.
@@ -34,8 +34,8 @@ struct FolderCopy {
 enum class FolderChoice : uint8_t {
   own,
   other,
-  // The metadata must decide. The folders belong to different topics, or the replica may have been created again after
-  // a disk failure.
+  // The cluster metadata decides which folder is used. The folders belong to different topics, or the replica may have
+  // been created again after a disk failure.
   by_metadata,
   // The folder was moved after a crash, so the journal has batches for files that are gone.
   moved_after_crash,

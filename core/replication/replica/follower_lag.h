@@ -32,14 +32,15 @@ class FollowerLag {
  public:
   // Updates the lag after the follower has reported its log end, or after the leader's log has grown.
   void measure(Offset end, Offset leader_end, Instant now);
-  // Records that the follower was sent batches up to `end`. They have arrived once the window has received `count`
-  // bytes.
+  // Records that the follower was sent batches up to `end`. They have arrived once the follower has received `count`
+  // bytes in total in this flow control window.
   void on_sent(Offset end, ReplicationWindow window, uint64_t count);
-  // Resets the send positions, because a new stream may use a new link, whose windows count from 0.
+  // Forgets what was sent to the follower, because a new stream may use a new link, whose byte counts restart at 0.
   void on_stream_opened() { sent_end_ = {}, last_sent_ = awaited_ = {}, awaits_first_stream_ = false; }
   // Records that the follower's link has closed, so its first stream request can no longer be in transit.
   void on_closed() { awaits_first_stream_ = false; }
-  // Records whether the follower is waiting for its link. `windows` is null if the link has closed.
+  // Records whether the follower is waiting for a busy link to deliver its batches. `windows` is null if the link has
+  // closed.
   void watch_link(const std::array<SendWindow, kReplicationWindowCount>* windows, bool has_stream, bool has_unsent,
                   Instant now);
 
@@ -54,7 +55,7 @@ class FollowerLag {
  private:
   struct Position {
     ReplicationWindow window = ReplicationWindow::in_sync;
-    // A count of 0 means that the position is not set.
+    // The total bytes sent in the flow control window up to this position, or 0 if the position is unset.
     uint64_t count = 0;
   };
 

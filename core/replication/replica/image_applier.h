@@ -53,7 +53,7 @@ class ImageApplier {
   // Like find_current(), but creates the replica if necessary, and begins to load its log. Returns null if the
   // partition is not on this broker, or if its log cannot be created now.
   Replica* get_or_create(const TopicIdPartition& partition, JobPriority load_priority);
-  // This overload is for background work, which starts from a log.
+  // Background work uses this overload, because it has a log at hand rather than a topic from the image.
   Replica* get_or_create(const Log& log);
 
   // Queues a partition whose replica has to be created again.
@@ -66,9 +66,9 @@ class ImageApplier {
   // The partitions of one topic that have yet to be handled.
   struct PendingPartitions {
     TopicId topic;
-    // The name is set only for a deleted topic.
+    // The topic's name is set only if the topic was deleted.
     std::string name{};
-    // An empty list stands for all partitions below `count`.
+    // The partitions to handle. An empty list stands for all partitions below `count`.
     std::vector<PartitionIndex> listed{};
     size_t count = 0;
     size_t next = 0;

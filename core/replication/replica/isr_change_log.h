@@ -40,7 +40,8 @@ class IsrChangeLog {
                   {"isr_size", isr_size},
                   {"leader_epoch", epoch.value()}});
   }
-  // Logs the counts when an interval has ended. This needs no deadline, because heartbeats cause regular turns.
+  // When an interval has ended, logs how many ISR changes were only counted. No timer is needed, because heartbeats
+  // wake the event loop often enough.
   void tick(Instant now) {
     if (now < interval_end_) return;
     if (added_count_ + removed_count_ > 0)

@@ -48,7 +48,7 @@ class LeaderTail {
   };
 
   Memory& all_;
-  // The runs are sorted by offset, and there may be gaps between them.
+  // The runs of consecutive batches are sorted by offset, and offsets may be missing between two runs.
   std::vector<Run> runs_;
 };
 

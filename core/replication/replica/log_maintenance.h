@@ -37,7 +37,7 @@ class LogMaintenance {
                  Entropy& entropy, size_t map_size_max)
       : table_(table), logs_(logs), applier_(applier), node_(node), entropy_(entropy), map_size_max_(map_size_max) {}
 
-  // Schedules the first rounds. Call tick() only after the stray logs have been set aside.
+  // Schedules the first rounds of retention and compaction. Call tick() only after the stray logs have been set aside.
   void begin(Instant now);
 
   // No compaction begins unless `is_clock_trusted`, because the clock decides when tombstones are removed.
@@ -66,13 +66,13 @@ class LogMaintenance {
   void stop();
 
  private:
-  // The pause between two steps of a round.
+  // The pause between two steps of a walk over all logs.
   static constexpr Duration kStep = Duration::from_ms(100);
   // The maximum number of logs that retention visits in one step.
   static constexpr size_t kLogsPerStepMax = 256;
   // The maximum number of replicas and segments that a search visits in one step.
   static constexpr size_t kSearchedPerStepMax = 8192;
-  // The maximum number of logs that a round loads at once.
+  // The maximum number of dormant logs that a round of retention loads at once.
   static constexpr size_t kLoadingMax = 4;
 
   struct DirtyLog {
@@ -102,8 +102,8 @@ class LogMaintenance {
 
   [[nodiscard]] Log* find_log(const TopicPartition& partition) const;
   [[nodiscard]] bool has_loaded_a_log() const;
-  // Returns the configured delay before the first round. If it is only the default, a shorter interval between rounds
-  // overrides it.
+  // Returns log.initial.task.delay.ms, the delay before retention and compaction first run. If the operator has not set
+  // it, begin() caps it at the interval between their rounds.
   [[nodiscard]] Duration initial_delay() const;
   [[nodiscard]] Duration retention_interval() const;
   [[nodiscard]] Duration compaction_interval() const;
@@ -124,7 +124,7 @@ class LogMaintenance {
   size_t map_size_max_;
   // Each data directory has one cleaner, which begin() creates.
   std::deque<Cleaner> cleaners_;
-  // The position of the running round of retention.
+  // How far the running round of retention has come in its walk over all logs.
   std::optional<PartitionLogs::Position> scan_;
   // The logs that the round of retention is loading, and waits for.
   std::vector<TopicPartition> loading_;

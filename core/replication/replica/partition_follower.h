@@ -19,7 +19,7 @@ namespace ottla {
 // A truncation that the leader asks for, and that has to wait for ReplicaRepair.
 struct BlockedTruncation {
   Offset offset;
-  // The verdict becomes `truncate` once the records have been copied.
+  // The verdict becomes `truncate` once ReplicaRepair has copied the affected records into a separate folder.
   TruncationVerdict verdict = TruncationVerdict::refuse;
   Instant judged_at{};
 };
@@ -63,7 +63,7 @@ class PartitionFollower {
   [[nodiscard]] std::optional<Offset> find_divergence(const ReplicationResponse::Partition& response,
                                                       const Log& log) const;
   void retry_after(Instant now, Duration delay);
-  // The backoff doubles with each call.
+  // Schedules the next stream request after a backoff, which doubles with each call.
   void retry_with_backoff(Instant now);
   void truncate(const ReplicationResponse::Partition& response, Log& log, Instant now);
   void truncate_fully(const ReplicationResponse::Partition& response, Log& log, Instant now);
@@ -87,8 +87,8 @@ class PartitionFollower {
     Offset log_start{};
   };
   Check latest_check_;
-  // The awaited check may be older than the latest, so that a log start that keeps rising cannot delay all checks
-  // forever.
+  // The leadership check that is confirmed next, once its log start is durable. Newer checks do not replace it, because
+  // a log start that keeps rising would then delay every confirmation.
   Check awaited_check_;
   uint64_t confirmed_check_ = 0;
   uint64_t reported_check_ = 0;

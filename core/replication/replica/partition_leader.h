@@ -128,8 +128,8 @@ class PartitionLeader {
   void end_streams(std::vector<ReplicationEnvelope>& out) const;
   // Counts the followers that have a stream, and are outside the maximal ISR.
   [[nodiscard]] size_t catching_up_count() const;
-  // Whether the follower has the record at `offset`, or will soon. An earlier leader may have deleted records
-  // there that this one still has.
+  // Whether the follower has the record at `offset`, or will soon. The follower may have deleted records under an
+  // earlier leader that this leader still has.
   [[nodiscard]] bool can_serve(BrokerId follower, Offset offset) const;
   // Starts a leadership check: every replica that may have been elected has to confirm that it still follows. Returns
   // the check's number, or 0 if there is no such replica. All calls in one turn share a check.
@@ -175,7 +175,8 @@ class PartitionLeader {
   };
   // Returns the next chunk to send to the follower. It has about `size_max` bytes, and at least one batch.
   Chunk next_chunk(BrokerId follower, const LocalState& local, Log& log, size_t size_max);
-  // Records that the follower's last chunk was sent. It has arrived once the window has received `count` bytes.
+  // Records that the follower's last chunk was sent. It has arrived once the follower has received `count` bytes in
+  // total in this flow control window.
   void on_sent(BrokerId follower, ReplicationWindow window, uint64_t count);
   // Keeps the batches that one write has appended in memory, until they are sent to the ISR.
   void on_appended(std::span<const LeaderAppend> appends, std::span<const AppendedBatch> appended);
@@ -200,11 +201,12 @@ class PartitionLeader {
 
   // --- Before the epoch begins, while the leader's log may lack committed records (Log::may_lack_records())
 
-  // Records whether the follower has more records than the leader. The request opens no stream.
+  // Notes from a follower's request whether it has more records than the leader, for seek_successor(). No stream is
+  // opened.
   void compare_log(BrokerId follower, int64_t broker_epoch, const ReplicationRequest::Partition& request,
                    const Log& log);
-  // Selects the silent followers that the leader waits for. `electable` means those that are or were in the ISR or the
-  // ELR.
+  // Says for which followers seek_successor() waits until they report their logs. `electable` means those that are or
+  // were in the ISR or the ELR.
   enum class Awaited : uint8_t { all, electable, none };
   // Requests to add the follower with the most records to the ISR, so that resign() can succeed. Returns false if there
   // is no successor to wait for.
@@ -215,27 +217,28 @@ class PartitionLeader {
     BrokerId id = kNoBroker;
     // A follower in the ISR or the ELR has every acknowledged record.
     bool in_isr_or_elr = false;
-    // The stream number is 0 while the follower has no stream.
+    // The number of the follower's replication stream, or 0 while it has none.
     StreamNumber stream{};
     // The follower's broker epoch and log start, as of when it opened the stream.
     int64_t broker_epoch = -1;
     Offset log_start{};
     Offset sent_end{};
-    // The end of the removed tombstones in the leader's log, as of when the stream began.
+    // When the follower's stream began, compaction had removed tombstones from the leader's log up to this offset.
     Offset removed_tombstones_end{};
     // True if the follower began with an empty log, and got all its records from this leader. Then it cannot have a
     // value whose tombstone an earlier leader has removed.
     bool is_copy = false;
-    // A follower whose log ends below this offset has to drop it and start over (find_inherited_gap()).
+    // A follower whose log ends below this offset may have missed a tombstone that an earlier leader removed. It has to
+    // drop its log and start over (find_inherited_gap()).
     Offset gap_end{};
     Offset sent_high_watermark{};
     Offset sent_log_start{};
     uint64_t sent_check = 0;
     uint64_t confirmed_check = 0;
-    // The follower may join the ISR only after it has confirmed this check, which proves that it has stored the log
-    // start.
+    // The follower may join the ISR only after it has confirmed this leadership check, which proves that it has stored
+    // the leader's log start.
     uint64_t log_start_check = 0;
-    // The window in whose queue the follower is waiting, if any.
+    // The flow control window in which the follower is queued for sending, if any.
     std::optional<ReplicationWindow> queued_in{};
     PendingUpdate queued_with = PendingUpdate::none;
     FollowerLag lag{};
@@ -244,7 +247,7 @@ class PartitionLeader {
     // seek_successor() waits for followers that were once electable. Lowering min.insync.replicas empties the ELR, and
     // must not end that wait.
     bool was_electable = false;
-    // The offset up to which the follower could extend the leader's log. It is set by compare_log().
+    // The follower's log end if it has more records than the leader, and else the leader's. It is set by compare_log().
     std::optional<Offset> compared_end{};
   };
 
@@ -253,8 +256,8 @@ class PartitionLeader {
     const Offset removed_end = log.compaction.removed_tombstones_end();
     return end < follower.gap_end || (end < removed_end && follower.removed_tombstones_end < removed_end);
   }
-  // Looks in the follower's next `batches` for signs that an earlier leader has removed records. Returns the end of the
-  // first such batch, if the follower may have records from before that removal.
+  // Looks in the follower's next `batches` for missing offsets, which show that an earlier leader may have removed
+  // tombstones. Returns the end of the first such batch, if the follower may have records from before that removal.
   [[nodiscard]] std::optional<Offset> find_inherited_gap(const Follower& follower, BytesView batches) const;
   // Whether the controller may have elected the follower: it is in the ISR, the ELR or the pending ISR.
   [[nodiscard]] bool may_lead(const Follower& follower) const {
@@ -292,7 +295,7 @@ class PartitionLeader {
   // The first entry is the leader's own replica, and entry i + 1 belongs to followers_[i].
   std::vector<KnownReplica> known_;
   LeaderTail tail_;
-  // The reader fetches the batches that are not in the tail.
+  // Reads from the log those batches that the LeaderTail does not hold in memory.
   RecordsReader reader_;
   // The number of the latest leadership check.
   uint64_t check_ = 0;

@@ -55,7 +55,8 @@ class PartitionLogs {
 
   void begin_reconciling(const ImagePtr& first_image) { first_image_ = first_image; }
   void continue_reconciling();
-  // Reconciles one partition out of turn, because it is needed now. Doing so twice is harmless.
+  // Reconciles one partition's log with the first image ahead of the others, because it is needed now. Doing so twice
+  // is harmless.
   void reconcile(const TopicPartition& partition);
   [[nodiscard]] bool is_reconciling() const { return first_image_ != nullptr; }
 
@@ -63,7 +64,7 @@ class PartitionLogs {
   [[nodiscard]] TurnBudget& budget() { return budget_; }
   [[nodiscard]] const TurnBudget& budget() const { return budget_; }
 
-  // Returns the journal positions of the data directories that work and whose position is known.
+  // Returns how far the journal of each working data directory is durable, where that is known.
   [[nodiscard]] std::vector<DirectoryPosition> journal_positions() const;
   // Computes the disk usage by visiting every log. The caller fills in the free size.
   [[nodiscard]] DiskUsage disk_usage() const;
@@ -77,7 +78,7 @@ class PartitionLogs {
   ReplicaTable& table_;
   LogSink& sink_;
   TurnBudget budget_;
-  // The image is null before and after the reconciliation.
+  // The first metadata image after the start. It is held only while the logs are being reconciled with it.
   ImagePtr first_image_;
   Position reconciled_;
 };

@@ -45,9 +45,9 @@ enum class Isolation : uint8_t { uncommitted, committed, log_end };
 
 enum class DiskState : uint8_t {
   usable,
-  // According to the metadata, only the disk's reserve is left.
+  // The metadata marks the disk as full, which means that only its reserved space is left (disk_monitor.h).
   full,
-  // Less than half of the disk's reserve is left, whatever the metadata says.
+  // Less than half of the disk's reserved space is left, whether or not the metadata marks the disk as full.
   critical,
 };
 
@@ -68,7 +68,8 @@ struct ReplicaContext {
   IsrChangeLog isr_changes;
   SendWindows windows;
   LeaderTail::Memory tails;
-  // The bytes that producers have added to the backlog of followers that are catching up.
+  // The bytes that producers have added to the backlog of followers that are catching up. These bytes are exempt from
+  // Ottla's catch-up rate limit.
   size_t catch_up_credit = 0;
   // The replicas that have changed, each listed once, in the order of their first change.
   std::vector<LogNumber> changed;
@@ -136,8 +137,8 @@ class Replica {
   [[nodiscard]] bool is_high_watermark_current() const { return high_watermark_ >= epoch_start_; }
   [[nodiscard]] Offset last_stable_offset() const { return log_.last_stable_offset(high_watermark_); }
   // Asks the replicas that may have been elected to confirm that they still follow, because a leader that is cut off
-  // may have been replaced. Returns the check's number, or 0 if there is no such replica. A notice follows when the
-  // check is confirmed.
+  // may have been replaced. Returns the check's number, or 0 if there is no such replica. The replica is reported as
+  // changed when the check is confirmed.
   uint64_t request_leadership_check();
   [[nodiscard]] bool has_confirmed(uint64_t leadership_check) const {
     return as_leader_ == nullptr || as_leader_->confirmed_leadership_check() >= leadership_check;
@@ -187,7 +188,7 @@ class Replica {
   void on_log_notice(std::optional<JobId> job);
   // Requests an ISR change if one is due, and schedules the next timer.
   void poll();
-  // Does nothing if an earlier timer has replaced the one for `at`.
+  // Handles the timer that was set for `at`, unless an earlier timer has replaced it.
   void on_timer(Instant at);
   void on_progress(BrokerId follower, const ReplicationProgress::Partition& progress);
   void on_batches(BrokerId leader, const ReplicationBatches::Partition& data);

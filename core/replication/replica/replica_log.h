@@ -44,10 +44,10 @@ class ReplicaLog final : public ReplicatedLog {
   bool notified_failure_ = false;
   // The offset of a read that was requested while the log was not ready.
   std::optional<Offset> deferred_read_;
-  // A load lasts while the observer reads the log after this replica has become the leader.
+  // Describes the state machine's initial read of the log after this replica has become the leader.
   struct Load {
     Offset end;
-    // The end of the log's removed tombstones when the load began.
+    // When the state machine began to read, compaction had removed tombstones up to this offset.
     Offset removed_tombstones_end;
   };
   std::optional<Load> load_;

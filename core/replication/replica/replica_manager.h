@@ -59,7 +59,7 @@ class ReplicaManager {
     BrokerId self = kNoBroker;
     // The node's settings must outlive the manager.
     const SettingValues* node = nullptr;
-    // The maximum number of bytes in flight to a follower, per window.
+    // The maximum number of bytes in flight to a follower in each of its two flow control windows.
     size_t replication_window_size = 4 * limits::kMiB;
     // If consumers may fetch from followers, a new high watermark is sent to the followers without delay.
     bool fetch_from_follower = false;
@@ -162,7 +162,7 @@ class ReplicaManager {
   ReplicaContext context_;
   // This budget covers image changes, timers and closed links.
   TurnBudget budget_;
-  // This budget covers the work that changed replicas cause in other components.
+  // This budget limits how many changed replicas take_change_events() reports in one turn.
   TurnBudget notice_budget_;
   ReplicaTable table_;
   PartitionLogs logs_;

@@ -73,7 +73,7 @@ class ReplicaRepair {
   std::vector<DamageReport> reports(size_t directory);
   [[nodiscard]] uint64_t damaged_count() const { return damaged_count_; }
   [[nodiscard]] uint64_t repaired_count() const { return repaired_count_; }
-  // Returns the number of truncations that were refused.
+  // Returns how often a follower has refused to truncate committed records.
   [[nodiscard]] uint64_t refused_count() const { return refused_count_; }
 
  private:
@@ -86,7 +86,7 @@ class ReplicaRepair {
   };
   // A log that may lack committed records.
   struct Truncated {
-    // The time at which the replica, as the leader, began to wait for a successor.
+    // The time at which this leader began to wait for a replica with more records to take over.
     Instant waits_since = Instant::never();
     bool is_late = false;
   };
@@ -129,7 +129,7 @@ class ReplicaRepair {
     bool is_mended = false;
     Instant began{};
     Instant next_request{};
-    // The ranges that each broker has not answered yet. The next range to request is at the back.
+    // The offset ranges for which each broker has yet to send its batches. The next range to request is at the back.
     std::map<BrokerId, std::vector<OffsetRange>> unanswered{};
     std::map<Offset, Bytes> donated{};
     size_t donated_size = 0;
@@ -168,7 +168,7 @@ class ReplicaRepair {
   std::map<LogNumber, Failed> failed_;
   std::map<LogNumber, Truncated> truncated_;
   std::map<LogNumber, Diverged> diverged_;
-  // Only one divergent tail is copied at a time.
+  // The records that a follower is about to truncate are copied into a folder for one partition at a time.
   std::optional<Copying> copying_;
   std::map<TopicPartition, Found> found_;
   std::set<LogNumber> recopied_;

@@ -31,7 +31,7 @@ class ReplicaTable {
   explicit ReplicaTable(ReplicaContext& context) : context_(context) {}
 
   Replica& add(Log& log, const TopicId& topic);
-  // Does nothing if the log has no replica. Requests that wait for the replica get a notice, and find it gone.
+  // Destroys the log's replica, if it has one. Requests that wait for the replica are woken, and find it gone.
   void destroy(LogNumber number);
 
   // These functions return null if the replica is not in use. The replica may lag behind the metadata image.
@@ -39,7 +39,7 @@ class ReplicaTable {
   Replica* find(const TopicIdPartition& partition);
   // Unlike find(), this has no side effects.
   [[nodiscard]] const Replica* peek(const TopicIdPartition& partition) const;
-  // When a replica is destroyed, the last one takes its position.
+  // The order is not stable, because the last replica takes the place of one that is destroyed.
   [[nodiscard]] std::span<const std::unique_ptr<Replica>> all() const { return replicas_; }
 
   // Records that a request has asked for the replica. Background work does not count as use.

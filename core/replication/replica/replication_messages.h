@@ -99,7 +99,8 @@ struct ReplicationBatches {
     Bytes batches;
     Offset high_watermark;
     Offset log_start;
-    // The follower echoes this check while it follows in this epoch. It is 0 if there has been no check yet.
+    // The number of the leader's latest leadership check, or 0 if there has been none. The follower echoes it to
+    // confirm that it still follows in this epoch.
     uint64_t leadership_check = 0;
     // No producer retries a batch below this offset of the leader's log anymore (core/storage/log/producer_limit.h).
     Offset retries_start{};
@@ -125,7 +126,7 @@ struct RepairMessage {
   TopicId topic;
   PartitionIndex index;
   Offset start;
-  // A response may have a lower end than its request.
+  // The end of the offset range. A response may cover less than the requested range.
   Offset end;
   bool is_response = false;
   // All intact batches that the responding replica has between `start` and `end`.

@@ -81,7 +81,7 @@ struct KnownReplica {
   bool in_pending_isr = false;
 };
 
-// What the leader keeps of a replica's reported ends when a new leader epoch begins.
+// Returns empty ends, because the offsets that a replica reported in an earlier leader epoch no longer count.
 ReplicaEnds ends_in_new_epoch(const ReplicaEnds& reported);
 // Stands for an unset min.insync.replicas. The effective value is then 2 for three or more replicas, and otherwise 1.
 inline constexpr int32_t kUnsetMinIsr = 0;
@@ -149,7 +149,7 @@ struct LeaderAndIsr {
   // The replicas are in the order of preference.
   std::span<ReplicaStatus> replicas;
   BrokerId leader = kNoBroker;
-  // The last leader matters only while the partition has no leader.
+  // The broker that led the partition last. It matters only while the partition has no leader.
   BrokerId last_leader = kNoBroker;
   // True if the change begins a new leader epoch.
   bool new_epoch = false;

@@ -23,7 +23,7 @@ namespace ottla {
 class ReplicationTraffic {
  public:
   struct Options {
-    // The maximum number of bytes in flight to a follower, per window.
+    // The maximum number of bytes in flight to a follower in each of its two flow control windows.
     size_t window_size = 0;
     // If consumers may fetch from followers, a new high watermark is sent to the followers without delay.
     bool fetch_from_follower = false;
@@ -46,7 +46,7 @@ class ReplicationTraffic {
   void drain_messages(int64_t broker_epoch, std::vector<ReplicationEnvelope>& out);
   // When the next turn is due, for work that is left or a message that was delayed.
   [[nodiscard]] Instant next_deadline() const;
-  // Returns the work that was done since tick().
+  // Returns the units of work (turn_budget.h) that were spent since tick().
   [[nodiscard]] int64_t work() const;
   // The total time for which the catch-up rate limit has held batches back.
   [[nodiscard]] Duration throttled_time() const { return throttled_time_; }
@@ -57,7 +57,7 @@ class ReplicationTraffic {
     SendWindow* bytes = nullptr;
     // The partitions that have something to send to the follower.
     std::deque<LogNumber> waiting;
-    // The time at which the first waiting partition is due.
+    // The time at which the first queued partition has to be sent.
     Instant due = Instant::never();
     // True while the follower is listed in Sender::followers.
     bool is_listed = false;
@@ -65,25 +65,27 @@ class ReplicationTraffic {
   struct Peer {
     std::array<Window, kReplicationWindowCount> windows;
     ReplicationResponse responses;
-    // The bytes of producer state that may be in flight, and the count of the catch-up window at which they end.
+    // Up to `producers_size` bytes of producer state are in flight to the peer. They have arrived once the peer has
+    // received `producers_end` bytes in total in its catch-up window.
     size_t producers_size = 0;
     uint64_t producers_end = 0;
-    // The next fields are for a peer that leads. They hold this broker's requests and progress, and the number of bytes
-    // that it has received.
+    // The next fields are used when this broker follows the peer. They hold its requests, its progress, and the number
+    // of bytes that it has received.
     ReplicationRequest requests;
     ReplicationProgress progress;
     std::array<uint64_t, kReplicationWindowCount> reported_received{};
     // True while the peer is listed in to_notify_.
     bool is_listed = false;
   };
-  // Serves one of the two windows of all followers.
+  // Sends batches to all followers, either in their in-sync windows or in their catch-up windows.
   struct Sender {
     TurnBudget budget;
     // The followers that have waiting partitions, in round-robin order.
     std::deque<BrokerId> followers{};
     // The throttle enforces the catch-up rate limits.
     TokenBucket throttle{};
-    // The time that one MiB costs, at the rates with which the throttle's debt was computed.
+    // The time to send one MiB at the rate limits that applied when the throttle was last charged. If the limits are
+    // raised, the remaining wait is shortened in proportion.
     Duration cost_of_mib{};
   };
   struct Received {
@@ -139,7 +141,7 @@ class ReplicationTraffic {
   std::vector<BrokerId> to_notify_;
   std::array<Sender, kReplicationWindowCount> senders_;
   std::deque<Withheld> withheld_;
-  // The follower's throttle is charged for bytes when they are reported to the leader.
+  // Enforces follower.replication.throttled.rate. Received bytes count against it when they are reported to the leader.
   TokenBucket follower_throttle_;
   Instant send_at_ = Instant::never();
   Duration throttled_time_{};

@@ -21,11 +21,11 @@ class Scrubber {
   void request(const TopicPartition& partition) { requested_.insert(partition); }
   void tick(Instant now, Timestamp wall);
   [[nodiscard]] Instant next_deadline() const;
-  // Call this for every job, before its owner takes the result.
+  // Call this for every finished job, before its owner takes the result. Jobs that the scrub did not start are ignored.
   void job_ended(JobId id, const Job& result, Instant now);
 
-  // The comparison of replicas shares the scrub's rate. No job begins before paid_until(), and each reads about
-  // piece_size() bytes.
+  // The reads that compare replicas across nodes count against the scrub's rate limit too. No read begins before
+  // paid_until(), and each covers about piece_size() bytes.
   [[nodiscard]] int64_t piece_size() const;
   [[nodiscard]] Instant paid_until() const { return paid_until_; }
   void pay_for(int64_t size, Instant began);
@@ -62,7 +62,7 @@ class Scrubber {
   const SettingValues& node_;
   const Instant started_;
   std::set<TopicPartition> requested_;
-  // The last log that the running pass has taken.
+  // The partition that the running pass over all logs has reached.
   std::optional<TopicPartition> pass_;
   // The time is unset until the file `ottla.scrub` has been read.
   std::optional<Timestamp> last_pass_end_;

@@ -83,7 +83,7 @@ class SendWindow {
   uint64_t sent_ = 0;
   uint64_t received_ = 0;
   Instant moved_at_;
-  // One round trip is measured at a time. It ends when this count is received.
+  // One round trip is measured at a time. It ends when the follower has received this many bytes in total.
   uint64_t timed_end_ = 0;
   // The bytes that were in flight when the measurement began.
   uint64_t timed_size_ = 0;

@@ -47,7 +47,7 @@ class CommitQueue {
     }
   }
 
-  // Returns the first request if everything that it has seen lies below `end`, and null otherwise.
+  // Returns the oldest request if it waits for no record at or above `end`, and null otherwise.
   [[nodiscard]] const Request* first_committed(Offset end) const {
     return !waiting_.empty() && waiting_.front().until <= end ? &waiting_.front().request : nullptr;
   }

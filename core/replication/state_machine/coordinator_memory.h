@@ -39,7 +39,7 @@ enum class StateKind : uint8_t { groups, transactions };
 inline constexpr size_t kOwnerSizeMax = 100;
 struct Holding {
   size_t size = 0;
-  // The size at the time when the coordinator finished loading.
+  // The memory that the user held when the coordinator finished loading.
   size_t loaded_size = 0;
 };
 using Holdings = std::map<std::string, Holding, std::less<>>;
@@ -81,7 +81,7 @@ class CoordinatorMemory {
   // yet.
   [[nodiscard]] bool has_room(StateGrowth growth, StateKind kind, std::optional<std::string_view> user,
                               size_t size = 0) const;
-  // A write that replaces a value needs memory too, until it is committed.
+  // Whether there is room for more old values. A write that replaces a value keeps the old one until it is committed.
   [[nodiscard]] bool has_room_for_uncommitted() const {
     return uncommitted.size() <= size_max / 8 || all.size() <= size_max;
   }

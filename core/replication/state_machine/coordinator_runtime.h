@@ -50,12 +50,13 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
     Duration commit_timeout = Duration::from_s(5);
     // The number of bytes that a load reads at a time.
     size_t load_step = size_t{256} << 10;
-    // The budget is shared with other runtimes, and their owner renews it. If it is null, the runtime has its own.
+    // The runtimes share this budget of work per turn, and their owner renews it. If it is null, the runtime has its
+    // own.
     TurnBudget* budget = nullptr;
-    // The memory is shared with other runtimes, and must outlive them. If it is null, there is no limit.
+    // The runtimes share this memory accounting, which must outlive them. If it is null, their memory is not limited.
     CoordinatorMemory* memory = nullptr;
     StateKind kind = StateKind::groups;
-    // Only a test cluster has time advances. They must outlive the runtime.
+    // Records how far tests have advanced the time, and is null outside a test cluster. It must outlive the runtime.
     const TimeAdvances* time_advances = nullptr;
     // Called before the runtime gains or loses its leadership, or fails. The owner calls set_time() then.
     std::function<void()> on_activity = {};
@@ -83,8 +84,8 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
   // (transaction_coordinator_fenced, invalid_producer_epoch). After an error nothing has happened. Call this only while
   // the runtime is active, and never from within the shard.
   ErrorCode end_transaction(TransactionEnd end, int16_t transaction_version, ReplyPtr& reply);
-  // Calls the shard's expire_now() once per round. Returns true when the resulting records are committed. The runtime
-  // must be active.
+  // Expires what is old enough after a test has advanced the time. The shard's expire_now() is called once for each
+  // `round`. Returns true when the resulting records are committed. The runtime must be active.
   bool catch_up(uint64_t round);
   // Call this when the log is destroyed, or is about to be. The runtime refuses all waiting requests, and never touches
   // the log again.
@@ -178,7 +179,7 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
   Offset written_end_{0};
   Offset committed_end_{0};
   CommitQueue<ReplyPtr> deferred_replies_;
-  // The round is reset to 0 by a load or a rollback.
+  // The last round that was passed to catch_up(). A load or a rollback resets it to 0, so that expiration runs again.
   uint64_t catch_up_round_ = 0;
   // The value of written_end_ when the shard finished expiring for catch_up_round_.
   std::optional<Offset> catch_up_end_;

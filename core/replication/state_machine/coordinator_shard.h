@@ -48,7 +48,8 @@ using ReplyPtr = std::unique_ptr<Reply>;
 struct StateAdmission {
   StateGrowth growth = StateGrowth::progress;
   const Reply* client = nullptr;
-  // The error for a refused creation. Refused progress gets coordinator_not_available instead, which clients retry.
+  // The error if there is no memory for a new group or transactional id. A refused write to an existing one gets
+  // coordinator_not_available instead, which clients retry.
   ErrorCode refusal = ErrorCode::group_max_size_reached;
 };
 
@@ -117,7 +118,8 @@ class CoordinatorWriter {
   virtual void respond(ReplyPtr reply) = 0;
   // The epoch in which this node leads the partition.
   [[nodiscard]] virtual LeaderEpoch epoch() const = 0;
-  // Returns the age of a timestamp that a broker has set. In a test cluster, it includes the time that was advanced.
+  // Returns the age of a timestamp that a broker has set. The age includes any time by which a test has advanced the
+  // cluster since.
   [[nodiscard]] virtual Duration age_of(Timestamp stamped, Timestamp wall) const = 0;
   // Returns the budget for background work, such as expiration. Work that exceeds it continues in the next tick.
   virtual TurnBudget& budget() = 0;

@@ -37,7 +37,7 @@ namespace ottla {
 class Timeline {
  public:
   Timeline() = default;
-  // The memory outlives the timeline, and is charged for all its maps.
+  // `memory` is charged for all maps of the timeline, and must outlive it.
   Timeline(CoordinatorMemory& memory, StateKind kind);
   ~Timeline();
   Timeline(const Timeline&) = delete;
@@ -77,7 +77,7 @@ class Timeline {
   template <class K, class V, class Less>
   friend class TimelineMap;
 
-  // What the maps hold, for check_invariants().
+  // The totals that check_invariants() recomputes from the maps.
   struct Recount {
     std::map<std::string_view, size_t> by_owner;
     size_t previous_count = 0;

@@ -42,7 +42,7 @@ wire::UnregisterControllerResponse unregister_controller(Operation& operation,
 wire::AlterClientQuotasResponse alter_client_quotas(Operation& operation,
                                                     const wire::AlterClientQuotasRequest& request);
 
-// These operations handle requests from brokers. Each sets either the response's error or its `what`.
+// These operations handle requests from brokers. Each puts either an error or its result (`what`) into the response.
 void register_broker(Operation& operation, const RegisterBroker& request, ControllerResponse& response);
 void broker_heartbeat(Operation& operation, const BrokerHeartbeat& request, ControllerResponse& response);
 void alter_partition(Operation& operation, const AlterPartition& request, ControllerResponse& response);

@@ -54,14 +54,15 @@ class Follower {
   const BrokerId leader_;
   const LeaderEpoch epoch_;
   Instant last_contact_;
-  // The stream number is 0 while the follower has no stream.
+  // The number of the stream on which the leader pushes batches, or 0 while there is none.
   uint64_t stream_ = 0;
   // The time at which a follower without a stream repeats its request.
   Instant request_at_;
-  // True if the leader has answered both a request and its retry. The follower then waits longer before it retries.
+  // True if the leader has answered both a stream request and its retry, which shows that the retry came too early. The
+  // follower then waits longer before it retries.
   bool is_leader_slow_ = false;
   Offset leader_high_watermark_;
-  // The newest leadership check that the leader has sent.
+  // The number of the newest check by which the leader confirms that it still leads.
   uint64_t leadership_check_ = 0;
   bool is_response_due_ = false;
   Offset reported_log_end_;

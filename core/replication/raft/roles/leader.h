@@ -85,7 +85,7 @@ class Leader {
     Voter node;
     bool may_vote = false;
     std::string machine{};
-    // The stream number is 0 while the replica has no stream.
+    // The number of the stream on which batches are pushed to the replica, or 0 while there is none.
     uint64_t stream = 0;
     Offset sent_end{0};
     // The bytes that were sent since the replica last acknowledged everything.
@@ -106,7 +106,7 @@ class Leader {
     Timestamp last_caught_up_wall_time{};
   };
 
-  // Most followers need the same batches, so one poll() reads them once.
+  // Caches the batches that poll() read last, because most followers need the same ones.
   struct ReadBatches {
     Offset start;
     Offset end;
@@ -152,7 +152,6 @@ class Leader {
   bool has_unsent_ = false;
   std::vector<ReadBatches> read_;
   Instant resigning_until_;
-  // promote_observers() reuses this buffer.
   std::vector<Voter> promotable_;
   BatchBuilder builder_;
 };
