@@ -54,16 +54,16 @@ struct Version {
   std::string subject;
   int32_t number = 0;
   int32_t id = 0;
-  // The flag marks a soft delete.
+  // A soft-deleted version stays in the registry with this flag set.
   bool is_deleted = false;
   Uuid guid{};
-  // Caches SchemaContent::digest().
+  // Caches the GUID that SchemaContent::digest() computes from the content.
   Uuid digest{};
   SchemaContentPtr content{};
-  // The serial number identifies the content. A registry state never gives the same number to another content.
+  // The serial number identifies the schema's content. A registry state never gives the same number to another content.
   uint64_t serial = 0;
 
-  // Returns the memory of the version and of its entries in a state's indexes, without its content.
+  // Returns the memory size of this schema version and its index entries, without the schema's content.
   [[nodiscard]] size_t memory_size() const;
 };
 using VersionPtr = std::shared_ptr<const Version>;

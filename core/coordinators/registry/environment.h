@@ -26,13 +26,13 @@ struct Environment {
         response_size_max(std::min(requests_size_max, limits::kRegistryResponseSizeMax)) {}
 
   const SchemaParser& parser;
-  // The limit on a state's size applies only to new registrations. Stored schemas are always loaded.
+  // The limit on the size of the registry's state applies only to new registrations. Stored schemas are always loaded.
   const size_t state_size_max;
-  // Record validation may keep this much memory in addition to the cache.
+  // Record validation may use this much memory for the schemas that it has looked up, in addition to the cache.
   const size_t lookups_size_max;
   ParsedSchemas cache;
   const size_t job_size_max;
-  // This limit applies to the requests that wait at a node, and separately to those that wait at the leader.
+  // Limits the memory of the REST requests that wait at a node, and separately of those that wait at the leader.
   const size_t requests_size_max;
   const size_t response_size_max;
   // Counts the size of all schema contents, including deleted ones that a request still uses. Any thread may free a

@@ -72,7 +72,8 @@ struct Operation {
   // If the request names an alias, this is the subject that the alias stands for.
   std::string subject;
   CoordinatorRecords records{};
-  // The cost leaves out the state's lookups and the analysis, which are counted separately.
+  // The handler's cost towards the event loop's turn budget. Lookups in the state and schema analysis are counted
+  // separately.
   int64_t cost = 0;
   // If a limit made the handler refuse the request, this field names that limit.
   std::optional<Limit> limit{};
@@ -90,7 +91,8 @@ struct Operation {
   // Appends the user's name to the message of a denial, and a hint on how to find the cause.
   [[nodiscard]] std::string denial_text(const std::string& message) const;
   [[nodiscard]] bool may_read(std::string_view name);
-  // Returns the first version that the caller may read, in its own subject or through a schema that refers to it.
+  // Returns the first schema version that the client may read. Access to the version's subject is enough, and so is
+  // access to a schema that refers to the version.
   VersionPtr first_readable(const Versions& versions);
 
   // --- Steps that several routes share

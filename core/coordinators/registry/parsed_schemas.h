@@ -28,7 +28,7 @@ struct Parsed {
   size_t size = 0;
 };
 
-// The input of a parse: a schema's content, with the schemas that its references named at one time.
+// The input for parsing a schema: its content, and the schemas that its references were resolved to.
 struct Parse {
   SchemaContentPtr content;
   // The serial number is Version::serial, or 0 if the content is not stored.
@@ -40,15 +40,15 @@ struct Parse {
   size_t weight = 0;
   // The cached schema may have been parsed with other references, so those are compared before it is used.
   std::weak_ptr<const Parsed> cached{};
-  // A missing reference sets the error at once. Other errors and the flaw are set when a question about the schema is
-  // answered.
+  // A missing reference sets `error` at once. Other errors and `flaw` (Schema::flaw()) are set only after the schema
+  // was parsed.
   std::optional<std::string> error{};
   std::string flaw{};
 };
 using ParsePtr = std::shared_ptr<Parse>;
 
-// Work runs at most once, on any thread. Its argument is the job's Job::is_cancelled() flag, or null. It returns the
-// parsed schemas for the cache.
+// A job's parses and comparisons, which run at most once, on any thread. The argument is the job's Job::is_cancelled()
+// flag, or null. The function returns the parsed schemas for the cache.
 using Work = std::function<ParsedList(const std::atomic<bool>* is_cancelled)>;
 
 // The cache drops the least recently used schema. A schema always counts as older than the schemas that it refers to.
@@ -73,13 +73,13 @@ class ParsedSchemas {
   HashMap<const SchemaContent*, ParsedPtr> by_content_;
 };
 
-// The parsed schemas of one job. All of them are charged to the job's budget, even those that come from the cache.
+// The parsed schemas of one job. All of them count towards the job's memory budget, even those from the cache.
 class Workspace {
  public:
   // The parser, the budget and each Parse that is passed in must outlive the workspace.
   Workspace(const SchemaParser& parser, SchemaBudget& budget) : parser_(parser), budget_(budget) {}
 
-  // Returns the parsed schema, or null if the budget is exceeded.
+  // Returns the parsed schema, or null if the job's budget of time or memory is exceeded.
   ParsedPtr get(const Parse& parse);
   // Runs a task that uses the schemas `parse` and `other`; `other` may be null. The task returns the size of its
   // result. If memory is short, the workspace drops the schemas of earlier tasks and runs the task again. Returns false
@@ -90,7 +90,8 @@ class Workspace {
  private:
   struct Entry {
     ParsedPtr parsed;
-    // This is the number of the last task that needed the schema.
+    // Identifies the workspace's last task that needed this schema. Schemas of earlier tasks are dropped if memory is
+    // short.
     uint64_t task = 0;
   };
   // Marks a schema and its references as needed by the current task. Returns the size of the newly marked schemas.

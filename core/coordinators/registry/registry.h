@@ -47,12 +47,12 @@ class Call {
     leader,
   };
   struct Step {
-    // The work is a parse or a check that takes too long for the event loop. It may run on any thread, and touches
-    // neither the registry's state nor the call. When it is done, the caller calls advance() again with the state of
-    // that time.
+    // `work` is a parse or a compatibility check that takes too long for the event loop. It may run on any thread, and
+    // touches neither the registry's state nor the call. When it is done, the caller calls advance() again with the
+    // current state.
     Work work{};
-    // A step without work has records to write in one batch, and a response. The response may be sent once these
-    // records, and all records that the call has seen, are committed.
+    // The last step of a call has no `work`. It has records to write in one batch, and a response. The response may be
+    // sent once these records, and all records that the call has seen, are committed.
     CoordinatorRecords records{};
     HttpResponse response{};
     // The cost of the step is in the units of TurnBudget.
@@ -69,10 +69,10 @@ class Call {
   [[nodiscard]] Needs needs() const;
   // Returns whether the request may be sent to a leader again if its outcome is unknown. A delete must not be repeated.
   [[nodiscard]] bool is_repeatable() const;
-  // Returns the memory that the call and its work hold while they wait. It must not be called while work runs.
+  // Returns the memory that a waiting REST call holds. It must not be called while a job runs for the call.
   [[nodiscard]] size_t memory_size() const;
-  // Runs the next step of the call. Each step starts from the beginning, so any registry state may be passed. The call
-  // keeps the results of earlier work.
+  // Runs the next step of the REST call. Each step starts from the beginning, so any registry state may be passed. The
+  // call keeps the results of its earlier jobs.
   Step advance(State& state, const Permissions& permissions);
 
  private:

@@ -40,23 +40,25 @@ class SchemaBudget {
     return !exceeded_;
   }
   [[nodiscard]] size_t steps_left() const { return steps_left_; }
-  // Charges the steps for a call that cannot be cancelled. Such a call has a limit of its own.
+  // Charges the work of a computation that cannot be cancelled midway. Such a computation has a lower limit on its
+  // steps.
   bool spend_at_once(size_t steps) { return steps <= steps_at_once_max_ ? spend(steps) : exceed(Limit::job_work); }
-  // Notes that a payload was refused because it takes too many steps for its size. This does not exceed the budget.
+  // Notes that a record was refused because its validation takes too much work for its size. The budget itself does not
+  // count as exceeded.
   void note_costly_payload() { has_costly_payload_ = true; }
   [[nodiscard]] bool has_costly_payload() const { return has_costly_payload_; }
 
   // --- Memory. A parsed schema keeps memory, and a function borrows it. Both also spend steps for filling that memory.
   bool keep(size_t size);
   bool borrow(size_t size);
-  // Charges memory like keep(), but spends no steps, because the memory may only be filled later.
+  // Charges memory to the budget like keep(), but charges no work, because the memory may only be filled later.
   void reserve(size_t size) { kept_size_ += size; }
-  // Checks that a temporary allocation fits. The memory must be freed before the next charge.
+  // Checks that a temporary allocation fits into the memory budget. It must be freed before more memory is charged.
   bool has_room(size_t size);
   [[nodiscard]] size_t kept_size() const { return kept_size_; }
-  // Sets the memory in use to `kept_size`, and forgets all borrowed memory.
+  // Sets the charged memory to `kept_size`, and drops the temporary charges of borrow().
   void reset_memory(size_t kept_size);
-  // Clears the exceeded limit, so that the owner can try again after it has freed memory.
+  // Clears exceeded(), so that the budget's owner can try again after it has freed memory.
   void retry() { exceeded_.reset(); }
 
   // Calls parse_json() within the memory that is left. The result is not charged, so the caller must charge it before

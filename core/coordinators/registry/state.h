@@ -53,8 +53,8 @@ class State {
   [[nodiscard]] VersionPtr find_by_content(std::string_view context, const SchemaContent& content) const;
   // Returns the highest id of all schemas that the context ever had.
   [[nodiscard]] int32_t highest_id(std::string_view context) const;
-  // New schemas of every context get ids above the floor. The lower ids belong to the source registry that this
-  // registry was copied from.
+  // New schemas of every context get ids above this floor. Lower ids are reserved for the registry that this one was
+  // copied from.
   [[nodiscard]] int32_t id_floor() const { return highest_id(kAllContexts); }
   static constexpr std::string_view kAllContexts = "*";
   // Returns how many versions all lookups have visited, as a measure of their cost.
@@ -78,7 +78,7 @@ class State {
   bool replay_version(const std::string& subject, int32_t number, const JsonValue& value);
   void put(Version version);
   void remove(const VersionPtr& version);
-  // Returns how much memory a version would add that is not in the indexes yet.
+  // Returns by how much the state's memory grows when this schema version is added to the indexes.
   [[nodiscard]] size_t added_size(const Version& version) const;
   [[nodiscard]] size_t settings_size(std::string_view scope) const;
   void update_indexes(const VersionPtr& version, bool is_added);
@@ -95,7 +95,7 @@ class State {
   TimelineMap<std::string, int32_t> highest_ids_;
   TimelineMap<std::string, Config> configs_;
   TimelineMap<std::string, Mode> modes_;
-  // The counts are the only entry of a TimelineMap, so that a rollback restores them.
+  // The state's totals are the only entry of a TimelineMap, so that a rollback restores them.
   TimelineMap<int, Counts> counts_;
   uint64_t generation_ = 0;
   mutable int64_t visit_count_ = 0;
