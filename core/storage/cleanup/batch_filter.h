@@ -56,10 +56,10 @@ struct FilterOptions {
   // A follower is still replicating from this offset. Tombstones and markers from here on are kept, because a replica
   // that has a value must also get its tombstone.
   Offset read_from{INT64_MAX};
-  // A test that advances the cluster's time adds these ages to the log's records.
+  // The ages are the time that a test has added to the log's records by advancing the cluster's clock.
   RecordAges ages{};
   int64_t min_compaction_lag_ms = 0;
-  // A batch with a larger compressed record is rejected with record_too_large.
+  // Compaction rejects a compressed batch with record_too_large if one of its records exceeds this size.
   int32_t record_size_max = INT32_MAX;
 };
 
@@ -95,7 +95,7 @@ class BatchFilter {
  private:
   struct RecordScan {
     int32_t kept = 0;
-    // Only the records that are kept count for this flag.
+    // The flag is set if a tombstone is among the records that compaction keeps.
     bool has_tombstone = false;
     Timestamp earliest = Timestamp::none();
     size_t uncompressed_size = 0;
@@ -122,7 +122,7 @@ class BatchFilter {
   FilterCounts counts_;
   DecompressionScratch scratch_;
   BatchBuilder builder_;
-  // Has one flag for each record of the current batch.
+  // Has a flag for each record of the current batch, which says whether compaction keeps the record.
   std::vector<bool> kept_;
 };
 

@@ -91,11 +91,11 @@ class CompactionPass {
 
   enum class Progress : uint8_t {
     more,
-    // take_group() has a compacted segment. The pass may continue once the log has taken that segment over.
+    // A compacted segment is ready in take_group(). The pass may continue once the log has taken that segment over.
     group_done,
-    // The log is compacted below compacted_end().
+    // The pass has finished, and the log is compacted below compacted_end().
     finished,
-    // error(), damage() or oversized_batch() has the cause. If none of them is set, the pass was cancelled.
+    // The pass has failed, and error(), damage() or oversized_batch() has the cause. If none is set, it was cancelled.
     failed,
   };
   [[nodiscard]] Progress step();

@@ -24,7 +24,7 @@ struct SegmentInfo {
   Timestamp largest_timestamp = Timestamp::none();
   int64_t index_size = 0;
   int64_t time_index_size = 0;
-  // Tests have added this time to the age of the segment's last record (LogSegments::added_age()).
+  // A test has added this time to the age of the segment's last record, by advancing the cluster's clock.
   Duration added_age{};
 };
 // Describes all segments of a ready log. The last one is the active segment.

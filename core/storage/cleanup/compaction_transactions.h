@@ -44,9 +44,9 @@ class CompactionTransactions {
   };
   void advance(Offset offset);
 
-  // These aborted transactions have not begun yet. They are sorted by first offset, with the next one last.
+  // Compaction has not reached these aborted transactions yet. They are sorted by first offset, with the next one last.
   std::vector<AbortedTransaction> pending_;
-  // These aborted transactions are open at the current offset.
+  // These aborted transactions are open at the offset that compaction has reached.
   HashMap<ProducerId, Aborted> aborted_;
   // These producers have an open transaction that is not aborted, and whose data was seen.
   HashSet<ProducerId> committed_;

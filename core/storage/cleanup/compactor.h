@@ -26,9 +26,9 @@ struct CompactionBacklog {
 class Compactor {
  public:
   struct Options {
-    // The map's size comes from log.cleaner.dedupe.buffer.size.
+    // Limits the memory of the map from keys to offsets (log.cleaner.dedupe.buffer.size).
     size_t map_size_max = limits::kCleanerMapSizeMax;
-    // A log whose pass has failed waits this long for its next pass.
+    // After a failed compaction pass, a log waits this long for its next pass.
     Duration retry_after = Duration::from_s(15);
   };
   // A log that may need compaction, with its high watermark.
@@ -42,20 +42,19 @@ class Compactor {
   Compactor(LogDirectory& directory, Entropy& entropy, Options options)
       : directory_(directory), entropy_(entropy), options_(options) {}
 
-  // Returns the dirty part of a ready log, if that part is worth a pass. The log counts in the backlog from then on,
-  // until a pass has finished. `wall` is the time for compaction lags and delete horizons, and `at` is the monotonic
-  // time for all waits.
+  // Returns the uncompacted part of a ready log, if it is worth a compaction pass. The log then counts in the
+  // compaction backlog until a pass has finished. `wall` is the time for compaction lags and delete horizons, and `at`
+  // is the monotonic time for all waits.
   std::optional<CompactionRange> find_dirty(const Log& log, Offset high_watermark, Timestamp wall, Instant at);
   // Begins a pass over the log if it needs one. Returns false if the compactor is busy, or has to read an index of the
   // log first. The call must then be repeated when the compactor is idle.
   bool compact(const Candidate& candidate, Timestamp wall, Instant at);
-  // Compacts the records of a ready log that a test has aged, whatever the log's dirty ratio. In each round of time
-  // advances (time_advances.h), one more pass drops the tombstones that are due. Call this function until it returns
-  // true.
+  // Compacts a ready log after a test has advanced the cluster's clock (time_advances.h), whatever the log's dirty
+  // ratio. After each round of advances, one more pass drops the expired tombstones. Call it until it returns true.
   bool catch_up(Log& log, Offset high_watermark, Offset read_from, Timestamp wall, Instant at);
   // Applies the setting log.cleaner.io.max.bytes.per.second.
   void set_rate_max(double bytes_per_second) { throttler_.set_limit(bytes_per_second); }
-  // Continues a paused pass when its pause is over.
+  // Continues a compaction pass that was paused, if its pause is over.
   void resume(Instant at);
   [[nodiscard]] Instant next_deadline() const;
   // Must be called for every finished job. Returns false if the job is not the compactor's.
@@ -80,11 +79,11 @@ class Compactor {
     Instant dirty_since = Instant::never();
     int64_t dirty_size = 0;
     Instant not_before;
-    // This offset lies in the segment whose aborted index was last read in preparation for a pass.
+    // Before a pass, the aborted indexes are loaded one segment at a time. This offset lies in the segment loaded last.
     std::optional<Offset> read_index;
-    // The flag refers to the part of the log that is already compacted.
+    // The flag is set if the part of the log that is already compacted may still have tombstones.
     bool may_have_tombstones = true;
-    // catch_up() last dropped the log's tombstones in this round of time advances.
+    // catch_up() last dropped the log's tombstones after this round of a test's clock advances (time_advances.h).
     uint64_t tombstones_round = 0;
   };
 
@@ -109,7 +108,7 @@ class Compactor {
   // Identifies the log that the running pass compacts.
   LogNumber log_{0};
   uint64_t generation_ = 0;
-  // If the running pass finishes, this value becomes State::tombstones_round of its log.
+  // The running pass drops the tombstones for this round of clock advances. Its log stores the number if it finishes.
   uint64_t tombstones_round_ = 0;
   bool is_stopping_ = false;
   uint64_t passes_count_ = 0;

@@ -1,4 +1,5 @@
-// Computes a LogDigest from the files of a log. It reads in steps of about a MiB, and changes nothing.
+// Computes a LogDigest, the hashes by which replicas are compared, from the files of a log. It reads in steps of about
+// a MiB, and changes nothing.
 //
 // The digest of keys is a sum of hashes, so neither the order of the keys nor the number of passes affects it. A map
 // remembers what each key has added to the sum, and a newer record takes that back. If the keys do not fit into the
@@ -23,22 +24,23 @@ class DigestPass final : private SegmentScan::Visitor {
   struct Input {
     Disk* disk = nullptr;
     std::string directory;
-    // These are the segments that overlap the digest's range, in order.
+    // These are the segments that overlap the offsets to be hashed, in order.
     std::vector<CompactionSource> sources;
     DigestRange range;
-    // A digest of keys needs all aborted transactions that overlap the range.
+    // Hashing by key skips aborted records, so it needs all aborted transactions that overlap the offset range.
     std::vector<AbortedTransaction> aborted;
     HashSecret secret{};
     size_t map_size_max = 0;
   };
-  // Returns the segments to read from a ready log. The log must not be compacted until the digest pass has ended.
+  // Returns the segments to hash from a ready log. The log must not be compacted until they are hashed.
   static std::vector<CompactionSource> sources_of(const Log& log, const DigestRange& range);
 
   explicit DigestPass(Input input);
 
   // Runs one step, and returns the number of bytes that it has read. The pass fails if `is_cancelled` is set.
   int64_t step(const std::atomic<bool>& is_cancelled);
-  // Must be called before each job, so that the log serves nothing unchecked that the job brings into the page cache.
+  // Must be called before each job. The job's reads may bring damaged bytes into the page cache, so the log has to
+  // check those bytes again before it serves them.
   void announce_read(Log& log, int64_t size) const;
   [[nodiscard]] bool is_within_segment() const { return scan_.has_value(); }
   [[nodiscard]] bool has_ended() const { return has_ended_; }
@@ -66,7 +68,7 @@ class DigestPass final : private SegmentScan::Visitor {
   std::optional<SegmentScan> scan_;
   Offset next_offset_{0};
 
-  // This pass takes the keys whose hashes are at most `hash_span_` above `first_hash_`.
+  // The current pass over the log covers only the keys whose hashes are in [first_hash_, first_hash_ + hash_span_].
   uint64_t first_hash_ = 0;
   uint64_t hash_span_ = UINT64_MAX;
   std::optional<OffsetMap> keys_;

@@ -26,7 +26,7 @@ class SyncJob final : public Job {
   [[nodiscard]] std::string_view name() const override { return kName; }
 
   [[nodiscard]] const std::vector<SyncItem>& items() const { return items_; }
-  // Releases the items' files, so that the file pool can close them.
+  // Drops the job's references to the synced files, so that the file pool can close them.
   void release_files() {
     for (SyncItem& item : items_) item.files.clear();
   }

@@ -12,7 +12,7 @@ namespace ottla {
 
 // The leader that this node followed until its own election.
 struct FormerLeader {
-  // The node is kNoBroker if there was no former leader, or if that was long ago.
+  // The id is kNoBroker if this node followed no leader before its election, or did so only long ago.
   BrokerId node = kNoBroker;
   // This much time has passed since the former leader's last message.
   Duration silence{};

@@ -1,4 +1,4 @@
-// A digest of a range of a log, by which replicas are compared (core/broker/health/replica_comparisons.h).
+// Hashes of an offset range of a log, by which replicas are compared (core/broker/health/replica_comparisons.h).
 #pragma once
 
 #include <array>
@@ -14,8 +14,8 @@ struct DigestRange {
 
   Offset start{0};
   Offset end{0};
-  // If `by_key` is set, the digest covers the newest committed record of each key, which compaction does not change.
-  // Otherwise it covers the offsets and the CRC of each batch that begins in the range.
+  // If `by_key` is set, the hashes cover the newest committed record of each key, which compaction does not change.
+  // Otherwise they cover the offsets and the CRC of each batch that begins in the range.
   bool by_key = false;
 
   [[nodiscard]] int64_t slice_width() const { return (end - start - 1) / static_cast<int64_t>(kSliceCount) + 1; }
@@ -28,13 +28,15 @@ struct DigestRange {
 };
 
 struct LogDigest {
-  // These bits of a slice's sum cover the offsets of all batches, and the CRCs of those that compaction has rewritten.
-  // If they agree, compaction cannot explain a difference in the other bits.
+  // These bits of a hash sum cover the offsets of all batches, and the CRCs of those that compaction has rewritten. If
+  // two replicas agree in them, compaction cannot explain a difference in the other bits.
   static constexpr uint64_t kLayoutBits = 0xffff'ffff'0000'0000;
 
-  // A digest of batches has a sum of hashes for each slice of the range. A digest of keys uses only the first sum.
+  // The offset range is divided into slices, each with a sum of its batches' hashes. Hashing by key uses only the first
+  // sum.
   std::array<uint64_t, DigestRange::kSliceCount> sums{};
-  // A bit is set for each slice in which offsets have no record, or in which compaction has rewritten a batch.
+  // Has a bit for each slice of the offset range. It is set if the slice has offsets without a record, or a batch that
+  // compaction has rewritten.
   uint64_t compacted_slices = 0;
 };
 

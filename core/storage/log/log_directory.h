@@ -38,13 +38,13 @@ namespace ottla {
 
 struct LogDirectoryOptions {
   size_t files_open_max = 512;
-  // This many loads of each priority may run at the same time.
+  // This many logs may load at the same time for requests, and as many in the background.
   size_t loads_max = 16;
   int64_t turn_work_max = kTurnWorkDefault;
-  // A directory with at least this many logs does not seal the small ones. Its startup syncs the whole disk once
-  // instead of each log.
+  // A directory with at least this many logs writes no indexes and checksums for the small ones. Its startup syncs the
+  // whole disk once instead of each log.
   size_t many_logs_min = 1024;
-  // At this interval all dirty files are synced, and logs are sealed.
+  // At this interval all dirty files are synced, and the logs write their missing indexes and checksums.
   Duration checkpoint_interval = Duration::from_s(60);
   // At this interval the logs forget expired producers.
   Duration expiry_interval = Duration::from_s(600);
@@ -59,7 +59,8 @@ struct LogDirectoryOptions {
   size_t sync_all_above = 256;
   // The size comes from ottla.journal.file.bytes.
   int64_t journal_file_size_max = 64 * limits::kMiB;
-  // A persisted log that has more new bytes than this in a round syncs its own files, and the journal takes no copy.
+  // If a persisted log has more new bytes than this in a sync round, it syncs its own files instead of copying the
+  // bytes into the journal.
   int64_t copy_size_max = 128 * limits::kKiB;
   // Each data directory of a broker has its own range of log numbers.
   LogNumber first_number{1};
@@ -108,16 +109,16 @@ class LogDirectory final : public LogHost {
   // Returns the logs whose folders were found in other data directories at startup. Each is returned once, and the
   // caller removes it from the journal.
   std::vector<LogManifest> take_moved_logs() { return std::exchange(moved_logs_, {}); }
-  // Gives a log that must be imported what another data directory's journal knew about it. Call it before the first
-  // turn of the event loop.
+  // Gives a log that was moved here, and has no manifest, what the old data directory's journal knew. Call it before the
+  // first turn of the event loop.
   void adopt(const LogManifest& former);
   // --- Damage
   // Sets a log aside like mark_stray(), under a name that depends only on the partition and its topic id. If an earlier
   // log has that name, this log is deleted instead, because it holds only what was copied since.
   LogResult<> set_aside_damaged(const TopicPartition& partition, const TopicId& topic_id);
   [[nodiscard]] DetachedFolders& folders() { return folders_; }
-  // Replaces a quarantined log, which must have no jobs, with a dormant one. If its files were repaired, they are
-  // imported.
+  // Replaces a quarantined log, which must have no jobs, with a dormant one. If its files were repaired, its manifest
+  // is rebuilt from them.
   void reopen(const TopicPartition& partition, bool is_mended);
   [[nodiscard]] bool has_jobs(const Log& log) const { return logs_.has_jobs(log.number()) || log.loader.needs_redo(); }
   // Returns the loss reports (salvage.h) that were found at startup. Each is returned once.
@@ -185,7 +186,7 @@ class LogDirectory final : public LogHost {
   IoResult<> recover(Instant now);
   Log& add(std::unique_ptr<Log> log);
   LogResult<> detach(const TopicPartition& partition, const std::string& folder);
-  // Returns the unique part of the name that the partition's folder gets when it is detached.
+  // Returns the unique part of the name that a partition's folder gets when it is renamed to "-delete" or "-stray".
   Uuid unique_of(const TopicPartition& partition);
   bool dispatch(JobId id, JobResult& result);
   [[nodiscard]] bool has_unsynced_found_logs() const;

@@ -38,7 +38,7 @@ class LogHost {
   Marks& marks;
   FilePool files;
   Journal journal;
-  // The pointer is null outside test clusters.
+  // Points to the clock advances that tests have made, and is null outside test clusters.
   const TimeAdvances* time_advances = nullptr;
   // The wall time is updated at each tick.
   Timestamp wall_time = Timestamp::none();
@@ -50,12 +50,13 @@ class LogHost {
   // to watch the disk.
   int64_t written_size = 0;
   uint64_t io_error_count = 0;
-  // The logs keep these up to date, for the metrics.
+  // The logs keep these counts up to date, for the metrics.
   size_t log_count = 0;
   // A log counts as failed if it is quarantined or offline.
   size_t failed_log_count = 0;
 
-  // The flag is set if the directory has so many logs that small ones are not sealed (LogSealer::skips_seals()).
+  // The flag is set if the directory has so many logs that small ones write no indexes and checksums
+  // (LogSealer::skips_seals()).
   bool has_many_logs = false;
   // The shutdown before this startup was clean.
   bool started_clean = false;
@@ -65,15 +66,16 @@ class LogHost {
   bool has_lost_metadata_log = false;
   // The whole disk was synced after the start. So the first load of a log need not sync what it finds.
   bool is_start_synced = false;
-  // This value of Disk::sync_all_failure_count() was read before any write that happens now.
+  // Holds a value of Disk::sync_all_failure_count() that is older than any write from now on. If the count has risen
+  // since, such a write may be lost.
   uint64_t sync_all_failures = 0;
-  // Counts the memory of the UnsyncedBatches of all logs. The limit does not apply to the metadata log.
+  // Counts the memory that all logs use to keep unsynced batches. The metadata log may exceed `unsynced_size_max`.
   MemoryAccount unsynced_memory;
   size_t unsynced_size_max = SIZE_MAX;
   ProducerLimit producers;
   // A search by timestamp may use this much memory for decompression.
   size_t job_size_max = SIZE_MAX;
-  // Counts the total size of the slices that refer to copies in memory instead of files (ReadRequest::is_kept).
+  // Counts the bytes that reads have copied into memory because no more files could stay open (ReadRequest::is_kept).
   const std::shared_ptr<std::atomic<int64_t>> copied_size = std::make_shared<std::atomic<int64_t>>(0);
 
   [[nodiscard]] virtual Log* find(LogNumber number) = 0;
@@ -95,9 +97,9 @@ class LogHost {
   // Asks for the journal's next frame without waiting for the end of the turn. The log cannot continue until its
   // records are durable.
   virtual void flush_journal(Log& log) = 0;
-  // Called when segments have left the log. A seal should unlink their files at `due`.
+  // Called when retention has released segments. A SealJob should unlink their files at `due`.
   virtual void on_deletion_scheduled(Log& log, Instant due) = 0;
-  // Asks for a seal of the log, which the log is waiting for.
+  // Asks for a SealJob for this log, because the log is waiting for a file that the job writes.
   virtual void on_seal_due(Log& log) = 0;
   // Called when the disk is full. Every log should free the space that it has reserved.
   virtual void on_disk_full() = 0;

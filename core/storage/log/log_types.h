@@ -62,11 +62,11 @@ struct ReadRequest {
   // If the flag is set and the first batch is larger than size_max, the read returns that batch alone instead of
   // nothing.
   bool at_least_one = true;
-  // The caller sets this flag after a cold read of the same offset. The read then waits for the disk if the bytes have
-  // left the page cache again.
+  // The caller sets this flag after a job has fetched this offset from the disk (a cold read). The read then blocks if
+  // the bytes have left the page cache again.
   bool may_block = false;
-  // The caller sets this flag if it keeps the slice beyond this turn of the event loop. If no more files may stay open,
-  // the slice refers to a copy in memory, and may be shorter or empty.
+  // The caller sets this flag if it keeps the returned slice beyond this turn of the event loop. If no more files may
+  // stay open, the slice refers to a copy in memory, and may be shorter or empty.
   bool is_kept = false;
 };
 
@@ -76,7 +76,7 @@ struct LogRead {
   // at_least_one is not set.
   FileSlice records;
   Offset first_base;
-  // The records end at or before this offset.
+  // The records that the read returns end at or before this offset.
   Offset end_max{0};
   // The bytes, or the index that leads to them, must be fetched and checked first. Call start_cold_read() with the same
   // request, and then read again.
@@ -85,7 +85,8 @@ struct LogRead {
 
 struct AbortedRead {
   std::vector<AbortedTransaction> aborted;
-  // If the flag is set, the caller must start a cold read at `cold_offset`, and then ask again.
+  // If the flag is set, an aborted index is not in memory. The caller must call start_cold_read() at `cold_offset`, and
+  // then repeat the lookup.
   bool needs_cold_read = false;
   Offset cold_offset;
 };
@@ -98,7 +99,7 @@ struct SyncItem {
   // Lists the segments from the manifest's last one on, as far as the sync covers them.
   std::vector<SegmentEntry> segments;
   std::vector<FilePtr> files;
-  // The directory is synced too. The name is empty if the file names in the directory are already durable.
+  // The job also syncs this partition directory. The name is empty if its file names are already durable.
   std::string directory;
   // For a new directory, its own name and partition.metadata must be synced too.
   bool directory_is_new = false;

@@ -38,8 +38,8 @@ struct ProducerLimit {
 // timestamps the node cannot trust.
 class RecentEnds {
  public:
-  // Returns the offset below which all batches are older than the retry window. The result is at least `known`, which
-  // is the previous result.
+  // Returns the offset below which all batches are too old for a producer to retry. The result is at least `known`,
+  // which is the previous result.
   Offset advance(Offset known, Offset log_end, Instant now, const ProducerLimit& limit) {
     if (ends_.empty() ? log_end > known : log_end > ends_.back().end && now - ends_.back().at >= limit.interval())
       ends_.push_back({log_end, now});

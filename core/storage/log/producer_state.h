@@ -166,9 +166,9 @@ class ProducerState {
   // Java's producer retries such a batch if a new leader has accepted later batches before the old leader has
   // responded.
   [[nodiscard]] bool has_stored(const BatchView& batch, Offset end) const;
-  // Returns whether the oldest idle producer has no batch at or above `end`.
+  // Returns whether the least recently active producer without an open transaction has no batch at or above `end`.
   [[nodiscard]] bool can_forget_below(Offset end) const;
-  // Forgets idle producers that have no batch at or above `end`, until `count_max` producers are left.
+  // Forgets producers that have no open transaction and no batch at or above `end`, until `count_max` are left.
   void forget_below(Offset end, size_t count_max);
   // Forgets the transactions that ended below the new log start. Producers stay, and so do open transactions, which may
   // then begin below the log start.
@@ -184,7 +184,7 @@ class ProducerState {
   [[nodiscard]] bool contains(ProducerId producer) const { return producers_.contains(producer); }
   [[nodiscard]] size_t count() const;
   [[nodiscard]] bool empty() const { return count() == 0; }
-  // Returns whether a batch of this producer would make the state forget another producer.
+  // Returns whether this producer is new and the limit on producers is reached, so that another would be forgotten.
   [[nodiscard]] bool displaces_another(ProducerId producer) const {
     return count() >= producers_max_ && oldest_idle_ != kNoProducer && !producers_.contains(producer);
   }

@@ -52,10 +52,10 @@ struct DamagedLog {
   Offset log_start;
   // The log is known to have had all offsets below this one.
   Offset trusted_end;
-  // The epochs are empty if they are unknown.
+  // The leader epochs are empty if they are unknown.
   LeaderEpochs epochs;
   bool is_compacted = false;
-  // The change count and the segments come from the log's manifest.
+  // The count of truncations and replacements, and the list of segments, come from the log's manifest.
   uint32_t change_count = 0;
   std::vector<SegmentEntry> segments{};
 };
@@ -150,7 +150,7 @@ class SurveyJob final : public SalvageJob {
   // This is the index of the next segment to read. It is unset until the directory is listed.
   std::optional<size_t> next_;
   LeaderEpoch last_epoch_{0};
-  // Lists the segments whose last gap has no batch after it yet.
+  // Lists the segments that end in missing or damaged batches, with no intact batch found after them yet.
   std::vector<size_t> open_gaps_;
 };
 
@@ -181,7 +181,7 @@ class ExtractJob final : public SalvageJob {
   // The following fields describe the directory that is being read.
   Offset segment_end_;
   bool is_intact_ = false;
-  // Counts the batches that were found beyond the wanted range.
+  // Counts the batches that were found beyond the offsets that the damaged log needs.
   int later_count_ = 0;
 };
 
@@ -195,7 +195,7 @@ class MendJob final : public SalvageJob {
   // `donated` are batches that the log lacks, by their base offsets.
   MendJob(Disk& disk, Marks& marks, LogSurvey survey, std::map<Offset, Bytes> donated, Timestamp now);
   [[nodiscard]] std::string_view name() const override { return kName; }
-  // The losses are also valid after an error.
+  // Returns the offset ranges that could not be restored. The list is also valid after an error.
   [[nodiscard]] const std::vector<Loss>& losses() const { return losses_; }
 
  private:
@@ -209,7 +209,7 @@ class MendJob final : public SalvageJob {
 
   LogSurvey survey_;
   std::map<Offset, Bytes> donated_;
-  // An empty batch that fills a gap gets the timestamp of the batch that was written last.
+  // An empty batch that stands in for lost offsets gets the timestamp of the batch that was written last.
   Timestamp last_timestamp_;
   // This is the index of the next segment to rewrite.
   std::optional<size_t> next_;
@@ -217,7 +217,8 @@ class MendJob final : public SalvageJob {
   FilePtr out_;
   int64_t out_size_ = 0;
   Offset out_end_;
-  // If the checksum difference is not 0, the segment is being written a second time to correct a flipped offset.
+  // Holds SegmentChecksum::syndrome(). If it is not 0, the segment is being written again to correct a flipped bit in
+  // an offset.
   uint32_t syndrome_ = 0;
   LeaderEpoch last_epoch_ = kNoLeaderEpoch;
   std::vector<Loss> losses_;

@@ -46,7 +46,7 @@ class TailCopy final : public Job {
   const std::string folder_;
   const std::string report_file_;
   const std::string report_;
-  // The files are copied from the back of the list.
+  // These segment files are still to be copied, starting from the back of the list.
   std::vector<Source> sources_;
   bool has_folder_ = false;
   FilePtr from_;

@@ -29,7 +29,7 @@ class Checkpointer {
   // turn_budget.h.
   int64_t advance(Instant now);
   bool completed(JobId id, const Job& job);
-  // Also returns true if the shutdown has failed. The next start then treats that shutdown as a crash.
+  // Returns whether the shutdown has ended, even if it has failed. The next start treats a failed one as a crash.
   [[nodiscard]] bool has_shut_down() const { return shutdown_ == Shutdown::over; }
 
  private:

@@ -29,8 +29,8 @@ class DetachedFolders {
 
   // Returns the name of the folder that LogDirectory::set_aside_damaged() has made, if there is one.
   [[nodiscard]] std::optional<std::string> find_damaged(const TopicPartition& partition, const TopicId& topic_id) const;
-  // Renames the folder of a damaged log so that only an operator deletes it. The leader epoch replaces the start of the
-  // topic id in the folder's name.
+  // Renames the folder of a damaged log so that only an operator deletes it. The new name includes the leader epoch,
+  // which keeps it apart from the partition's other damaged folders.
   std::optional<std::string> keep_damaged(const TopicPartition& partition, const TopicId& topic_id, LeaderEpoch epoch);
   // Keeps the folder of a damaged log under a name that list_damaged() does not list, so that no repair takes records
   // from it.
@@ -42,8 +42,9 @@ class DetachedFolders {
   // Deletes the folders with truncated batches that are older than kTruncatedRetention.
   void delete_expired(Timestamp wall);
   void delete_stray(const std::string& folder);
-  // Lists a few of the folders that were set aside and have records. Folders with truncated batches are left out,
-  // because they have loss reports. The call blocks on the disk, because an operator may have deleted some folders.
+  // Lists a few of the stray folders that have records. Folders with truncated batches are left out, because loss
+  // reports (salvage.h) already name them. The call reads the disk and blocks, because an operator may have deleted
+  // some folders.
   std::vector<std::string> list_with_records();
 
   static constexpr Duration kTruncatedRetention = Duration::from_s(int64_t{7} * 24 * 3600);

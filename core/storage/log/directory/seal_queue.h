@@ -23,9 +23,11 @@ class SealQueue {
   void on_seal_due(const Log& log) { due_.insert(log.number()); }
   void begin_walk() { walk_.begin(); }
   void cancel();
-  // Starts the seals that are due. Returns the work done, in the units of turn_budget.h.
+  // Starts the seal jobs that are due, which write indexes and checksums. Returns the work done, in the units of
+  // turn_budget.h.
   int64_t start(Instant now);
-  // The host starts the jobs that seal a single log, and reports them here so that they are counted.
+  // The data directory starts the SealJobs of single logs itself. It reports them here, so that they count towards the
+  // limit on running jobs.
   void job_started() { ++job_count_; }
   void job_ended() { --job_count_; }
   // Returns false unless the job is one of this queue's jobs that seal many logs at once.
@@ -44,9 +46,9 @@ class SealQueue {
   Jobs& jobs_;
   const Options options_;
   LogWalk walk_;
-  // These logs are sealed before the walk over all logs continues.
+  // These logs need a SealJob now, and go ahead of the periodic walk over all logs.
   std::set<LogNumber> due_;
-  // These logs have files to unlink.
+  // These logs have segment files that retention has released and that must be unlinked.
   std::set<LogNumber> deletions_;
   Instant next_unlink_ = Instant::never();
   std::set<JobId> shared_jobs_;

@@ -101,14 +101,15 @@ struct SegmentSummary {
 
 struct SideFileContent {
   TopicId topic_id;
-  // These three values were durable in the journal when the side file was written. A journal with lower values is an
-  // older copy.
+  // The change count, the log start and the synced end were durable in the journal when this file was written. So a
+  // journal with lower values must be an outdated copy.
   uint32_t change_count = 0;
   Offset log_start;
   Offset synced_end;
   // The segments are sorted by base offset.
   std::vector<SegmentSummary> segments;
-  // `windows` belongs to the producer snapshot at this offset. The value is -1 if there is no snapshot.
+  // `windows`, the producers' earlier batches, extends the producer snapshot at this offset. The offset is -1 if there
+  // is no snapshot.
   Offset snapshot_offset{-1};
   uint32_t snapshot_crc = 0;
   // Holds the result of ProducerState::encode_windows().

@@ -17,17 +17,17 @@ class FrameJob final : public Job {
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
-  // A frame without copies of batches does not count as a sync of records, because only loads and the node's startup
-  // wait for it.
+  // Only a journal frame with copies of batches counts as a sync that producers wait for. Other frames delay only the
+  // loading of logs and the node's startup.
   [[nodiscard]] bool syncs_records() const override { return has_copies && Job::syncs_records(); }
 
   JournalFile file_name;
-  // If the file is null, the job opens it. If the file does not exist, the job takes the spare file for it.
+  // If `file` is null, the job opens the journal file. If that does not exist, the job renames the spare file to it.
   FilePtr file;
-  // For the first frame of a file, the file's name is not durable yet.
+  // The flag marks the first frame of a journal file. The job then also makes the file's name durable.
   bool is_first = false;
   int64_t position = 0;
-  // The job adds the checksum to the header.
+  // The job fills in the checksum of the frame's body.
   FrameHeader header;
   BytesBuffer body;
   // Counts the bytes of copied batches in this frame and all earlier frames.
@@ -35,13 +35,13 @@ class FrameJob final : public Job {
   bool has_copies = false;
   // If the flag is set, the job syncs the data directory's file names before it writes the frame.
   bool syncs_names = false;
-  // A file that is shorter than `size_min` grows to `size_wanted`, if the disk has space.
+  // A journal file that is shorter than `size_min` is extended with zeros to `size_wanted`, if the disk has space.
   int64_t size_min = 0;
   int64_t size_wanted = 0;
   bool ends_checkpoint = false;
   // These journal files are freed once the frame is durable.
   std::vector<JournalFile> to_free;
-  // The job reserves this many bytes for the spare file, unless the value is 0.
+  // Unless this is 0, the job preallocates this many bytes for the spare file, which becomes the next journal file.
   int64_t spare_size = 0;
   std::vector<JournalWaiter> waiters;
 

@@ -51,7 +51,7 @@ struct JournalWaiter {
 };
 
 struct JournalMetrics {
-  // The size covers the frames that a recovery would read.
+  // The size is the total of the journal frames that a recovery would read.
   int64_t size = 0;
   uint64_t frame_count = 0;
   uint64_t written_size = 0;
@@ -82,8 +82,8 @@ class Journal {
   // frame is built.
   void defer(LogNumber log, Urgency urgency);
   [[nodiscard]] std::optional<LogNumber> take_deferred();
-  // Returns the number of the frame that will hold the records appended so far. completed() returns the waiter when
-  // that frame is durable.
+  // Returns the number of the frame that will hold the records appended so far. completed() returns `waiter` when that
+  // frame is durable.
   FrameNumber await(const JournalWaiter& waiter);
   [[nodiscard]] FrameNumber next_frame() const { return last_frame_ + 1; }
   [[nodiscard]] bool is_durable(FrameNumber frame) const { return frame <= durable_frame_; }
@@ -98,7 +98,7 @@ class Journal {
   // --- Copies of batches. They are appended just before write_frame().
   // Returns how many bytes one log may copy at a time, or 0 while the journal is full or failing.
   [[nodiscard]] int64_t copy_size_max() const;
-  // Returns whether the next frame has room for a copy of this size.
+  // Returns whether the journal's next frame has room for a copy of `copy_size` bytes of batches.
   [[nodiscard]] bool has_room(int64_t copy_size) const;
 
   // --- Frames
@@ -116,7 +116,7 @@ class Journal {
   IoResult<> write_frame_now();
   struct Completion {
     std::optional<IoError> error;
-    // The waiters are valid until the next call of completed().
+    // The span of waiting logs is valid until the next call of completed().
     std::span<const JournalWaiter> waiters;
   };
   // Returns nothing if the job is not the journal's.
@@ -157,7 +157,7 @@ class Journal {
   int64_t broker_epoch_ = -1;
   JournalPosition position_;
 
-  // New frames go into the last file.
+  // New frames go into the last of these journal files.
   std::vector<JournalFile> files_;
   struct OpenFile {
     // The file is null until this process writes its first frame there.
@@ -173,7 +173,7 @@ class Journal {
     bool is_checkpointed = true;
     bool cannot_grow = false;
   } open_;
-  // This many bytes are reserved for the spare file.
+  // This many bytes are preallocated for the spare file, which becomes the next journal file.
   int64_t spare_size_ = 0;
   // Counts the bytes of the frames in older journal files, until those files are freed.
   int64_t older_size_ = 0;

@@ -24,7 +24,7 @@ using FrameNumber = uint64_t;
 
 inline constexpr int64_t kFrameAlignment = 4096;
 inline constexpr size_t kFrameHeaderSize = 114;
-// The next checkpoint will use this file. Its content is meaningless.
+// The next checkpoint renames this spare file and uses it as its journal file. The old content is meaningless.
 inline constexpr std::string_view kSpareJournalFile = "ottla.journal.spare";
 
 struct JournalFile {
@@ -36,7 +36,7 @@ struct JournalFile {
   static std::optional<JournalFile> parse(std::string_view name);
 };
 
-// A set of logs that may have false positives. It tells recovery which logs may have had records in a damaged frame.
+// A set of logs with false positives. It tells recovery which logs may have had records in a damaged frame.
 struct LogFilter {
   std::array<uint8_t, 64> bits{};
 
@@ -53,7 +53,8 @@ struct FrameHeader {
   uint32_t body_size = 0;
   uint32_t body_crc = 0;
   LogFilter logs;
-  // The journal has this position once the frame is durable.
+  // The broker reports this as its journal position (the broker epoch and its last durable frame) once the frame is
+  // durable.
   JournalPosition position{};
 };
 void encode_frame_header(const FrameHeader& header, BytesBuffer& out);

@@ -62,11 +62,11 @@ struct JournalCopy {
 // A change of files that the journal has announced, and that may be half done (change_job.h).
 enum class Intent : uint8_t { none, truncate, replace };
 
-// The part of a manifest that every record repeats.
+// The part of a log's manifest that every journal record about the log repeats.
 struct LogStatus {
   Offset log_start;
   Offset high_watermark;
-  // Counts all truncations and replacements that the journal has announced for this log.
+  // Counts all truncations and segment replacements that the journal has announced for this log.
   uint32_t change_count = 0;
   Intent intent = Intent::none;
   // With Intent::replace, this is the base offset of the segment that compaction has written.
@@ -77,7 +77,7 @@ struct LogStatus {
   Offset retries_start{};
   // While a log is new, the name of its partition directory may not be durable.
   bool is_new = false;
-  // Log::may_lack_records() explains this flag.
+  // The flag is set if recovery has found signs that committed records may be missing (Log::may_lack_records()).
   bool may_lack_records = false;
   // A log is closed if a clean shutdown wrote this status. Its files then end where the manifest does.
   bool is_closed = false;
@@ -88,29 +88,29 @@ struct LogStatus {
 struct LogManifest {
   ManifestId id;
   TopicPartition partition;
-  // A zero topic id means that the id is unknown until the log is imported from its files.
+  // A zero topic id means that the id is unknown until the log's files are read.
   TopicId topic_id;
   LogStatus status;
   // The segments are sorted by base offset. Only the last entry may describe just a part of its segment. If the list is
-  // empty, the log must be imported from its files.
+  // empty, the log must be imported, which rebuilds the manifest from its files.
   std::vector<SegmentEntry> segments;
-  // A log that must be imported is known to have reached this offset.
+  // A log whose manifest must be rebuilt from its files is known to have reached this offset.
   Offset import_end;
   LeaderEpochs epochs;
-  // The copies are in the order of the log.
+  // The journal's copies of the log's batches are listed in offset order.
   std::vector<JournalCopy> copies;
 
   [[nodiscard]] bool needs_import() const { return segments.empty(); }
   [[nodiscard]] Offset end() const { return segments.empty() ? import_end : segments.back().end; }
-  // Makes the manifest forget what the files should hold, so that the log is imported. The journal's copies stay,
-  // because they may be all that is left of some batches.
+  // Makes the manifest forget what the files should hold, so that the next load rebuilds it from them. The journal's
+  // copies stay, because they may be all that is left of some batches.
   void begin_import(Offset known_end);
 
   friend bool operator==(const LogManifest&, const LogManifest&) = default;
 };
 
 enum class RecordKind : uint8_t {
-  // The first three kinds hold a whole manifest.
+  // The first three kinds of journal record hold a log's whole manifest.
   create = 1,
   // A `manifest` record is the result of a load, or a part of a checkpoint.
   manifest,
@@ -119,7 +119,7 @@ enum class RecordKind : uint8_t {
   // The kinds from `status` to `remove` hold a log's status, and some of them hold more.
   // A `status` record raises the log start, high watermark or compacted end, or completes an announced change.
   status,
-  // A `synced` record says that more bytes are synced, so older copies are no longer needed.
+  // A `synced` record says that more bytes of the log's files are synced, so the journal's copies of them are obsolete.
   synced,
   // A `batches` record has a copy of a segment's next bytes.
   batches,
@@ -142,12 +142,12 @@ struct JournalRecord {
   ManifestId id;
   LogStatus status;
   std::vector<SegmentEntry> segments;
-  // A `synced` or `batches` record has the leader epochs from the manifest's end on.
+  // A `synced` or `batches` record lists the leader epochs of the offsets that it adds to the manifest.
   std::vector<EpochStart> epochs;
   // A `synced` record says that the log's files are synced up to `synced_size` bytes of the segment at `synced_base`.
   Offset synced_base;
   int64_t synced_size = 0;
-  // The parts of a copy of batches are encoded at the end of the record.
+  // A `batches` record ends with these bytes, which together form its copy of the batches.
   std::vector<BytesView> batches;
   // Only decode_record() fills the manifest.
   LogManifest manifest;

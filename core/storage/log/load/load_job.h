@@ -32,7 +32,7 @@ struct LoadedLog {
   LogManifest manifest;
   // There is one segment for each entry of the manifest.
   std::vector<LoadedSegment> segments;
-  // A segment's flag is set if the load trusted its recorded summary and did not read it.
+  // Has a flag for each segment, which is set if the load trusted the segment's recorded summary and did not read it.
   std::vector<bool> unread;
   ProducerState producers;
   // This is the newest producer snapshot that is known.
@@ -63,12 +63,12 @@ class LoadJob final : public Job, private SegmentScan::Visitor {
     LogManifest manifest;
     // The flag says that nothing in the partition directory has changed since it was synced.
     bool is_synced = false;
-    // After a clean shutdown, an imported log cannot lack records.
+    // If the last shutdown was clean, a log cannot lack records even if it has no manifest.
     bool started_clean = false;
     // The producers of the batches that the job reads count as active at this time.
     Timestamp now = Timestamp::none();
-    // A truncation removes the batches that reach `truncate_to`. It also passes the summaries of the loaded log's
-    // segments, and the unsynced files, which the job syncs first.
+    // For a truncation, the job drops the batches that reach `truncate_to` from its result. The log then also passes
+    // the summaries of its segments, and its unsynced files, which the job syncs first.
     std::optional<Offset> truncate_to;
     std::vector<SegmentSummary> summaries;
     std::vector<FilePtr> unsynced;
@@ -140,12 +140,13 @@ class LoadJob final : public Job, private SegmentScan::Visitor {
 
   LoadedLog log_;
   ProducerReplay replay_{log_.producers, input_.now};
-  // The file and its scan belong to the segment after the last one in log_.
+  // The job is reading this segment file, and adds the segment to log_ afterwards.
   FilePtr file_;
   std::optional<SegmentScan> scan_;
   // The flag is set once the scan has passed the bytes that the manifest lists, and found them correct.
   bool has_matched_ = false;
-  // The job writes the tail of file_ again before it syncs it, and has reached this position.
+  // The job writes the unsynced tail of file_ again before it syncs it, because an earlier write-back may have failed
+  // unnoticed. It has reached this position.
   int64_t rewritten_end_ = 0;
   bool has_ended_ = false;
   // The flag is set if the log ends at a batch with a wrong checksum or header.

@@ -9,7 +9,7 @@ struct LoadFacts {
   bool is_loading = false;
   // A log has failed if it is quarantined or offline.
   bool has_failed = false;
-  // The job of an earlier step is running, or is waiting for admission.
+  // The job of the log's previous step is running, or is waiting for its turn to start.
   bool has_job = false;
   // The log waits for a journal record that is not durable yet.
   bool awaits_journal = false;
@@ -18,7 +18,7 @@ struct LoadFacts {
   bool is_compacting = false;
   // A compacted segment is queued to replace its originals.
   bool is_replacing = false;
-  // The files of the queued replacement are already changed.
+  // The compacted segment's file has already replaced the original files.
   bool is_replaced = false;
   // The manifest announces a change of the log's files.
   bool has_intent = false;
@@ -29,11 +29,11 @@ struct LoadFacts {
 
 enum class LoadStep : uint8_t {
   wait,
-  // Writes the intent of a replacement to the journal.
+  // Announces in the journal that a compacted segment will replace its originals.
   announce_replacement,
-  // Removes a completed replacement from the queue.
+  // Removes a compacted segment from the queue after it has replaced its originals.
   finish_replacement,
-  // Writes the intent of a full truncation to the journal.
+  // Announces in the journal that the whole log will be dropped and restart at a new offset.
   announce_restart,
   // Installs the result of the load, and makes the log ready.
   finish_load,
@@ -59,7 +59,7 @@ constexpr LoadStep next_load_step(const LoadFacts& log) {
   // A change must be announced durably in the journal before a file changes, and its completion must be durable before
   // the next append.
   if (log.awaits_journal)                   return wait;
-  // A running seal must finish first, because it also writes the side file and unlinks files by their names.
+  // A running SealJob must finish first, because it also writes ottla.sums and unlinks files by their names.
   if (log.is_sealing)                       return wait;
 
   if (log.is_replaced)                      return finish_replacement;

@@ -25,7 +25,7 @@ class LogCompaction {
   // "<base>.log.cleaned". The host is notified when the replacement is done. Fails with not_ready if `generation` is
   // stale or the first segment is gone; the next pass or startup then removes the file.
   LogResult<> replace_segments(uint64_t generation, Offset end, LoadedSegment compacted, Offset removed_tombstones_end);
-  // Returns the number of replacements that are not done yet.
+  // Returns the number of compacted segments that have not finished replacing their originals.
   [[nodiscard]] size_t replacement_count() const { return replacements_.size(); }
   [[nodiscard]] bool is_replacing() const { return !replacements_.empty(); }
 
@@ -39,9 +39,9 @@ class LogCompaction {
   // closed segments. It rises at the moment of each removal, so a reader that remembers it notices a removal during its
   // read.
   [[nodiscard]] Offset removed_tombstones_end() const { return removed_tombstones_end_; }
-  // Like removed_tombstones_end(), but for readers outside the cluster. The log may have copied the records below
-  // `copied_end` from a compacted log, so the result covers those too. It still rises with each removal below that
-  // offset.
+  // Like removed_tombstones_end(), but for readers outside the cluster. The records below `copied_end` may be copies
+  // from a log that was already compacted, so the result is at least `copied_end`. The result still rises whenever this
+  // log drops tombstones, even below that offset.
   [[nodiscard]] Offset removed_tombstones_end(Offset copied_end) const {
     return std::max(removed_tombstones_end_, copied_end + removal_count_);
   }
@@ -71,11 +71,11 @@ class LogCompaction {
 
  private:
   struct Replacement {
-    // The segment is null once the log has taken it over.
+    // The pointer to the compacted segment is null once the log has taken it over.
     std::unique_ptr<Segment> segment;
     Offset end;
     Offset removed_tombstones_end;
-    // Only the last replacement of a finished pass has a compacted end.
+    // Only the last segment of a finished compaction pass carries the log's new compacted_end().
     Offset compacted_end{};
     bool is_done = false;
   };

@@ -35,7 +35,8 @@ class LogLoader {
   // `producers` are those of the batches below `start`. When the log is ready again it has all of them durably. It has
   // none of them after a crash, or if the disk had no space for them.
   LogResult<> restart_at(Offset start, const ProducerState& producers = ProducerState());
-  // A failed log first writes the journal's copies into its files, so that a repair finds them there.
+  // Returns whether the journal's copies of batches must still be written into the segments. Even a failed log does
+  // that, so that a repair finds the batches there.
   [[nodiscard]] bool needs_redo() const { return plan_.needs_redo; }
 
   // --- For the other parts of the log
@@ -71,7 +72,7 @@ class LogLoader {
     std::optional<Offset> truncate_to;
     // Another truncation to this offset follows the current load.
     std::optional<Offset> then_truncate_to;
-    // The log takes the result of the load once the files and the journal agree with it.
+    // The result of the LoadJob waits here until the log's files and the journal agree with it.
     std::unique_ptr<LoadedLog> result;
   };
 
@@ -93,11 +94,11 @@ class LogLoader {
   Plan plan_;
   std::optional<JobId> job_;
   JobPriority priority_ = JobPriority::request;
-  // The flag is set while the next job waits for the host to admit it.
+  // The flag is set while the log's next job waits because too many loads are running.
   bool is_queued_ = false;
   // The flag is set until the log's first LoadJob starts.
   bool is_first_ = true;
-  // A dormant log is exact if its files end where its manifest does.
+  // The flag is set if the files of a dormant log are known to end where its manifest does.
   bool is_exact_;
   // If the log was served before an unload, readers may still hold slices of its files.
   bool was_served_ = false;

@@ -54,21 +54,21 @@ struct PartitionFiles {
 };
 
 IoResult<PartitionFiles> list_partition_directory(const PartitionDirectory& directory);
-// Removes the leftover files and corrects `files`. In an import, no journal says what the segments are, so the function
-// first finishes any compaction that Kafka had begun.
+// Removes the files that a crash has left over, and corrects `files`. If the log has no manifest (`is_import`), the
+// function first finishes any compaction that Kafka had begun.
 IoResult<> resolve_leftovers(const PartitionDirectory& directory, bool is_import, PartitionFiles& files);
 
 // Reads partition.metadata and returns the topic id. `wanted` is the expected id, or zero to accept any id. A missing
 // or damaged file is written again if the topic is known. An intact file is synced, unless `is_synced` is set.
 LoadResult<TopicId> identify_topic(const PartitionDirectory& directory, const TopicId& wanted, bool is_synced);
 
-// Returns nothing if the side file is missing or damaged, or belongs to another topic. A zero `topic_id` accepts any
-// topic.
+// Reads ottla.sums. Returns nothing if it is missing or damaged, or belongs to another topic. A zero `topic_id` accepts
+// any topic.
 IoResult<std::optional<SideFileContent>> read_side_file(const PartitionDirectory& directory, const TopicId& topic_id);
 IoResult<> write_side_file(const PartitionDirectory& directory, const SideFileContent& content);
 
-// Returns whether the partition directory belongs to another topic, or its side file has counted `change_count`
-// changes. A journal that knows fewer changes is older than the directory, and must change nothing in it.
+// Returns whether the partition directory belongs to another topic, or its ottla.sums has counted `change_count`
+// truncations and replacements. A journal that knows fewer is outdated, and must change nothing in the directory.
 IoResult<bool> has_changed_since(const PartitionDirectory& directory, const TopicId& topic_id, uint32_t change_count);
 
 // Reads a whole file. Returns nothing if the file is missing, is shorter than its reported size, or is too large.

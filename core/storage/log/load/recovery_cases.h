@@ -15,11 +15,11 @@ namespace ottla {
 struct SegmentEnding {
   SegmentScan::Stop stop = SegmentScan::Stop::end;
   bool is_import = false;
-  // The segment differs if the journal lists other bytes for it.
+  // The flag is set if the segment's bytes do not match the size and checksum in the journal.
   bool differs = false;
   // The log is known to have been durable beyond the segment's last valid batch.
   bool was_durable = false;
-  // No later segment file may belong to the log.
+  // The flag is set if no later segment file can be part of the log.
   bool is_last = false;
   // The next segment begins where this one ends, or the journal lists both segments.
   bool reaches_next = false;
@@ -43,7 +43,7 @@ struct RecoveryCase {
   bool (*applies)(const SegmentEnding& segment);
   RecoveryAction action;
   std::string_view text;
-  // The flag marks cases that damage causes more often than a crash does.
+  // The flag marks the cases that point to disk damage rather than a crash, so committed records may be missing.
   bool may_lack_records = false;
 };
 
@@ -51,14 +51,16 @@ struct RecoveryCase {
 inline constexpr RecoveryCase kRecoveryCases[] = {
   {Mark::differs_from_journal, [](const SegmentEnding& s) { return s.differs; },
    RecoveryAction::quarantine, "the batches are not those that were written"},
-  // Any further bytes in the file are left over from a failed write, or from a truncation that kept them for a reader.
+  // If the valid batches reach the next segment, any further bytes in the file are harmless. A failed write has left
+  // them, or a truncation has kept them for a reader.
   {Mark::reaches_next_segment, [](const SegmentEnding& s) { return s.reaches_next; },
    RecoveryAction::go_on, ""},
   {Mark::gap_explained, [](const SegmentEnding& s) { return s.is_whole() && !s.is_last && s.may_skip; },
    RecoveryAction::go_on, ""},
   {Mark::durable_batches_missing, [](const SegmentEnding& s) { return s.was_durable; },
    RecoveryAction::quarantine, "batches that were durable are damaged or missing"},
-  // No checksum covers the offsets of an imported segment, so the damaged batch may be the one before the decrease.
+  // Without a manifest, no checksum covers the offsets of batches. If an offset decreases, the batch before it may be
+  // the damaged one, so truncating there is not safe.
   {Mark::import_out_of_order, [](const SegmentEnding& s) { return s.is_import && s.stop == SegmentScan::Stop::out_of_order; },
    RecoveryAction::quarantine, "the offset or the leader epoch of a batch decreases"},
   {Mark::whole_tail, [](const SegmentEnding& s) { return s.is_whole() && s.is_last; },

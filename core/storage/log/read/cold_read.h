@@ -28,11 +28,12 @@ class ColdRead final : public Job {
     Disk* disk = nullptr;
     Marks* marks = nullptr;
     std::string directory;
-    // If the file is null, the job opens it.
+    // If `file` is null, the job opens the segment's file.
     FilePtr file;
     uint64_t generation = 0;
     SegmentSummary summary;
-    // The checksums are passed in, because rebuilding them from the summary would cost more than the read.
+    // The segment's chunk checksums are passed in, because rebuilding them from its summary would cost more than the
+    // read.
     ChunkChecksums checksums;
     bool has_indexes = false;
     // If the indexes are in memory, the search for the offset begins at this file position.

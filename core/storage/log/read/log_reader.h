@@ -22,7 +22,7 @@ class LogReader {
   LogReader(Log& log, LogHost& host) : log_(log), host_(host) {}
 
   [[nodiscard]] LogResult<LogRead> read(const ReadRequest& request);
-  // Readers that wait for the same bytes should share one cold read.
+  // Starts a job that fetches and checks bytes from the disk. Readers that wait for the same bytes should share one.
   LogResult<JobId> start_cold_read(const ReadRequest& request);
   // Checks the bytes of a segment from `start` to `end`, even those that were checked before.
   LogResult<JobId> start_scrub(size_t index, int64_t start = 0, int64_t end = INT64_MAX);

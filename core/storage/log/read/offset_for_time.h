@@ -28,7 +28,7 @@ class OffsetForTime final : public Job {
   static constexpr size_t kPartsMax = 2;
   // A segment that may hold the wanted record. Segments before the first part cannot hold it.
   struct Part {
-    // If the file is null, the job opens it.
+    // If `file` is null, the job opens the segment's file.
     FilePtr file;
     SegmentSummary summary;
     // The search begins at this file position, which is known if the segment's indexes are in memory.
@@ -59,8 +59,9 @@ class OffsetForTime final : public Job {
         record_size_max_(record_size_max),
         scratch_(codec_size_max) {}
 
-  // These two look at indexes only. The first returns a timestamp that some record in [start, end) has, so that earlier
-  // ones can be skipped. The second returns where in the file a search for records from `timestamp` on begins.
+  // These two functions read only the indexes. The first returns a timestamp that some record in [start, end) has, so
+  // that a search for the largest timestamp can skip lower ones. The second returns the file position at which a search
+  // for `timestamp` begins.
   static Timestamp latest_indexed_timestamp(const SegmentIndexes& indexes, Offset start, Offset end);
   static int64_t search_start(const SegmentIndexes& indexes, Timestamp timestamp);
 

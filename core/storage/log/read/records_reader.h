@@ -23,7 +23,7 @@ class RecordsReader {
  private:
   struct PendingRead {
     Offset offset;
-    // The job id is cleared when the job has ended.
+    // Identifies the job that fetches the bytes from the disk, and is cleared when that job has ended.
     std::optional<JobId> job;
     int attempts = 1;
     bool reported = false;

@@ -12,7 +12,7 @@ namespace ottla {
 
 enum class Lookup : uint8_t {
   found,
-  // The segment has no such batch below the end offset, or the batch is larger than the request allows.
+  // The segment has no batch in the requested offset range, or the first one is larger than the request allows.
   nothing,
   // A ColdRead must first fetch or check the bytes.
   cold,

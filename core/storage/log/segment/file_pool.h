@@ -39,7 +39,7 @@ class PooledFile {
  private:
   friend class FilePool;
 
-  // The pool is set only while the file is open.
+  // Points to the file pool while the file is open, and is null otherwise.
   FilePool* pool_ = nullptr;
   PooledFile* newer_ = nullptr;
   PooledFile* older_ = nullptr;
@@ -83,11 +83,12 @@ class FilePool {
   void pin(PooledFile& file);
   void unpin(PooledFile& file);
 
-  // Returns whether a caller may keep this file beyond the present call. If so, the caller must call lend() once the
-  // file is open.
+  // Returns whether a caller may keep this file open beyond the present call. If so, the caller must call lend() once
+  // the file is open, so that the pool counts it.
   [[nodiscard]] bool can_lend(const PooledFile& file);
   void lend(PooledFile& file);
-  // Checks a few lent files, and takes back those that their holders have released. Call it once in each turn.
+  // Checks a few of the files that slices or jobs were holding, and stops counting those that are released. Call it
+  // once in each turn of the event loop.
   void tick();
 
   [[nodiscard]] size_t open_max() const { return open_max_; }
@@ -109,7 +110,7 @@ class FilePool {
 
   struct Lent {
     std::weak_ptr<File> file;
-    // The owner is null once the pool has closed the file.
+    // Points to the segment's PooledFile, and is null once the pool has closed the file.
     PooledFile* owner = nullptr;
   };
 
@@ -118,11 +119,11 @@ class FilePool {
   size_t open_count_ = 0;
   size_t pinned_count_ = 0;
   std::vector<Lent> lent_;
-  // Counts the lent files that the pool has closed, but that their holders may keep open.
+  // Counts the files that the pool has closed, but that a slice or a job may still keep open.
   size_t lingering_count_ = 0;
   // tick() continues at this index of lent_.
   size_t next_lent_ = 0;
-  // The flag is set if a search in this turn of the event loop has found no released file.
+  // The flag is set if can_lend() has found no room in this turn of the event loop. It then does not search again.
   bool all_lent_ = false;
   // The open files that are not pinned form a list, in the order of their last use.
   PooledFile* newest_ = nullptr;

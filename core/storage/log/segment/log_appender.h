@@ -45,7 +45,7 @@ class LogAppender {
     producers_.drop_verification(producer, guard);
   }
   void expire_producers(Timestamp now);
-  // Notes which batches are older than the retry window, and forgets their producers if there are too many.
+  // Notes which batches are too old for a retry, and forgets their producers if the data directory has too many.
   void limit_producers(Instant now);
   // Takes over the leader's offset below which no producer retries a batch. A follower that is catching up receives old
   // batches, and cannot know their age.
@@ -71,8 +71,8 @@ class LogAppender {
   void rewrite_unsynced();
 
   LogResult<> begin_segment(Offset base);
-  // Returns whether a test has advanced time between the last record and this batch. If so, the two must not share a
-  // segment.
+  // Returns whether a test has advanced the cluster's clock between the last record and this batch. If so, the two must
+  // not share a segment.
   [[nodiscard]] bool follows_time_advance(RecordPosition batch) const;
   // Returns why the log must roll before it appends `size` bytes, if it must. The active segment must not be empty.
   [[nodiscard]] std::optional<Mark> roll_reason(int64_t size, Timestamp largest, Timestamp now) const;

@@ -32,9 +32,9 @@ class LogSegments {
   // Raises the log start to `start`, which is at most the log end. The durable log start follows with the journal's
   // next frame, and the host is then notified.
   LogResult<> raise_log_start(Offset start);
-  // Drops the segments that are entirely below the log start, and returns how many. A seal unlinks their files
-  // file.delete.delay.ms after `now`. If no snapshot has a segment's producers yet, the segment is dropped later, when
-  // a seal has written that snapshot.
+  // Drops the segments that are entirely below the log start, and returns how many. Their files are unlinked
+  // file.delete.delay.ms after `now`. A segment whose producers are in no snapshot yet is dropped later, once that
+  // snapshot is written.
   size_t release_below_log_start(Instant now);
 
   [[nodiscard]] const LeaderEpochs& epochs() const { return epochs_; }
@@ -42,7 +42,7 @@ class LogSegments {
   // Records that `epoch` starts at the log end. Leaders and followers do so even if nothing is appended in the epoch.
   LogResult<> begin_epoch(LeaderEpoch epoch);
 
-  // Returns null outside test clusters.
+  // Returns the clock advances that tests have made, or null outside test clusters.
   [[nodiscard]] const TimeAdvances* time_advances() const { return host_.time_advances; }
   // Returns the time that tests have added to the ages of the records (time_advances.h), or null if there is none.
   [[nodiscard]] const RecordAges* record_ages() const;
@@ -50,7 +50,7 @@ class LogSegments {
   // dormant, and too low for an offset below the log start.
   [[nodiscard]] Duration added_age(Offset offset) const;
 
-  // Frees the indexes of sealed segments. A cold read fetches them again.
+  // Frees the in-memory indexes of segments whose index files are written. A cold read fetches them again.
   void trim_memory();
 
   // --- For the other parts of the log

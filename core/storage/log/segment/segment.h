@@ -72,14 +72,16 @@ class Segment {
   // Returns the position of the batch that holds `offset`, or of the first batch after it. Only batches that this
   // process wrote recently are found.
   [[nodiscard]] std::optional<int64_t> find_latest(Offset offset) const { return latest_.find(base(), offset); }
-  // The verified and the resident ranges begin and end at batch boundaries.
+  // Verified bytes were written or checked by this process, and resident bytes need no new check before they are
+  // served. Both kinds of ranges begin and end at batch boundaries.
   [[nodiscard]] const ByteRanges& verified() const { return verified_; }
   [[nodiscard]] const ByteRanges& resident() const { return resident_; }
   void verify(int64_t start, int64_t end) {
     verified_.add(start, end);
     resident_.add(start, end);
   }
-  // Must be called before a job reads these bytes of the file.
+  // Must be called before a job reads these bytes of the file, because they may come from the disk and need a new
+  // check.
   void expect_disk_read(int64_t start = 0, int64_t size = INT32_MAX) {
     constexpr int64_t kPageSizeMax = 64 * limits::kKiB;
     constexpr int64_t kReadAheadMax = 16 * limits::kMiB;
@@ -107,8 +109,8 @@ class Segment {
   int64_t reserved_end = 0;
   // This is the checksum of the producer snapshot at the segment's base offset, or 0 if there is no snapshot.
   uint32_t snapshot_crc = 0;
-  // The flag allows the segments before this one to be released. It is set when a seal has written the producer
-  // snapshot at this segment's base, or the disk has refused that snapshot.
+  // The flag allows the segments before this one to be released. It is set when the producer snapshot at this segment's
+  // base is written, or the disk has refused that snapshot.
   bool may_be_first = false;
 
   [[nodiscard]] std::string file_name() const { return offset_file_name(base(), kLogSuffix); }

@@ -79,7 +79,7 @@ class SegmentScan {
   LeaderEpoch epoch_;
   int64_t file_size_ = -1;
   BytesBuffer window_;
-  // The next batch begins at this position in the window.
+  // The next batch begins at this position in the read buffer.
   size_t window_at_ = 0;
   Stop stop_ = Stop::end;
   bool stopped_ = false;

@@ -32,7 +32,7 @@ class LogDurability {
   [[nodiscard]] const LogManifest& manifest() const { return manifest_; }
   // The disk has everything below this offset, in the log's files or in the journal.
   [[nodiscard]] Offset synced_end() const { return synced_end_; }
-  // The closed segments below this offset are synced themselves, and need no copy in the journal.
+  // Below this offset the files of closed segments are synced, so their batches need no copy in the journal.
   [[nodiscard]] Offset flushed_end() const;
   // Returns the durable log start, which no crash can lower.
   [[nodiscard]] Offset durable_log_start() const { return durable_log_start_; }
@@ -132,12 +132,12 @@ class LogDurability {
   uint64_t sync_all_failures_ = 0;
   // Counts consecutive failed syncs.
   uint32_t failure_count_ = 0;
-  // No producer waits for a background sync.
+  // The flag is set if the sync is a background sync, which no producer waits for.
   bool is_background_sync_ = false;
   bool are_bytes_dirty_ = false;
   bool are_names_dirty_ = false;
 
-  // Each of these means that the log is in a queue of the host, and must not be added again.
+  // Each flag means that the log is already in one of the host's sync queues, and must not be added again.
   bool is_flush_requested_ = false;
   bool is_queued_for_round_ = false;
   bool is_queued_as_dirty_ = false;

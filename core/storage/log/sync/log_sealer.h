@@ -22,7 +22,7 @@ class LogSealer {
   // also covers the active segment, with a snapshot at the log end. Starts no job if there is nothing to do, or if the
   // log cannot be sealed now.
   std::optional<JobId> seal(Instant now, bool all);
-  // Prepares a seal like seal(), for a caller that starts the job itself and reports it with on_seal_started().
+  // Makes the job that seal() would start, for a caller that starts it itself and then calls on_seal_started().
   std::unique_ptr<SealJob> make_seal(Instant now, bool all);
   void on_seal_started(JobId id) { job_ = id; }
   [[nodiscard]] const SegmentDeletionQueue& deletions() const { return deletions_; }
@@ -35,8 +35,8 @@ class LogSealer {
   void mark_dirty() { pending_.set_dirty(true); }
   // Takes a producer snapshot for the end of the active segment. Returns its checksum, or 0 if none was taken.
   uint32_t on_segment_closed();
-  // Asks for a seal that writes a snapshot at this segment, and then releases the segments before it. Returns false if
-  // no producer needs one.
+  // Asks for a producer snapshot at the segment `base`. The segments before it are released once the snapshot is
+  // written. Returns false if they need not wait for a snapshot.
   bool save_producers_below(Offset base, Instant now);
   void reset(PendingSeal pending);
   void set_has_auxiliary_files(bool has) { has_auxiliary_files_ = has; }
@@ -58,7 +58,7 @@ class LogSealer {
   Log& log_;
   LogHost& host_;
   PendingSeal pending_;
-  // A release of segments waits here until its producer snapshot is written.
+  // A producer snapshot that has to be written before retention may release the segments below it.
   std::unique_ptr<Release> release_;
   SegmentDeletionQueue deletions_;
   std::optional<JobId> job_;

@@ -32,7 +32,7 @@ class PendingSeal {
   };
 
   PendingSeal() = default;
-  // Starts with the state that a load has found.
+  // Starts with the producer snapshot that the load has found. `is_dirty` says that ottla.sums is out of date.
   PendingSeal(std::optional<Snapshot> snapshot, bool is_dirty) : snapshot_(std::move(snapshot)), is_dirty_(is_dirty) {}
 
   // Takes a producer snapshot at `end`, and returns its checksum.

@@ -54,11 +54,11 @@ class SealJob final : public Job {
   [[nodiscard]] const Input& input() const { return input_; }
   [[nodiscard]] const std::optional<IoError>& error() const { return error_; }
 
-  // The count is also valid after an error.
+  // Returns how many of the released segments were unlinked. The count is also valid after an error.
   [[nodiscard]] size_t unlinked_count() const { return unlinked_; }
 
-  // Estimates the number of syncs in this seal. Each of three files takes two, and at a shutdown so does each segment's
-  // pair of indexes.
+  // Estimates how many syncs the job needs. The producer snapshot, the leader epoch file and ottla.sums take two each,
+  // and at a shutdown so does each segment's pair of indexes.
   [[nodiscard]] size_t sync_count() const { return 6 + 2 * (input_.durable ? input_.indexes.size() : 1); }
 
   // --- The steps of a seal without their syncs, for SealAllJob
@@ -83,7 +83,7 @@ class SealJob final : public Job {
   std::optional<IoError> error_;
 };
 
-// Seals many logs in one job.
+// Writes the indexes, snapshots and checksums of many logs in one job.
 class SealAllJob final : public Job {
  public:
   static constexpr std::string_view kName = "seal logs";

@@ -37,7 +37,7 @@ class SyncRounds {
     // A background round with at least this many files calls sync_all(), which is cheaper than syncing each file.
     size_t sync_all_above = 0;
     Duration closed_delay;
-    // A log with more new bytes than this syncs its own files, and the journal takes no copy.
+    // If a log has more new bytes than this, it syncs its own files instead of copying the bytes into the journal.
     int64_t copy_size_max = 0;
   };
 
@@ -73,7 +73,7 @@ class SyncRounds {
  private:
   enum Kind : uint8_t { metadata, persisted, background, kind_count };
   struct Round {
-    // The list is empty while no round of this kind runs.
+    // The list of jobs is empty while no sync round of this kind runs.
     std::vector<JobId> jobs;
     Instant began;
   };
@@ -89,7 +89,7 @@ class SyncRounds {
   std::array<Round, kind_count> rounds_;
   std::optional<JobPriority> frame_priority_;
   Instant frame_began_;
-  // These logs wait for the journal's next frame, which copies their batches or passes the logs on to a file sync.
+  // These logs have new batches. The journal's next frame copies the batches, or else the log's own files are synced.
   Queue appended_;
   Queue persisted_;
   Queue metadata_;

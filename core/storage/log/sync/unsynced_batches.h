@@ -30,7 +30,8 @@ class UnsyncedBatches {
   // Drops the batches below `durable_end`.
   void release(Offset durable_end);
   void clear();
-  // Drops all batches. Those below `end` count as missing until they are durable. Later batches are kept again.
+  // Drops all batches from memory. Until the log is durable up to `end`, it cannot write them again after a failed
+  // sync. Later batches are kept as usual.
   void forget(Offset end) {
     clear();
     missing_end_ = end;
