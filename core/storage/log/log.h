@@ -129,7 +129,7 @@ class Log {
   [[nodiscard]] LogResult<> check_open() const;
   // Returns whether everything is synced, and no job is changing a file of the log.
   [[nodiscard]] bool is_settled() const;
-  // The log must be ready.
+  // Checks the invariants of the log, which must be ready.
   void assert_invariants() const;
   void set_state(LogState state);
   void begin_generation() { ++generation_; }

@@ -109,8 +109,8 @@ class LogDirectory final : public LogHost {
   // Returns the logs whose folders were found in other data directories at startup. Each is returned once, and the
   // caller removes it from the journal.
   std::vector<LogManifest> take_moved_logs() { return std::exchange(moved_logs_, {}); }
-  // Gives a log that was moved here, and has no manifest, what the old data directory's journal knew. Call it before the
-  // first turn of the event loop.
+  // Gives a log that was moved here, and has no manifest, what the old data directory's journal knew. Call it before
+  // the first turn of the event loop.
   void adopt(const LogManifest& former);
   // --- Damage
   // Sets a log aside like mark_stray(), under a name that depends only on the partition and its topic id. If an earlier
