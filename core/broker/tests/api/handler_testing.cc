@@ -56,9 +56,16 @@ class Handlers::Owner final : public RequestOwner {
   bool open_ = true;
 };
 
-Handlers::Handlers(BrokerId self)
-    : services({.settings = &settings, .disks = {&disk}, .listeners = {}, .sink = &log, .entropy = &entropy}, self,
-               Instant(), Timestamp()) {
+static BrokerOptions options_of(Handlers& handlers) {
+  BrokerOptions options;
+  options.settings = &handlers.settings;
+  options.disks = {&handlers.disk};
+  options.sink = &handlers.log;
+  options.entropy = &handlers.entropy;
+  return options;
+}
+
+Handlers::Handlers(BrokerId self) : services(options_of(*this), self, Instant(), Timestamp()) {
   OTTLA_ASSERT(services.open().ok());
   // There are no turns here, so nothing would renew the budget during a request.
   services.budget = TurnBudget(INT64_MAX);
