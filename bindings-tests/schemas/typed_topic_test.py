@@ -176,6 +176,15 @@ def test_consumers_and_transactions_take_typed_topics(kafka, name):
     assert found == {name: {"id": 1, "item": "tea"}, other.name: {"name": "a", "children": []}}
 
 
+def test_a_range_of_a_typed_topic_can_be_pickled_but_its_copy_has_no_connection(kafka, name):
+    orders = kafka.topic(name, value=Order)
+    orders.send(Order(1, "tea")).result()
+    copy = pickle.loads(pickle.dumps(orders.read()))
+    assert repr(copy) == repr(orders.read())
+    with pytest.raises(ottla.Error, match="an unpickled object has no connection"):
+        list(copy)
+
+
 def test_records_outlive_their_connection_which_leaves_no_thread(shared_cluster, kafka, name):
     kafka.topic(name, value=Order).send(Order(1, "tea")).result()
     threads = set(os.listdir("/proc/self/task"))

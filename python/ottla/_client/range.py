@@ -20,6 +20,7 @@ from ottla._common.extras import library
 from ottla._common.hints import AttributeHints
 from ottla._common.sync import run_blocking
 from ottla._display.render import CELL_MAX, Displayable, Grid, Page, count, printable
+from ottla._serialization.serdes import SerdeSpec
 from ottla.errors import DecodeError, error_with
 
 Position = int | str | datetime.datetime | datetime.timedelta | None
@@ -272,9 +273,9 @@ class RangeReader[K, V]:
         return Page(title, [record_grid(rows, CELL_MAX)] if rows else [])
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return RangeReader, (
-            Disconnected(),
-            self._topic,
+        return _unpickled_reader, (
+            self._topic.name,
+            self._topic.specs,
             self.starts,
             self.ends,
             self._last,
@@ -288,6 +289,11 @@ class RangeReader[K, V]:
             for partition, start in self.starts.items()
         )
         return f"<ottla.Range of {self._topic.name}, offsets {offsets}>"
+
+
+def _unpickled_reader(name: str, specs: tuple[SerdeSpec, SerdeSpec], *arguments: Any) -> RangeReader[Any, Any]:
+    client: Any = Disconnected()
+    return RangeReader(client, TopicSerdes(name, *specs, client), *arguments)
 
 
 class Range[K, V](AttributeHints, Displayable):
