@@ -144,6 +144,14 @@ def test_the_commit_of_one_record_gets_a_hint(kafka, name):
         records.commit(next(iter(records)))
 
 
+def test_a_handle_explains_why_it_cannot_be_pickled(kafka):
+    for handle in (kafka.admin, kafka.group("any"), kafka.subject("any")):
+        with pytest.raises(TypeError, match="a connection belongs to its process and cannot be pickled"):
+            pickle.dumps(handle)
+    with pytest.raises(TypeError, match="a simulation cannot be pickled"):
+        pickle.dumps(ottla.Simulation().nodes[0])
+
+
 def test_a_member_of_a_group_cannot_be_pickled_and_its_batches_have_a_size(things):
     with things["plain"].consume("wrong-values") as records:
         with pytest.raises(

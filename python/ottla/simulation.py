@@ -77,6 +77,9 @@ class _Lab:
     def table(self, command: str, *words: object, **named: object) -> Table:
         return self.query(_line(command, *words, **named))
 
+    def __reduce__(self) -> str | tuple[Any, ...]:
+        raise TypeError("a simulation cannot be pickled; create another one with the same seed and steps")
+
 
 class SimulatedNode:
     """A node of a simulation.
@@ -723,7 +726,7 @@ class Simulation:
         return f"<ottla.Simulation seed={self.seed}, {len(self.nodes)} nodes, {when}>"
 
     def __reduce__(self) -> str | tuple[Any, ...]:
-        raise TypeError("a simulation cannot be pickled; create another one with the same seed and steps")
+        return self._lab.__reduce__()
 
 
 def _description(sim: Simulation, partitions: list[Any], groups: list[str]) -> tuple[str, list[str], dict[str, Any]]:

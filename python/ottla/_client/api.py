@@ -316,9 +316,7 @@ class BaseConnection(ClientApi):
         return repr(self._client)
 
     def __reduce__(self) -> str | tuple[Any, ...]:
-        raise TypeError(
-            "a connection belongs to its process and cannot be pickled; open a new one in the other process"
-        )
+        return self._client.__reduce__()
 
 
 def client_of(connection: ClientApi) -> Client:

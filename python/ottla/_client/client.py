@@ -272,6 +272,11 @@ class Client:
         """Its owner closes it, because a thread may still use it when the interpreter exits."""
         _open.discard(self)
 
+    def __reduce__(self) -> str | tuple[Any, ...]:
+        raise TypeError(
+            "a connection belongs to its process and cannot be pickled; open a new one in the other process"
+        )
+
     def __repr__(self) -> str:
         servers = dict(self.settings)["bootstrap.servers"]
         return f"<ottla.Connection to {servers}{', closed' if self.is_closed else ''}>"

@@ -112,6 +112,9 @@ class Member:
             self.is_closed = self.is_stopped = True
             self.native.close(_native.Queue(1), 0)
 
+    def __reduce__(self) -> tuple[Any, ...]:
+        raise TypeError("a group member belongs to its process and cannot be pickled; pickle its records instead")
+
 
 class Polling:
     """Guards the time until the caller receives the records. If the poll raises or is cancelled, nobody gets them."""
@@ -140,7 +143,7 @@ class BaseConsumer:
         await self._member.close()
 
     def __reduce__(self) -> tuple[Any, ...]:
-        raise TypeError("a group member belongs to its process and cannot be pickled; pickle its records instead")
+        return self._member.__reduce__()
 
     def __enter__(self: Self) -> Self:
         return self
