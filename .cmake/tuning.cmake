@@ -49,7 +49,9 @@ endfunction()
 # These modules do little for each record, and the wheel has most of them twice.
 ottla_release_option(-Os cluster/server/node core/sim/lab core/coordinators/registry)
 # These modules administer a cluster. Compared with -Os, they compile a third faster, and their code is half as large again.
-ottla_release_option(-Og cluster/clients/admin cluster/server/{console,faults,embedded} cluster/cli)
+# Zig, whose Clang compiles for macOS, would turn -Og into -O0.
+ottla_release_option($<IF:$<CXX_COMPILER_ID:GNU>,-Og,-Os>
+                     cluster/clients/admin cluster/server/{console,faults,embedded} cluster/cli)
 
 # The linker takes the first copy of each inline function, and the highest modules would come first. So this puts the
 # objects of the modules that carry records before them. Only link options come before the target's own objects.
