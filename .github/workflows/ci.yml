@@ -21,6 +21,7 @@ jobs:
           python-version-file: .python-version
       - run: pip install 'cmake>=4.4'
       - run: SINCE=HEAD bash .ci/run  # the next job gives clang-tidy all files
+      - run: OTTLA_CI=1 .ci/build test smoke_tests  # with SINCE=HEAD, .ci/run sees no change in their files
   lint:
     runs-on: ubuntu-latest
     container: gcc:16
