@@ -172,8 +172,9 @@ bool read_kind(peer::Message::Reader from, PeerMessage& message) {
     case peer::Message::END_OFFSETS_REQUEST: return take(read_end_offsets(from.getEndOffsetsRequest()), message);
     case peer::Message::END_OFFSETS_RESPONSE: return take(read_end_offsets(from.getEndOffsetsResponse()), message);
     case peer::Message::SHARE_STATE_REQUEST: return take(read_share_request(from.getShareStateRequest()), message);
-    case peer::Message::DEAD_LETTERS_REQUEST: return take(read_dead_letters(from.getDeadLettersRequest()), message);
-    case peer::Message::SHARE_RESPONSE: return take(read_share_response(from.getShareResponse()), message);
+    case peer::Message::INTERNAL_PRODUCE_REQUEST:
+      return take(read_internal_produce(from.getInternalProduceRequest()), message);
+    case peer::Message::LEADER_RESPONSE: return take(read_leader_response(from.getLeaderResponse()), message);
     case peer::Message::FENCING_REQUEST:
       return take(std::optional(FencingRequest{Offset(from.getFencingRequest())}), message);
     case peer::Message::FENCING_RESPONSE:

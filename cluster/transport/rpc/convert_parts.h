@@ -25,8 +25,8 @@ void write(const ReplicationMessage& value, peer::ReplicationMessage::Builder to
 void write(const RegistryRequest& value, peer::RegistryRequest::Builder request);
 void write(const RegistryResponse& value, peer::RegistryResponse::Builder response);
 void write(const ShareStateRequest& value, peer::Message::Builder to);
-void write(const DeadLettersRequest& value, peer::Message::Builder to);
-void write(const ShareResponse& value, peer::Message::Builder to);
+void write(const InternalProduceRequest& value, peer::Message::Builder to);
+void write(const LeaderResponse& value, peer::Message::Builder to);
 
 // Nothing if the kind of message is unknown. They throw what Cap'n Proto throws.
 std::optional<QuorumMessage> read_quorum(peer::QuorumMessage::Reader message);
@@ -39,8 +39,8 @@ std::optional<ReplicationMessage> read_replication(peer::ReplicationMessage::Rea
 std::optional<RegistryRequest> read_registry_request(peer::RegistryRequest::Reader request);
 std::optional<RegistryResponse> read_registry_response(peer::RegistryResponse::Reader response);
 std::optional<ShareStateRequest> read_share_request(capnp::List<peer::ShareOperation>::Reader from);
-std::optional<DeadLettersRequest> read_dead_letters(peer::DeadLettersRequest::Reader from);
-std::optional<ShareResponse> read_share_response(capnp::List<peer::ShareOutcome>::Reader from);
+std::optional<InternalProduceRequest> read_internal_produce(peer::InternalProduceRequest::Reader from);
+std::optional<LeaderResponse> read_leader_response(capnp::List<peer::LeaderOutcome>::Reader from);
 
 // --- Values
 

@@ -245,8 +245,8 @@ struct Message {
       starts @14 :List(Int64);
     }
     shareStateRequest @15 :List(ShareOperation);        # a request, from share.version 1 on
-    deadLettersRequest @16 :DeadLettersRequest;         # a request, from share.version 2 on
-    shareResponse @17 :List(ShareOutcome);              # the response to either of the two
+    internalProduceRequest @16 :InternalProduceRequest; # a request, from share.version 2 on
+    leaderResponse @17 :List(LeaderOutcome);            # the response to either of the two
     fencingRequest @18 :Int64;                          # a request with the end of the sender's metadata, from level 1 on
     fencingResponse @19 :Bool;                          # its response: newer metadata have the sender as fenced
     conditionsRequest @20 :Void;                        # a request, from level 2 on
@@ -309,7 +309,7 @@ struct PartitionId {
   partition @1 :Int32;
 }
 
-# --- Share groups. core/broker/peers/share_messages.h explains the fields.
+# --- Requests to the leader of a partition. core/broker/peers/leader_messages.h explains the fields.
 
 struct ShareOperation {
   group @0 :Text;
@@ -321,13 +321,13 @@ struct ShareOperation {
   snapshot @6 :Data;
 }
 
-struct DeadLettersRequest {
+struct InternalProduceRequest {
   topic @0 :Uuid;
   partition @1 :Int32;
   batch @2 :Data;
 }
 
-struct ShareOutcome {
+struct LeaderOutcome {
   error @0 :Int16;
   token @1 :UInt64;
   snapshot @2 :Data;

@@ -56,10 +56,10 @@ bool is_large(const PeerMessage& message) {
   if (const auto* request = std::get_if<ShareStateRequest>(&message.what)) {
     for (const auto& operation : request->operations) size += operation.key.group.size() + operation.snapshot.size();
   }
-  if (const auto* response = std::get_if<ShareResponse>(&message.what)) {
+  if (const auto* response = std::get_if<LeaderResponse>(&message.what)) {
     for (const auto& outcome : response->outcomes) size += outcome.snapshot.size();
   }
-  if (const auto* request = std::get_if<DeadLettersRequest>(&message.what)) size = request->batch.size();
+  if (const auto* request = std::get_if<InternalProduceRequest>(&message.what)) size = request->batch.size();
   return size > limits::kPeerControlSizeMax;
 }
 

@@ -10,18 +10,18 @@ namespace ottla {
 InternalProducer::InternalProducer(const BrokerRuntime& broker, LeaderRouter& router, ReplicaManager& replicas,
                                    InternalAppends& appends, BatchValidator& validator)
     : broker_(broker), router_(router), replicas_(replicas), appends_(appends), validator_(validator) {
-  router.serve<DeadLettersRequest>(std::bind_front(&InternalProducer::serve, this));
+  router.serve<InternalProduceRequest>(std::bind_front(&InternalProducer::serve, this));
 }
 
 void InternalProducer::produce(TopicId topic, PartitionIndex partition, Bytes batch,
                                std::function<void(ErrorCode)> written) {
-  router_.add({topic, partition, DeadLettersRequest{topic, partition, std::move(batch)}})
+  router_.add({topic, partition, InternalProduceRequest{topic, partition, std::move(batch)}})
       .callbacks.emplace_back(
-          [written = std::move(written)](const ShareResponse::Outcome& outcome) { written(outcome.error); });
+          [written = std::move(written)](const LeaderResponse::Outcome& outcome) { written(outcome.error); });
 }
 
-void InternalProducer::serve(const DeadLettersRequest& request, LeaderRouter::Responder respond) {
-  auto done = [respond = std::move(respond)](ErrorCode error) { respond({{ShareResponse::Outcome{error}}}); };
+void InternalProducer::serve(const InternalProduceRequest& request, LeaderRouter::Responder respond) {
+  auto done = [respond = std::move(respond)](ErrorCode error) { respond({{LeaderResponse::Outcome{error}}}); };
   const TopicImage* topic = broker_.image->find_topic(request.topic);
   // The error is retriable, because this node's image may be older than the sender's.
   if (topic == nullptr || topic->find(request.partition) == nullptr) return done(ErrorCode::not_leader_or_follower);
@@ -31,7 +31,7 @@ void InternalProducer::serve(const DeadLettersRequest& request, LeaderRouter::Re
                               .done = std::move(done)});
 }
 
-Result<AppendedBatch, ErrorCode> InternalProducer::append(Replica& replica, const DeadLettersRequest& request) {
+Result<AppendedBatch, ErrorCode> InternalProducer::append(Replica& replica, const InternalProduceRequest& request) {
   const TopicImage* topic = broker_.image->find_topic(request.topic);
   if (topic == nullptr) return Failure(ErrorCode::unknown_topic_or_partition);
   // The audit log writes its batches through this path. No share group can write to the audit topic, because the name

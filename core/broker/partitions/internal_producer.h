@@ -22,8 +22,8 @@ class InternalProducer {
   void produce(TopicId topic, PartitionIndex partition, Bytes batch, std::function<void(ErrorCode)> written);
 
  private:
-  void serve(const DeadLettersRequest& request, LeaderRouter::Responder respond);
-  Result<AppendedBatch, ErrorCode> append(Replica& replica, const DeadLettersRequest& request);
+  void serve(const InternalProduceRequest& request, LeaderRouter::Responder respond);
+  Result<AppendedBatch, ErrorCode> append(Replica& replica, const InternalProduceRequest& request);
 
   const BrokerRuntime& broker_;
   LeaderRouter& router_;

@@ -7,7 +7,7 @@
 namespace ottla {
 namespace {
 
-bool is_retriable_outcome(const ShareResponse::Outcome& outcome) {
+bool is_retriable_outcome(const LeaderResponse::Outcome& outcome) {
   return outcome.error == ErrorCode::not_coordinator || outcome.error == ErrorCode::coordinator_not_available ||
          outcome.error == ErrorCode::coordinator_load_in_progress || outcome.error == ErrorCode::not_leader_or_follower;
 }
@@ -54,15 +54,15 @@ void LeaderRouter::send(Attempt attempt) {
   if (to == kNoBroker) return;
   if (to == broker_.self) {
     return handlers_[request.what.index()](
-        request.what, [this, id](ShareResponse response) { on_response(id, std::move(response)); });
+        request.what, [this, id](LeaderResponse response) { on_response(id, std::move(response)); });
   }
   const auto deliver = [&](const auto& what) {
     // A failed request is treated as a response without outcomes, which causes a retry.
     request.correlation_id =
-        peers_.send<ShareResponse>(to, {.timeout = request.deadline - broker_.now, .what = what},
-                                   [this, id](PeerRequests::Outcome<ShareResponse> outcome) {
-                                     on_response(id, outcome.ok() ? std::move(*outcome) : ShareResponse());
-                                   });
+        peers_.send<LeaderResponse>(to, {.timeout = request.deadline - broker_.now, .what = what},
+                                    [this, id](PeerRequests::Outcome<LeaderResponse> outcome) {
+                                      on_response(id, outcome.ok() ? std::move(*outcome) : LeaderResponse());
+                                    });
   };
   std::visit(deliver, request.what);
 }
@@ -92,7 +92,7 @@ void LeaderRouter::retry_later(Attempt& request) {
 
 // --- Results
 
-void LeaderRouter::on_response(uint64_t attempt, ShareResponse response) {
+void LeaderRouter::on_response(uint64_t attempt, LeaderResponse response) {
   const auto found = pending_.find(attempt);
   if (found == pending_.end()) return;
   std::vector<Callback>& callbacks = found->second.callbacks;
@@ -105,7 +105,7 @@ void LeaderRouter::on_response(uint64_t attempt, ShareResponse response) {
 
 void LeaderRouter::fail(Request& request, ErrorCode error) {
   for (Callback& callback : request.callbacks)
-    finished_.emplace_back(std::move(callback), ShareResponse::Outcome{error});
+    finished_.emplace_back(std::move(callback), LeaderResponse::Outcome{error});
 }
 
 }  // namespace ottla

@@ -22,11 +22,11 @@ namespace ottla {
 
 class LeaderRouter {
  public:
-  using Callback = std::function<void(const ShareResponse::Outcome&)>;
+  using Callback = std::function<void(const LeaderResponse::Outcome&)>;
   // A handler calls the responder once, possibly before it returns. It must not access the request after that call, or
   // after it has returned.
-  using Responder = std::function<void(ShareResponse)>;
-  using Body = std::variant<ShareStateRequest, DeadLettersRequest>;
+  using Responder = std::function<void(LeaderResponse)>;
+  using Body = std::variant<ShareStateRequest, InternalProduceRequest>;
   struct Request {
     // The request goes to the leader of this topic and partition.
     TopicId topic{};
@@ -47,7 +47,7 @@ class LeaderRouter {
     };
     peers_.serve<Kind>([this, handle](const Requester& requester, const Kind& request) {
       if (is_stopped_) return;
-      handle(request, [this, requester](ShareResponse response) { peers_.respond(requester, std::move(response)); });
+      handle(request, [this, requester](LeaderResponse response) { peers_.respond(requester, std::move(response)); });
     });
   }
 
@@ -85,7 +85,7 @@ class LeaderRouter {
   void send(Attempt attempt);
   void check_pending();
   void retry_later(Attempt& request);
-  void on_response(uint64_t attempt, ShareResponse response);
+  void on_response(uint64_t attempt, LeaderResponse response);
   void fail(Request& request, ErrorCode error);
 
   const BrokerState& broker_;
@@ -95,7 +95,7 @@ class LeaderRouter {
   std::vector<Request> unsent_;
   // The pending requests are keyed by the number of their last attempt.
   std::map<uint64_t, Attempt> pending_;
-  std::vector<std::pair<Callback, ShareResponse::Outcome>> finished_;
+  std::vector<std::pair<Callback, LeaderResponse::Outcome>> finished_;
   // The pending requests are checked at this time, which is no later than their earliest retry.
   Instant check_at_ = Instant::never();
   uint64_t last_attempt_ = 0;

@@ -16,9 +16,9 @@
 
 #include "core/broker/peers/end_offsets_messages.h"
 #include "core/broker/peers/fencing_messages.h"
+#include "core/broker/peers/leader_messages.h"
 #include "core/broker/peers/registry_messages.h"
 #include "core/broker/peers/self_check_messages.h"
-#include "core/broker/peers/share_messages.h"
 #include "core/coordinators/transaction/marker_channel.h"
 #include "core/foundation/base/time.h"
 #include "core/replication/controller/channel.h"
@@ -60,7 +60,7 @@ struct PeerMessage {
   // A TransactionCheckResult is the response to both a TransactionCheck and WriteMarkersRequest.
   std::variant<QuorumMessage, ControllerRequest, ControllerResponse, TransactionCheck, WriteMarkersRequest,
                TransactionCheckResult, ReplicationMessage, RegistryRequest, RegistryResponse, EndOffsetsRequest,
-               EndOffsetsResponse, ShareStateRequest, DeadLettersRequest, ShareResponse, FencingRequest,
+               EndOffsetsResponse, ShareStateRequest, InternalProduceRequest, LeaderResponse, FencingRequest,
                FencingResponse, ConditionsRequest, ConditionsResponse, DigestRequest, DigestResponse>
       what;
 };

@@ -18,13 +18,13 @@ class ShareStateReply final : public Reply {
     send();
   }
 
-  std::vector<ShareResponse::Outcome> outcomes;
+  std::vector<LeaderResponse::Outcome> outcomes;
 
  private:
   LeaderRouter::Responder respond_;
 };
 
-ShareResponse::Outcome apply_share_operation(ShareOffsets& offsets, const ShareStateRequest::Operation& operation) {
+LeaderResponse::Outcome apply_share_operation(ShareOffsets& offsets, const ShareStateRequest::Operation& operation) {
   if (!operation.is_load())
     return {offsets.save(operation.key, operation.token, operation.sequence, operation.snapshot)};
   auto loaded = offsets.load(operation.key, operation.leader_epoch);
@@ -53,7 +53,7 @@ ShareStateRouter::ShareStateRouter(const BrokerState& broker, LeaderRouter& rout
 
 void ShareStateRouter::load(const SharePartitionKey& key, LeaderEpoch leader_epoch,
                             std::function<void(LoadedShareState)> loaded) {
-  add({.key = key, .leader_epoch = leader_epoch}, [loaded = std::move(loaded)](const ShareResponse::Outcome& outcome) {
+  add({.key = key, .leader_epoch = leader_epoch}, [loaded = std::move(loaded)](const LeaderResponse::Outcome& outcome) {
     if (outcome.error != ErrorCode::none) return loaded({.error = outcome.error});
     std::optional<ShareSnapshot> snapshot = decode_share_snapshot(outcome.snapshot);
     if (!snapshot) return loaded({.error = ErrorCode::corrupt_message});
@@ -67,7 +67,7 @@ size_t ShareStateRouter::save(const SharePartitionKey& key, ShareToken token, in
   std::string encoded = encode_share_snapshot(snapshot);
   const size_t size = encoded.size();
   add({.key = key, .token = token, .sequence = sequence, .snapshot = std::move(encoded)},
-      [saved = std::move(saved)](const ShareResponse::Outcome& outcome) { saved(outcome.error); });
+      [saved = std::move(saved)](const LeaderResponse::Outcome& outcome) { saved(outcome.error); });
   return size;
 }
 

@@ -41,7 +41,7 @@ class RequestsBetweenNodes : public testing::Test {
 TEST_F(RequestsBetweenNodes, a_response_counts_once_and_only_from_the_right_node_and_of_the_right_kind) {
   const uint64_t id = send(kPeer);
   peers.receive(BrokerId(3), {.correlation_id = id, .what = EndOffsetsResponse()});
-  peers.receive(kPeer, {.correlation_id = id, .what = ShareResponse()});
+  peers.receive(kPeer, {.correlation_id = id, .what = LeaderResponse()});
   peers.receive(kPeer, {.correlation_id = id + 1, .what = EndOffsetsResponse()});
   EXPECT_THAT(outcomes, IsEmpty());
   for (int i = 0; i < 2; ++i) peers.receive(kPeer, {.correlation_id = id, .what = EndOffsetsResponse()});

@@ -38,7 +38,7 @@ class ShareCoordinatorElsewhere : public testing::Test {
     return sent;
   }
   void respond(const PeerEnvelope& request, ErrorCode error = ErrorCode::none) {
-    ShareResponse response;
+    LeaderResponse response;
     response.outcomes.assign(std::get<ShareStateRequest>(request.message.what).operations.size(), {error});
     peers.receive(request.to, {.correlation_id = request.message.correlation_id, .what = response});
     EXPECT_THAT(sent_after(0), IsEmpty());
@@ -108,12 +108,12 @@ class ShareLeaderElsewhere : public testing::Test {
   void send(decltype(PeerMessage::what) what) { host.send_to_broker({.correlation_id = 7, .what = std::move(what)}); }
   void send_load() { send(ShareStateRequest{{{.key = key, .leader_epoch = LeaderEpoch(0)}}}); }
   void send_letters(const char* topic) {
-    send(DeadLettersRequest{host.topic_id(topic), PartitionIndex(0),
-                            Bytes::copy_of(BytesView::of(make_batch({.count = 9})))});
+    send(InternalProduceRequest{host.topic_id(topic), PartitionIndex(0),
+                                Bytes::copy_of(BytesView::of(make_batch({.count = 9})))});
   }
-  ShareResponse::Outcome outcome() {
+  LeaderResponse::Outcome outcome() {
     host.pass(Duration::from_ms(50));
-    return std::get<ShareResponse>(host.take_message().what).outcomes.at(0);
+    return std::get<LeaderResponse>(host.take_message().what).outcomes.at(0);
   }
   // Returns the correlation id of the request for the log's bounds.
   uint64_t begin_describe() {
@@ -131,7 +131,7 @@ class ShareLeaderElsewhere : public testing::Test {
 
 TEST_F(ShareLeaderElsewhere, the_lag_comes_from_its_last_save_and_the_bounds_of_its_log) {
   send_load();
-  const ShareResponse::Outcome loaded = outcome();
+  const LeaderResponse::Outcome loaded = outcome();
   EXPECT_EQ(decode_share_snapshot(loaded.snapshot), ShareSnapshot{.next = Offset(10)});
   const ShareSnapshot snapshot{.next = Offset(30), .unfinished = {{Offset(12), Offset(20), 1}}, .dead_count = 2};
   send(ShareStateRequest{
@@ -175,8 +175,8 @@ TEST_F(ShareLeaderElsewhere, dead_letters_obey_the_rules_of_their_topic) {
   EXPECT_EQ(outcome().error, ErrorCode::not_leader_or_follower);
   send_letters("__consumer_offsets");
   EXPECT_EQ(outcome().error, ErrorCode::invalid_topic_exception);
-  send(DeadLettersRequest{host.topic_id("a"), PartitionIndex(0),
-                          Bytes::copy_of(BytesView::of(make_batch({.value = std::string(2 << 20, 'x')})))});
+  send(InternalProduceRequest{host.topic_id("a"), PartitionIndex(0),
+                              Bytes::copy_of(BytesView::of(make_batch({.value = std::string(2 << 20, 'x')})))});
   EXPECT_EQ(outcome().error, ErrorCode::message_too_large);
 }
 

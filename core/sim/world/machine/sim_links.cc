@@ -148,8 +148,8 @@ std::string text_of(const PeerMessage& message) {
   if (std::holds_alternative<EndOffsetsRequest>(message.what)) return number + "list end offsets";
   if (std::holds_alternative<EndOffsetsResponse>(message.what)) return number + "end offsets";
   if (std::holds_alternative<ShareStateRequest>(message.what)) return number + "load or save share-partitions";
-  if (std::holds_alternative<DeadLettersRequest>(message.what)) return number + "write dead letters";
-  if (std::holds_alternative<ShareResponse>(message.what)) return number + "share response";
+  if (std::holds_alternative<InternalProduceRequest>(message.what)) return number + "write dead letters";
+  if (std::holds_alternative<LeaderResponse>(message.what)) return number + "share response";
   if (std::holds_alternative<ConditionsRequest>(message.what)) return number + "describe conditions";
   if (std::holds_alternative<ConditionsResponse>(message.what)) return number + "conditions";
   if (const auto* request = std::get_if<DigestRequest>(&message.what))

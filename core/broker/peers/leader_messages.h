@@ -1,5 +1,5 @@
-// The messages that the leader of a share-partition sends (partitions/leader_router.h), and their response. They require
-// share.version 1, and dead letters require share.version 2.
+// The requests that LeaderRouter sends to the leader of a partition, and their response. A ShareStateRequest requires
+// share.version 1, and an InternalProduceRequest requires share.version 2.
 #pragma once
 
 #include <cstdint>
@@ -30,20 +30,20 @@ struct ShareStateRequest {
 };
 
 // This request carries one record batch to the leader of a partition of a dead-letter topic or of the audit log.
-struct DeadLettersRequest {
+struct InternalProduceRequest {
   TopicId topic;
   PartitionIndex partition;
   Bytes batch;
 };
 
-struct ShareResponse {
+struct LeaderResponse {
   struct Outcome {
     ErrorCode error = ErrorCode::none;
     // Loading a share-partition returns its encoded snapshot, and a token that later saves must present.
     ShareToken token = kNoShareToken;
     std::string snapshot{};
   };
-  // There is one outcome per operation. The response to a DeadLettersRequest has a single outcome.
+  // There is one outcome per operation. The response to an InternalProduceRequest has a single outcome.
   std::vector<Outcome> outcomes;
 };
 

@@ -34,20 +34,20 @@ std::optional<ShareStateRequest> read_share_request(capnp::List<peer::ShareOpera
   })};
 }
 
-void write(const DeadLettersRequest& value, peer::Message::Builder to) {
+void write(const InternalProduceRequest& value, peer::Message::Builder to) {
   const auto& [topic, partition, batch] = value;
-  auto request = to.initDeadLettersRequest();
+  auto request = to.initInternalProduceRequest();
   write(topic, request.initTopic());
   request.setPartition(partition.value());
   request.setBatch(data_of(batch));
 }
-std::optional<DeadLettersRequest> read_dead_letters(peer::DeadLettersRequest::Reader from) {
-  return DeadLettersRequest{read_uuid(from.getTopic()), PartitionIndex(from.getPartition()),
-                            read_data(from.getBatch())};
+std::optional<InternalProduceRequest> read_internal_produce(peer::InternalProduceRequest::Reader from) {
+  return InternalProduceRequest{read_uuid(from.getTopic()), PartitionIndex(from.getPartition()),
+                                read_data(from.getBatch())};
 }
 
-void write(const ShareResponse& value, peer::Message::Builder to) {
-  auto outcomes = to.initShareResponse(count_of(value.outcomes));
+void write(const LeaderResponse& value, peer::Message::Builder to) {
+  auto outcomes = to.initLeaderResponse(count_of(value.outcomes));
   for (uint32_t i = 0; i < outcomes.size(); ++i) {
     const auto& [error, token, snapshot] = value.outcomes[i];
     outcomes[i].setError(static_cast<int16_t>(error));
@@ -55,10 +55,10 @@ void write(const ShareResponse& value, peer::Message::Builder to) {
     outcomes[i].setSnapshot(snapshot_data(snapshot));
   }
 }
-std::optional<ShareResponse> read_share_response(capnp::List<peer::ShareOutcome>::Reader from) {
-  return ShareResponse{read_list(from, limits::kPeerPartitionsMax, [](peer::ShareOutcome::Reader outcome) {
-    return ShareResponse::Outcome{error_from_wire(outcome.getError()), ShareToken(outcome.getToken()),
-                                  read_snapshot_data(outcome.getSnapshot())};
+std::optional<LeaderResponse> read_leader_response(capnp::List<peer::LeaderOutcome>::Reader from) {
+  return LeaderResponse{read_list(from, limits::kPeerPartitionsMax, [](peer::LeaderOutcome::Reader outcome) {
+    return LeaderResponse::Outcome{error_from_wire(outcome.getError()), ShareToken(outcome.getToken()),
+                                   read_snapshot_data(outcome.getSnapshot())};
   })};
 }
 
