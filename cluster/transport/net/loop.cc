@@ -102,7 +102,8 @@ void Loop::take_turns() {
   busy_time_ = busy_time_ + (now - std::exchange(awake_since_, now));
   for (size_t at = 0; at < handlers_.size(); ++at) {
     EventHandler& handler = *handlers_[at];
-    if (handler.wants_turn() || handler.next_deadline() <= now) handler.turn(now);
+    if (!handler.wants_turn() && handler.next_deadline() > now) continue;
+    handler.turn(now);
     // The handler was removed during its turn, so the others have moved. They get theirs in the next round.
     if (at >= handlers_.size() || handlers_[at] != &handler) return;
   }

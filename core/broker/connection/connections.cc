@@ -196,7 +196,7 @@ void Connections::admit_waiting() {
 }
 
 void Connections::collect(ConnectionEffects& effects) {
-  evict_unauthenticated(effects);
+  if (pending_.size() > 0) evict_unauthenticated(effects);
   // Clients that do not read their responses are looked for before this turn's outputs are added, because no client has
   // had time to read those.
   if (memory_.is_stalled() && now_ >= next_stuck_check_) close_stuck();

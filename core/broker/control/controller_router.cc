@@ -185,7 +185,7 @@ std::span<const ControllerReply> ControllerRouter::take_responses() {
     }
   }
   returned_.clear();
-  std::swap(returned_, replies_);
+  if (!replies_.empty()) std::swap(returned_, replies_);
   return returned_;
 }
 

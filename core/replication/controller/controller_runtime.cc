@@ -505,7 +505,7 @@ void ControllerRuntime::release_taken() {
 
 std::span<const ControllerReply> ControllerRuntime::take_responses() {
   returned_.clear();
-  std::swap(returned_, replies_);
+  if (!replies_.empty()) std::swap(returned_, replies_);
   if (is_publishing_) {
     const auto is_confirmed = [&](const PendingResponse& response) { return is_leadership_confirmed(response); };
     waiting_.release(published_image_->end(), is_confirmed,

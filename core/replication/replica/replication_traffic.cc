@@ -284,6 +284,8 @@ void ReplicationTraffic::drain_messages(int64_t broker_epoch, std::vector<Replic
   to_notify_.clear();
 
   for (const ReplicationWindow window : {ReplicationWindow::in_sync, ReplicationWindow::catching_up}) {
+    const Sender& sender = senders_[static_cast<size_t>(window)];
+    if (sender.followers.empty() && sender.throttle.paid_until() <= context_.now) continue;
     send_at_ = std::min(send_at_, serve_followers(window, out));
   }
 }

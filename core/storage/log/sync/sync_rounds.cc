@@ -42,11 +42,14 @@ size_t SyncRounds::start(Instant now) {
     flush_times_.erase(flushes_.begin()->second);
     flushes_.erase(flushes_.begin());
   }
-  size_t count = start(metadata, metadata_, SyncScope::all, now);
+  const auto start_if_due = [&](Kind kind, Queue& queue, SyncScope scope) {
+    return queue.empty() || !rounds_[kind].jobs.empty() ? 0 : start(kind, queue, scope, now);
+  };
+  size_t count = start_if_due(metadata, metadata_, SyncScope::all);
   count += start_frame(now);
-  count += start(persisted, persisted_, SyncScope::all, now);
-  count += start(background, background_, SyncScope::all, now);
-  if (now >= closed_due_) count += start(background, closed_, SyncScope::closed, now);
+  count += start_if_due(persisted, persisted_, SyncScope::all);
+  count += start_if_due(background, background_, SyncScope::all);
+  if (now >= closed_due_) count += start_if_due(background, closed_, SyncScope::closed);
   return count;
 }
 
@@ -95,7 +98,6 @@ size_t SyncRounds::start_frame(Instant now) {
 
 size_t SyncRounds::start(Kind kind, Queue& queue, SyncScope scope, Instant now) {
   Round& round = rounds_[kind];
-  if (queue.empty() || !round.jobs.empty()) return 0;
   std::vector<SyncItem> items;
   size_t file_count = 0;
   bool has_closed_files = false;
