@@ -67,7 +67,6 @@ test-thorough: test-build ## Add the rest of the modules' tests, the exhaustive 
 	@.ci/test test
 
 test-ci: test-build all-clients ## Add the slow tests: all clients, Apache Kafka, faults, a browser
-	@.ci/build test microbench
 	@.ci/test test-ci
 
 test-all: test-build all-clients ## Add the long tests: the large model checks, 2,000 seeds, Apache Kafka 3.9

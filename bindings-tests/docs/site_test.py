@@ -186,6 +186,7 @@ def test_the_search_finds_the_right_page_first(search, words, pages):
     assert search(words) in pages
 
 
+@pytest.mark.long
 def test_no_page_scrolls_sideways_on_a_phone(site, tab):
     tab.set_viewport_size(PHONE)
     tab.route("**/search_index.json", lambda route: route.abort())  # each page would index the site again

@@ -62,6 +62,7 @@ def test_an_example_keeps_the_libraries_of_an_unpacked_compiler(passes, installe
     assert output == f"{installed['LD_LIBRARY_PATH']}:/unpacked/lib\n"
 
 
+@pytest.mark.long
 def test_go(passes):
     assert "PASS: TestOrdersComeBack" in passes(
         "go", go_environment, ["go", "mod", "download"], ["go", "test", "-v", "./..."]
@@ -83,6 +84,7 @@ def test_node(passes):
     )
 
 
+@pytest.mark.long
 def test_java(passes):
     def environment():
         need("mvn")

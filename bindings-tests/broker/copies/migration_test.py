@@ -52,7 +52,9 @@ def consume_in_java(address, count):
     return [line for line in done.stdout.splitlines() if line.startswith("Partition:")]
 
 
-@pytest.mark.parametrize("release, protocol", [("tools", "streams"), ("old_broker", "classic")])
+@pytest.mark.parametrize(
+    "release, protocol", [("tools", "streams"), pytest.param("old_broker", "classic", marks=pytest.mark.long)]
+)
 def test_a_group_and_a_streams_application_move_from_kafka(confluent, tmp_path, release, protocol):
     """The mirror reads from Kafka over SASL_SSL. A second Ottla stands in for Kafka's schema registry."""
     classes, secure = fetch("java"), f"localhost:{reserved_port()}"

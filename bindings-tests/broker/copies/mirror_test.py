@@ -89,6 +89,7 @@ def test_described_settings_can_be_written_back(ours, topic, kind):
     call(ours, "DeleteTopics", 5, topic_names=[topic], timeout_ms=30_000)
 
 
+@pytest.mark.long
 def test_mirror_maker_copies_topics_with_their_settings_in_both_directions(ours, apache, confluent, tmp_path):
     addresses = {"ottla": ours, "kafka": apache}
     topics = [  # its cluster, its name, its settings there, and those that arrive in the other cluster

@@ -62,7 +62,7 @@ def test_both_loops_of_a_process_get_load(tmp_path):
     assert 50 <= scenarios_in(tmp_path)["two-loops-16k"]["figures"]["loop_percent"] < 100
 
 
-@pytest.mark.slow
+@pytest.mark.long
 def test_the_simulation_gives_the_figures_of_its_targets(tmp_path):
     if not scale_suite.SIMULATION.exists():
         pytest.skip("the micro-benchmarks are not built")

@@ -14,7 +14,7 @@ COMMITTED = peers.ROOT / "docs/internals/sql-benchmark"
 ONLY = "^(?!flink|rate|latency)|rate-(interval|asof|hopping)|latency-(aggregate|stream)"
 
 
-@pytest.mark.slow
+@pytest.mark.long
 def test_the_targets_of_sql_get_their_figures(tmp_path):
     command = [sys.executable, peers.ROOT / "cluster/bench/bench.py", "--suite=sql", "--brief", "--out", tmp_path]
     command += ["--only", ONLY, "--sizes", "events=5000 keys=1000 windowed=10000 records=150"]

@@ -25,7 +25,6 @@ ROWS = [
 ]
 STEPS = "\n".join(step for step, _, _ in ROWS)
 MAVEN = fetching.CLIENTS / "maven"  # a repository of our own, because it gets packages that are not released
-slow = pytest.mark.slow
 pytestmark = pytest.mark.not_sanitized("it packs the program as it is shipped")
 
 
@@ -170,7 +169,7 @@ def test_python_runs_the_scenarios():
     check_scenarios(output)
 
 
-@slow
+@pytest.mark.long
 def test_go(workplace):
     test = f"{workplace.folder}/kit.test -test.v -test.run"
     workplace.run(f"cd '{HERE}/go'; go vet . github.com/ottla/...; go test -c -o {workplace.folder}/kit.test")
@@ -184,7 +183,7 @@ def test_go(workplace):
     assert "ok " in workplace.follow("docs/start/go.md", OTTLA_PROGRAM=None, PATH=path)
 
 
-@slow
+@pytest.mark.long
 def test_node(workplace):
     output = workplace.follow("docs/start/node.md", OTTLA_PROGRAM=None)
     assert re.search(r"Tests +1 passed", output) and re.search(r"Tests: +1 passed", output), output
@@ -199,7 +198,7 @@ def test_node(workplace):
     workplace.run(f"{compiler} --noEmit --strict --target es2022 --module nodenext types.ts")
 
 
-@slow
+@pytest.mark.slow
 def test_junit(workplace):
     assert "Tests run: 1, Failures: 0" in workplace.follow("docs/start/jvm.md", OTTLA_PROGRAM=None)
     shutil.rmtree(workplace.folder)
@@ -220,7 +219,7 @@ def run_spring(workplace, options=""):
     return output
 
 
-@slow
+@pytest.mark.long
 def test_spring(workplace):
     shutil.copytree(suite.ROOT / "examples/spring", workplace.folder, dirs_exist_ok=True)
     assert "Tests run: 4, Failures: 0, Errors: 0, Skipped: 0" in run_spring(workplace)
