@@ -99,8 +99,8 @@ class SqlApi:
         earlier. A pull query can also read files, and data frames in the caller's variables.
 
         parameters   a list of values for `?` or `$1`, or a dict for `$name`. Never format a value into the SQL text
-        run          if True, a persistent query runs on a thread in this process until the connection is closed. If
-                     False, it is left for workers to run
+        run          if True, a persistent query that the text creates runs on a thread in this process until the
+                     connection is closed. If False, it is left for workers to run. RESUME starts no thread
 
         Raises a SqlError that points to the position in the text. Statements before the failing one have already taken
         effect, unless the text could not be parsed.

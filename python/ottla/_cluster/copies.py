@@ -64,6 +64,8 @@ def _span(option: str, span: _Span | None) -> list[str]:
     if not isinstance(span, (int, float, datetime.timedelta)):
         raise TypeError(f'{option}: expects seconds, a timedelta or a string such as "30d", not {type(span).__name__}')
     seconds = span.total_seconds() if isinstance(span, datetime.timedelta) else span
+    if not 0 < seconds < math.inf:
+        raise ValueError(f"{option}: expects a finite time above zero, not {span!r}")
     return [f"--{option}={math.ceil(seconds * 1000)}ms"]
 
 
