@@ -373,6 +373,7 @@ def test_the_activity_has_what_happened_before_anybody_looked():
 
 
 @pytest.mark.parametrize("node", [1, 2, 3])
+@pytest.mark.thorough
 def test_a_node_that_is_cut_off_does_not_bring_its_old_metadata_into_a_page(node):
     with ottla.Cluster(nodes=3) as cluster:
         cluster.create_topic("orders", 3, replication_factor=3)

@@ -164,6 +164,7 @@ def test_an_acl_for_a_name_with_an_asterisk_is_not_taken_for_a_prefix(secure):
     ]
 
 
+@pytest.mark.thorough
 def test_logins_are_throttled_and_need_tls(secure):
     api = Api(secure[3].console)
     statuses = [api.status("login", {"user": "admin", "password": f"guess-{number}"}) for number in range(12)]
@@ -173,6 +174,7 @@ def test_logins_are_throttled_and_need_tls(secure):
         Api(secure[3].console.replace("https", "http")).session()
 
 
+@pytest.mark.thorough
 def test_one_user_cannot_end_the_session_of_another_by_logging_in(secure):
     victim, _ = user(secure, "victim"), user(secure, "greedy")
     first, *_, last = [Api(secure[2].console).log_in(user="greedy", password=PASSWORD) for _ in range(66)]

@@ -78,6 +78,7 @@ def test_the_page_of_problems_and_their_alert_rules_are_current():
     assert reference_problems.RULES.read_text() == rules, "the alert rules are stale: run `make docs-update`"
 
 
+@pytest.mark.thorough
 def test_the_clients_page_is_current():
     assert_current("clients.md", "the tests in bindings-tests/broker", reference_kafka, reference_kafka.clients())
 

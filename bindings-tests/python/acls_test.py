@@ -225,6 +225,7 @@ def test_a_denial_has_the_command_that_explains_it(secure, name):
     "words",
     ["produce orders", "consume orders", "work orders --group g -- true", "topic describe orders", "acl list"],
 )
+@pytest.mark.thorough
 def test_the_program_names_the_denied_user(secure, words):
     command, *rest = words.split()
     options = ["--command-config", secure.config]

@@ -120,6 +120,7 @@ def test_a_cluster_tells_its_problems_and_which_nodes_can_stop():
         assert "would lose its majority" in reasons and "would refuse writes" in reasons
 
 
+@pytest.mark.thorough
 def test_asking_for_a_quorum_without_a_leader_does_not_block_the_connection():
     with ottla.Cluster(nodes=3) as cluster:
         cluster.create_topic("orders")
@@ -132,6 +133,7 @@ def test_asking_for_a_quorum_without_a_leader_does_not_block_the_connection():
         assert time.monotonic() < deadline - 45  # the node holds such a request for longer
 
 
+@pytest.mark.thorough
 def test_the_library_returns_what_the_program_prints():
     with ottla.Cluster() as cluster:
         cluster.create_topic("orders", 2)

@@ -97,6 +97,7 @@ def test_many_tasks_send_at_once_without_waiting_for_linger(run):
     run(test, linger_ms=60_000)
 
 
+@pytest.mark.thorough
 def test_a_full_buffer_lets_the_loop_run(run):
     async def test(kafka, orders):
         some = kafka.topic(orders.name)
@@ -107,6 +108,7 @@ def test_a_full_buffer_lets_the_loop_run(run):
     run(test, buffer_memory=100_000)
 
 
+@pytest.mark.thorough
 def test_a_member_stays_while_it_waits_for_a_record(run, caplog):
     async def test(kafka, orders):
         async with orders.consume(group=orders.name) as records:
@@ -242,6 +244,7 @@ async def application(scope, receive, send):
 """
 
 
+@pytest.mark.thorough
 def test_it_works_in_uvicorn(servers, kafka, name, tmp_path, monkeypatch):
     pytest.importorskip("uvicorn", reason="uvicorn could not be fetched: the package registry does not answer")
     (tmp_path / "web.py").write_text(APPLICATION)

@@ -81,6 +81,7 @@ def test_an_outage_is_not_blamed_on_a_password_that_was_wrong_earlier():
             eventually(lambda: kafka._client.native.connect(0) and False, "the client does not notice")
 
 
+@pytest.mark.thorough
 def test_a_new_controller_does_not_bring_the_first_password_back(tmp_path):
     with ottla.Cluster(secure=True, nodes=3) as cluster:
         admin = add_user(cluster, tmp_path / "admin.properties")

@@ -130,6 +130,7 @@ def test_records_with_acks_1_die_with_a_leader_whose_followers_are_slow(three, t
     assert values(topic) == [b"first", b"second"]
 
 
+@pytest.mark.thorough
 def test_an_unclean_election_loses_records_that_a_consumer_has_read(three, topic, name):
     with consumer_of(three, name, auto_offset_reset="error", enable_auto_commit=False) as consumer:
         consumer.assign([confluent_kafka.TopicPartition(name, 0, 0)])

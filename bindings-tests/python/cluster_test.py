@@ -85,6 +85,7 @@ def test_a_path_in_use_is_refused(tmp_path):
 
 
 @pytest.mark.parametrize("nodes", [1, 3])
+@pytest.mark.thorough
 def test_the_error_names_this_process_if_it_uses_the_path(tmp_path, script, nodes):
     with ottla.Cluster(tmp_path / "data", nodes=nodes):
         with pytest.raises(ottla.InUseError, match=r"another cluster in this process has it open; call its close\(\)"):

@@ -106,6 +106,7 @@ def test_ranges(kafka, topic):
             numbers.read(**wrong)
 
 
+@pytest.mark.thorough
 def test_a_range_ends_although_its_last_offsets_were_compacted_away():
     with ottla.Cluster(log_cleaner_backoff_ms=10) as cluster:
         cluster.create_topic(

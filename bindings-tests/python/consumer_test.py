@@ -58,6 +58,7 @@ def test_the_last_records_are_committed_only_by_an_explicit_commit(kafka, number
     assert kafka.group(name).offsets().get((name, 0), 0) == committed
 
 
+@pytest.mark.thorough
 def test_partitions_are_assigned_manually(kafka, numbers):
     even, odd = (numbers.name, 0), (numbers.name, 1)
     with kafka.consumer(value="int") as consumer:
@@ -181,6 +182,7 @@ def test_without_auto_ack_only_the_caller_commits(kafka, numbers):
         assert consumer.position(even) == 10
 
 
+@pytest.mark.thorough
 def test_a_pattern_matches_topics_that_are_created_later(kafka, numbers):
     with kafka.consumer(numbers.name, value="int") as consumer:
         consumer.subscribe(re.compile(re.escape(numbers.name) + "(-more)?"))
@@ -207,6 +209,7 @@ def test_another_subscription_replaces_the_first(kafka, numbers):
             consumer.assign([])
 
 
+@pytest.mark.thorough
 def test_the_same_with_asyncio(servers, kafka, numbers):
     even, odd = (numbers.name, 0), (numbers.name, 1)
     calls = []

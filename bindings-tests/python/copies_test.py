@@ -256,6 +256,7 @@ def record_schema(field):
     return json.dumps({"type": "record", "name": "R", "fields": [{"name": field, "type": "int", "default": 0}]})
 
 
+@pytest.mark.thorough
 def test_each_side_of_a_move_has_its_own_schema_ids(source, target):
     ottla.Mirror(source, target).start().close()
     ottla.Mirror(source, target, topics="paid").promote()
@@ -526,6 +527,7 @@ class Aws(http.server.BaseHTTPRequestHandler):
 
 
 @pytest.mark.parametrize("key", ["variable", "shared", "sts", "container", "instance"])
+@pytest.mark.thorough
 def test_the_credentials_for_s3_come_from_where_aws_has_them(source, tmp_path, monkeypatch, key):
     (tmp_path / "token").write_text("of-the-pod\n")
     (tmp_path / "credentials").write_text("[other]\naws_access_key_id = shared\naws_secret_access_key = s\n")

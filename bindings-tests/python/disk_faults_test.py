@@ -219,6 +219,7 @@ def test_a_directory_opens_again_with_its_synced_records(tmp_path):
         assert values(cluster) == [records[0], b"x"]
 
 
+@pytest.mark.thorough
 def test_power_cuts_under_load_keep_every_acknowledged_record_of_a_persisted_topic():
     choices, acknowledged, stop = random.Random(1), [], threading.Event()
     with ottla.Cluster(nodes=3, min_insync_replicas=2, log_flush_offset_checkpoint_interval_ms=200) as cluster:

@@ -208,6 +208,7 @@ def test_histories_can_be_plotted(failover, pyplot):
 WIDGET = "application/vnd.jupyter.widget-view+json"
 
 
+@pytest.mark.thorough
 def test_a_simulation_shows_a_widget_with_its_script_and_a_picture_with_its_explanation(failover, pyplot, monkeypatch):
     pytest.importorskip("anywidget")
     from ottla._display import widget
@@ -234,6 +235,7 @@ def test_a_simulation_shows_a_widget_with_its_script_and_a_picture_with_its_expl
     assert "heal" in made[-1].page["query"] and "lesson" not in made[-1].page["query"]
 
 
+@pytest.mark.thorough
 def test_a_simulation_shows_what_it_can_without_a_library_or_a_topic(failover, pyplot, monkeypatch):
     monkeypatch.setitem(sys.modules, "anywidget", None)
     assert set(failover._repr_mimebundle_()) == {"text/plain", "image/png"}

@@ -84,6 +84,7 @@ def test_a_setting_is_changed_and_restored(new_broker, group):
     eventually(lambda: group.settings()["share.auto.offset.reset"] == "latest")
 
 
+@pytest.mark.thorough
 def test_the_lag_of_a_share_group_counts_the_records_that_are_not_finished(
     new_broker, kafka, servers, group, name, command
 ):

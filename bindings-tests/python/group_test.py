@@ -215,6 +215,7 @@ def test_a_new_loop_begins_with_the_record_whose_handler_failed(numbers):
     assert sorted(handled) == list(range(30)) and failures == []
 
 
+@pytest.mark.thorough
 def test_a_signal_handler_that_raises_costs_no_record(numbers):
     """It may raise anywhere: while the loop waits, and between any two steps of it."""
 

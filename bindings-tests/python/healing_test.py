@@ -91,6 +91,7 @@ def test_a_fault_that_never_matched_says_so_unless_its_block_has_failed(three, r
     assert caught[0].filename == __file__
 
 
+@pytest.mark.thorough
 def test_the_history_drops_only_faults_that_have_ended():
     with ottla.Cluster() as cluster:
         lasting = cluster.inject("Produce", delay=1)

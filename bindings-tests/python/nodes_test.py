@@ -221,6 +221,7 @@ def test_the_only_node_comes_back_at_its_port():
         assert [record.value for record in cluster.topic("orders").read()] == [b"tea"]
 
 
+@pytest.mark.thorough
 def test_a_close_logs_why_it_waits_and_can_time_out(caplog):
     with ottla.Cluster() as cluster:
         hasty, patient = (

@@ -99,6 +99,7 @@ def test_segment_ends_before_an_incomplete_batch(tmp_path):
         ottla.plot.segment(copy)
 
 
+@pytest.mark.thorough
 def test_a_record_is_late_from_the_end_of_its_window(kafka, name):
     kafka.create_topic(name, partitions=1, settings={"retention.ms": -1})
     topic = kafka.topic(name, value="int")
@@ -124,6 +125,7 @@ def test_a_record_is_late_from_the_end_of_its_window(kafka, name):
         plot(topic.read(), 0 * SECOND)
 
 
+@pytest.mark.thorough
 def test_group_shows_the_assignment_the_total_lag_and_events():
     sim = ottla.Simulation()
     sim.create_topic("orders", partitions=2)

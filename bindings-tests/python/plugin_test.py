@@ -84,6 +84,7 @@ def test_a_mark_sets_the_options_of_the_topic(run):
     )
 
 
+@pytest.mark.thorough
 def test_the_error_of_a_wrong_mark_says_why(run):
     result = run(
         """

@@ -265,5 +265,6 @@ def test_a_polled_consumer_commits_what_the_model_says(check):
     check(Polling)
 
 
+@pytest.mark.thorough
 def test_a_loop_commits_what_the_model_says(check):
     check(Looping)

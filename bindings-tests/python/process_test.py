@@ -61,6 +61,7 @@ def test_a_closed_or_failed_cluster_gives_no_warning():
 @pytest.mark.parametrize(
     "end", ["", "sys.exit(3)", "1 / 0", "threading.Thread(target=lambda: time.sleep(0.2)).start()"]
 )
+@pytest.mark.thorough
 def test_the_end_of_the_interpreter_closes_open_clusters(script, temporary, end):
     program = script(
         "import ottla, sys, threading, time\nlines = []\nc = ottla.Cluster(log=lambda *line: lines.append(line))\n"

@@ -133,6 +133,7 @@ def test_batches_are_full_until_the_jobs_run_out(jobs, name):
         assert [[job.value for job in batch] for batch in queue.batches(3, timeout=0.1)] == [[0, 1, 2], [3]]
 
 
+@pytest.mark.thorough
 def test_a_lock_is_renewed_while_its_job_takes_longer(kafka, jobs, name):
     kafka.group(name).configure({"share.record.lock.duration.ms": 2000})
     with jobs.queue(name) as queue:

@@ -149,6 +149,7 @@ def test_count_lets_other_tasks_run(servers, name):
     asyncio.run(main())
 
 
+@pytest.mark.thorough
 def test_timeouts_expire_while_the_time_is_frozen(script):
     text = """
 import freezegun, ottla, pytest

@@ -171,6 +171,7 @@ def test_the_workers_of_a_pool_send_their_records(program, topic, method, pool):
 
 
 @pytest.mark.parametrize("method", METHODS)
+@pytest.mark.thorough
 def test_a_worker_that_has_sent_while_it_imported_sends_its_records(program, topic, method):
     assert program(POOLS["with"], method, more="send(-1)") == ("", "")
     assert [value for value in stored(topic) if value >= 0] == ALL
@@ -233,6 +234,7 @@ ENDS = {
 
 
 @pytest.mark.parametrize("end", ENDS)
+@pytest.mark.thorough
 def test_a_program_that_does_not_close(program, topic, end):
     assert program(ENDS[end]) == ("", "")
     assert stored(topic) == ALL

@@ -297,6 +297,7 @@ def test_the_examples_of_the_commands_docstring_print_a_line_for_each_event():
     assert all(line.endswith(event.what) for line, event in zip(lines, events))
 
 
+@pytest.mark.thorough
 def test_the_command_says_what_is_wrong():
     assert "there is no node 4" in shell("ottla sim 'kill 4'", code=1)
     assert "--set: expects NAME=VALUE, not tea" in shell("ottla sim --set tea", code=2)

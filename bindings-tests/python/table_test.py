@@ -143,6 +143,7 @@ def test_every_kind_of_column_becomes_json(orders):
     assert isinstance(found[2][1]["real"], float)
 
 
+@pytest.mark.thorough
 def test_a_query_goes_into_a_topic(orders):
     assert (
         orders.send_many(

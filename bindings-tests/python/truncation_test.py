@@ -103,6 +103,7 @@ def test_librdkafka_finds_the_leader_epoch_in_our_commit(three, name):
         assert committed.leader_epoch == old < new
 
 
+@pytest.mark.thorough
 def test_the_command_moves_back_and_warns(three, name):
     with truncated(three, name) as topic:
         assert consume(topic) == OLD

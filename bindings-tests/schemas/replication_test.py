@@ -100,6 +100,7 @@ def leader_of(nodes):
     )[0]
 
 
+@pytest.mark.thorough
 def test_three_nodes_lose_their_leader_during_concurrent_registrations(nodes):
     registries = {id: Rest(nodes[id].registry_url()) for id in (1, 2, 3)}
     acknowledged, stop = [], threading.Event()

@@ -302,6 +302,7 @@ def test_a_cluster_with_schemas_but_without_a_registry_warns_once(tmp_path):
         assert read.stdout.decode() == bare("consume", "orders", "--raw") == "\0\0\0\0\1\2\n"
 
 
+@pytest.mark.thorough
 def test_a_secure_cluster_takes_the_clients_credentials(tmp_path):
     with ottla.Cluster(settings={"ottla.secure": "true"}) as cluster:
         admin = Shell(cluster, tmp_path, "--command-config", cluster.config)

@@ -144,6 +144,7 @@ def test_a_foreign_client_learns_which_records_of_its_batch_are_invalid(cluster,
     assert len(list(topic.read())) == 4
 
 
+@pytest.mark.thorough
 def test_batches_keep_their_order_while_their_schemas_are_looked_up(cluster):
     topic = topic_with(cluster, "order", IDS)
     texts = [json.dumps({"type": "string", "order": number}) for number in range(20)]
@@ -191,6 +192,7 @@ def test_a_batch_may_not_name_countless_schemas(cluster):
     assert list(topic.read()) == []
 
 
+@pytest.mark.thorough
 def test_without_the_registrys_leader_known_schemas_pass_and_others_are_retried():
     with ottla.Cluster(nodes=4, settings={"offsets.topic.replication.factor": 1}) as cluster:
         topic = topic_with(cluster, "outage", IDS, partitions=4)

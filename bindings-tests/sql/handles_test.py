@@ -87,6 +87,7 @@ def test_a_push_query_of_a_table_has_the_present_rows_and_then_changes_and_delet
     assert list(changes) == [] and sql_threads() == []
 
 
+@pytest.mark.thorough
 def test_a_push_query_of_a_stream_ends_at_its_limit_and_warns_of_bad_records(kafka):
     kafka.sql(ORDERS)
     kafka.topic("orders").send(b"not JSON")
@@ -112,6 +113,7 @@ def test_a_push_query_of_a_stream_ends_at_its_limit_and_warns_of_bad_records(kaf
         next(latest)
 
 
+@pytest.mark.thorough
 def test_asyncio_has_the_same_handles_and_a_cancelled_wait_loses_no_row(servers, sql_threads):
     async def main():
         async with ottla.aio.connect(servers, linger_ms=20_000) as kafka:
@@ -213,6 +215,7 @@ def test_a_push_query_keeps_the_values_that_arrow_cannot_hold(kafka):
     assert list(kafka.sql(f"{select} EMIT CHANGES LIMIT 3")) == list(kafka.sql(select))
 
 
+@pytest.mark.thorough
 def test_queries_close_their_sockets_without_the_garbage_collector():
     program = f"""
 import gc, os, ottla

@@ -111,6 +111,7 @@ def test_a_copy_forgets_deleted_records_and_misses_no_tombstone(kafka, polled, m
     assert prices(kafka) == {"milk": 2, "salt": 3} and sum(polled) == 4
 
 
+@pytest.mark.thorough
 def test_copies_are_bounded(kafka, polled, monkeypatch):
     monkeypatch.setattr(pull, "COPIED_ROWS_MAX", 1)
     kafka.sql(f"{PRICES}; INSERT INTO prices VALUES ('tea', 1), ('milk', 2)")

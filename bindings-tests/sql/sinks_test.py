@@ -72,6 +72,7 @@ def test_a_function_gets_each_row_once_across_restarts(servers):
             assert sum(kafka.group("_ottla_sql_mail").offsets().values()) == len(seen)
 
 
+@pytest.mark.thorough
 def test_a_failed_step_is_repeated_with_the_same_id_and_rows(kafka):
     calls = []
 
@@ -90,6 +91,7 @@ def test_a_failed_step_is_repeated_with_the_same_id_and_rows(kafka):
 
 
 @pytest.mark.parametrize("moment", ["before", "after"])
+@pytest.mark.thorough
 def test_a_target_with_offsets_gets_each_row_and_dead_letter_once(kafka, moment):
     kafka.sql("CREATE STREAM orders (id BIGINT)")
     send(kafka, [1, "two", 3])
@@ -152,6 +154,7 @@ def test_a_function_that_is_given_again_replaces_the_running_one(kafka):
     assert (first, second) == ([(1,)], [(2,)])
 
 
+@pytest.mark.thorough
 def test_a_step_with_other_rows_has_another_id_after_the_cluster_has_lost_a_position(kafka):
     steps = {}
     send(kafka, [1])
@@ -167,6 +170,7 @@ def test_a_step_with_other_rows_has_another_id_after_the_cluster_has_lost_a_posi
     assert [*steps.values()] == [[1], [1, 2]]
 
 
+@pytest.mark.thorough
 def test_a_function_that_would_do_its_work_later_is_refused(kafka):
     async def later(rows):
         pass
@@ -178,6 +182,7 @@ def test_a_function_that_would_do_its_work_later_is_refused(kafka):
     assert "cannot be async" in reason_of(kafka.sink("orders", store))
 
 
+@pytest.mark.thorough
 def test_a_step_waits_for_its_interval_or_its_size_but_not_in_a_wait(kafka, monkeypatch):
     monkeypatch.setattr(sink_module, "_STEP_SIZE_MAX", 10_000)
     send(kafka, [0])
@@ -220,6 +225,7 @@ def test_a_bad_change_of_a_table_stops_the_sink_until_it_is_told_to_skip(kafka):
     assert store.steps == []
 
 
+@pytest.mark.thorough
 def test_a_sink_waits_for_the_queries_before_it(kafka):
     kafka.sql(
         "CREATE STREAM orders (id BIGINT); CREATE TABLE total AS SELECT 1 AS k, sum(id) AS n FROM orders GROUP BY k"
@@ -292,6 +298,7 @@ def test_nested_fields_that_the_first_sample_lacked_are_named_too(kafka):
     assert "leaves out the fields items.gift, to.zip, which" in sink.status().warning
 
 
+@pytest.mark.thorough
 def test_deleted_records_and_a_recreated_topic_pause_it(kafka):
     send(kafka, [1])
     sink = kafka.sink("orders", Store())
@@ -307,6 +314,7 @@ def test_deleted_records_and_a_recreated_topic_pause_it(kafka):
     assert "topic orders was deleted and created again" in reason_of(sink)
 
 
+@pytest.mark.thorough
 def test_lost_records_pause_it_even_after_others_have_taken_their_offsets(kafka):
     send(kafka, [1])
     store = Store()
@@ -324,6 +332,7 @@ def test_lost_records_pause_it_even_after_others_have_taken_their_offsets(kafka)
     assert store.rows == [(1,), (4,), (5,), (6,)]
 
 
+@pytest.mark.thorough
 def test_a_wait_notices_that_the_target_of_an_idle_sink_has_lost_rows(kafka):
     send(kafka, [1])
     store = Store()
@@ -334,6 +343,7 @@ def test_a_wait_notices_that_the_target_of_an_idle_sink_has_lost_rows(kafka):
     assert store.rows == [(1,)]
 
 
+@pytest.mark.thorough
 def test_once_gives_up_on_a_target_that_keeps_failing(kafka, monkeypatch):
     def post(rows):
         time.sleep(0.2)  # meanwhile its state is "running"
@@ -356,6 +366,7 @@ def test_once_gives_up_on_a_query_that_nobody_runs(kafka, monkeypatch):
         command.run(sink._context, sink._definition, once=True)
 
 
+@pytest.mark.thorough
 def test_an_outage_that_may_have_lost_tombstones_pauses_it(kafka):
     kafka.create_topic("t", settings={"cleanup.policy": "compact", "delete.retention.ms": 1500})
     kafka.sql("CREATE TABLE t (id BIGINT PRIMARY KEY, n INT); INSERT INTO t VALUES (1, 1)")
@@ -419,6 +430,7 @@ def test_the_asyncio_client_has_the_same_handle(servers):
 # --- Statements
 
 
+@pytest.mark.thorough
 def test_statements_show_pause_resume_and_drop_a_connector(kafka):
     kafka.sql("CREATE STREAM orders (id BIGINT)")
     create = "SINK CONNECTOR lake WITH (connection = 'lake', source = 'orders', commit = '10s')"
@@ -609,6 +621,7 @@ tables = ["orders"]
         ("SOURCE CONNECTOR x WITH (connection = 'shop', tables = 'orders', prefix = 'x')", "permit topic xorders"),
     ],
 )
+@pytest.mark.thorough
 def test_a_connection_permits_only_what_its_file_lists(kafka, tmp_path, monkeypatch, statement, outcome):
     monkeypatch.setenv("SHOP_PASSWORD", "a/b@c")
     (tmp_path / "c.toml").write_text(FILE)

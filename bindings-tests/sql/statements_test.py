@@ -159,6 +159,7 @@ def lose_orders(kafka):
     kafka.admin.send_request("DeleteRecords", {"topics": [every], "timeoutMs": 30_000}, to="partition 0 of orders")
 
 
+@pytest.mark.thorough
 def test_or_replace_keeps_the_totals_of_a_table(kafka):
     kafka.sql(ORDERS)
     query = kafka.sql(SPENT)
@@ -173,6 +174,7 @@ def test_or_replace_keeps_the_totals_of_a_table(kafka):
     assert sorted(query) == [("ann", 42), ("bob", 6)] and len(state_topics(kafka)) == 1
 
 
+@pytest.mark.thorough
 def test_or_replace_refuses_what_the_state_cannot_give(kafka):
     kafka.sql(f"{ORDERS}; {SPENT.replace('(amount)', '(amount + id)')}").wait()
     spent = kafka.sql("RESUME spent")
@@ -202,6 +204,7 @@ def test_or_replace_refuses_what_the_state_cannot_give(kafka):
     assert sorted(spent) == [("ann", 51), ("bob", 7)]
 
 
+@pytest.mark.thorough
 def test_or_replace_goes_on_with_a_stream_and_takes_the_new_column_of_its_source(kafka):
     kafka.sql(ORDERS)
     big = "CREATE OR REPLACE STREAM big AS FROM orders WHERE amount > {}".format
@@ -216,6 +219,7 @@ def test_or_replace_goes_on_with_a_stream_and_takes_the_new_column_of_its_source
     assert list(kafka.sql("FROM n")) == [(2,)]
 
 
+@pytest.mark.thorough
 def test_a_program_runs_no_other_definition_than_its_own(kafka, other):
     kafka.sql(f"{ORDERS}; CREATE STREAM secret (id BIGINT); INSERT INTO secret VALUES (7)")
     text = "CREATE STREAM IF NOT EXISTS ids AS SELECT id FROM orders"
@@ -240,6 +244,7 @@ def test_a_program_runs_no_other_definition_than_its_own(kafka, other):
         kafka.sql(text)
 
 
+@pytest.mark.thorough
 def test_or_replace_refuses_a_filter_that_has_moved_and_a_key_in_another_case(kafka):
     kafka.sql("CREATE TABLE t (id INT PRIMARY KEY, v INT); CREATE TABLE u (id INT PRIMARY KEY, v INT)")
     join = "CREATE OR REPLACE TABLE j AS SELECT t.id, u.v FROM t LEFT JOIN {} u ON t.id = u.id {}".format
@@ -249,6 +254,7 @@ def test_or_replace_refuses_a_filter_that_has_moved_and_a_key_in_another_case(ka
     refused(kafka, pairs("X"), "its key is")
 
 
+@pytest.mark.thorough
 def test_late_bad_and_stale_rows_are_told_without_being_asked_for(kafka, other):
     kafka.sql(ORDERS)
     query = kafka.sql(SPENT)
@@ -278,6 +284,7 @@ def test_create_and_explain_say_that_a_backlog_is_joined_with_the_present_rows(k
         kafka.sql(text("later WITH (start = 'latest')"), run=False)
 
 
+@pytest.mark.thorough
 def test_a_join_of_streams_has_its_column_as_the_key_and_prefixes_for_twins(kafka):
     kafka.sql(f"{ORDERS}; CREATE STREAM paid (id BIGINT, amount INT); INSERT INTO paid VALUES (2, 4)")
     join = "FROM orders o JOIN paid p WITHIN 1 HOUR ON o.id = p.id"
@@ -302,6 +309,7 @@ def test_of_two_creates_of_one_name_the_second_is_refused(kafka, other, monkeypa
     assert kafka.group("_ottla_sql_ids").lag("orders") == 0
 
 
+@pytest.mark.thorough
 def test_concurrent_replacements_leave_the_result_of_one(kafka, other):
     kafka.sql(ORDERS)
     kafka.sql(SPENT).wait()
@@ -361,6 +369,7 @@ def test_a_small_backlog_is_merged_by_time_when_partitions_are_mixed(kafka):
     assert len(times) == 60 and times == sorted(times)
 
 
+@pytest.mark.thorough
 def test_a_new_lookup_join_waits_for_the_query_that_writes_its_table(kafka):
     kafka.sql(ORDERS)
     kafka.sql(SPENT, run=False)
@@ -383,6 +392,7 @@ def test_a_new_lookup_join_waits_for_the_query_that_writes_its_table(kafka):
         assert sorted(change.total for change in changes) == [5, 42, 42]
 
 
+@pytest.mark.thorough
 def test_the_advice_after_terminate_can_be_followed(kafka):
     kafka.sql(f"{ORDERS}; {SPENT}").wait()
     kafka.sql("TERMINATE spent")

@@ -230,6 +230,7 @@ def test_settings_of_groups(ottla):
     eventually(lambda: "50000" in ottla("config", "show", "group", "g"))
 
 
+@pytest.mark.thorough
 def test_config_errors(ottla):
     ottla("produce", "known", lines=["1"])
     assert 'there is no topic "knwon"' in ottla("config", "show", "topic", "knwon", code=1)

@@ -107,6 +107,7 @@ def test_whether_nodes_can_stop(state, nodes, code, text):
     assert found == code and text in said
 
 
+@pytest.mark.thorough
 def test_a_restart_is_driven_by_the_answers(three):
     at = ["--bootstrap-server", f"127.0.0.1:{three[0].port}"]
     output_of("cluster", "--wait", *at)

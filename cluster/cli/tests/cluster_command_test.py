@@ -233,6 +233,7 @@ def test_fails_at_once_when_no_node_listens():
     assert done.returncode == 1 and "expects host:port" in done.stderr
 
 
+@pytest.mark.thorough
 def test_fails_when_a_node_is_unresponsive():
     with socket.create_server(("127.0.0.1", 0)) as unresponsive:
         done = ottla("cluster", "--bootstrap-server", f"127.0.0.1:{unresponsive.getsockname()[1]}")

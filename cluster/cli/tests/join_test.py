@@ -162,6 +162,7 @@ def test_a_node_with_a_duplicate_id_names_the_other_node(shell):
 @pytest.mark.parametrize(
     "voters", ["controller.quorum.bootstrap.servers=localhost:{}", "controller.quorum.voters=1@localhost:{}"]
 )
+@pytest.mark.thorough
 def test_kafkas_files_for_separate_roles(shell, voters):
     port = reserved_port()
     both = f"{voters.format(port)}\ncontroller.listener.names=CONTROLLER\ninter.broker.listener.name=PLAINTEXT\n"

@@ -167,6 +167,7 @@ def test_prints_the_whole_batches_of_a_truncated_segment_and_where_it_ends(write
         assert f"{SEGMENT}: position {len(whole)}: " in errors
 
 
+@pytest.mark.thorough
 def test_finds_a_flipped_bit_anywhere_under_the_checksum(write):
     first, second = batch_at(0), batch_at(3)
     for at in range(17, len(first)):

@@ -56,6 +56,7 @@ def test_a_new_node_gets_its_share_and_a_second_plan_is_empty(fleet):
     assert has_all_records(nodes, "orders")
 
 
+@pytest.mark.thorough
 def test_a_drain_survives_the_controllers_death_and_its_node_gets_no_new_topics(fleet):
     nodes = fleet({THROTTLE: 200_000}, count=5).start()
     fill(nodes, "orders", "--partitions", "10")
@@ -97,6 +98,7 @@ def test_a_drain_is_refused_before_anything_moves_and_can_be_cancelled(fleet):
     assert "cordoned" not in nodes.run("config", "show", "node", "3") and has_all_records(nodes, "orders")
 
 
+@pytest.mark.thorough
 def test_the_replicas_of_a_dead_node_are_rebuilt_unless_it_had_the_only_one(fleet):
     nodes = fleet(count=4).start()
     fill(nodes, "orders", "--partitions", "8")
@@ -113,6 +115,7 @@ def test_the_replicas_of_a_dead_node_are_rebuilt_unless_it_had_the_only_one(flee
     assert [sorted(ids) for ids in replicas(nodes, "orders")] == [[1, 2, 3]] * 8 and has_all_records(nodes, "orders")
 
 
+@pytest.mark.thorough
 def test_a_topic_gets_more_partitions_and_another_replication_factor(fleet):
     nodes = fleet().start()
     fill(nodes, "orders", "--partitions", "3", "--replication-factor", "1")

@@ -95,6 +95,7 @@ def test_refuses_a_port_in_use(node, tmp_path):
 
 
 @pytest.mark.parametrize("durability", ["persisted", "replicated"])
+@pytest.mark.thorough
 def test_keeps_acknowledged_records_when_killed(node, durability):
     """The page cache survives the process, so everything acknowledged must be there, and no batch may be torn."""
     it = node(f"ottla.default.durability={durability}")

@@ -102,6 +102,7 @@ def test_a_copy_is_private_keeps_references_and_works_in_any_directory(profiles,
         ("topic list --profile one --command-config file", "excludes"),
     ],
 )
+@pytest.mark.thorough
 def test_a_mistake_changes_nothing(profiles, line, why):
     done = ottla(*line.split())
     assert done.returncode != 0 and why in done.stderr

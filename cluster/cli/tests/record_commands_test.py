@@ -190,6 +190,7 @@ def produce_to_paused_node(ottla, node):
     node.process.send_signal(signal.SIGCONT)
 
 
+@pytest.mark.thorough
 def test_a_signal_ends_the_wait_for_a_paused_node(produce_to_paused_node):
     producing = produce_to_paused_node()
     time.sleep(0.5)
@@ -198,6 +199,7 @@ def test_a_signal_ends_the_wait_for_a_paused_node(produce_to_paused_node):
     assert producing.stderr.read() == "ottla: interrupted; the last 1 records may not have been stored\n"
 
 
+@pytest.mark.thorough
 def test_a_long_wait_is_explained(produce_to_paused_node, node):
     producing = produce_to_paused_node()
     assert "`ottla topic describe paused` shows why" in producing.stderr.readline()

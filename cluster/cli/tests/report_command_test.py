@@ -53,6 +53,7 @@ def test_a_report_describes_the_cluster_and_this_machine(node, tmp_path):
     assert archive.read_bytes() == before
 
 
+@pytest.mark.thorough
 def test_the_rest_is_written_when_no_node_responds(tmp_path):
     log = tmp_path / "long.log"
     log.write_text("".join(f"line {number}\n" for number in range(600_000)))

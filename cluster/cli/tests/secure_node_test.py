@@ -174,6 +174,7 @@ def test_is_bootstrapped_by_one_node_and_joined_by_invitation(node):
 
 
 @pytest.mark.parametrize("used", ["SCRAM-SHA-512", "SCRAM-SHA-256"])
+@pytest.mark.thorough
 def test_the_admin_changes_its_own_password(node, tmp_path, used):
     node.start("--secure")
     assert "lock everyone out" in ottla("user", "remove", "admin", "--command-config", node.admin_config).stderr

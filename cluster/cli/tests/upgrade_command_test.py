@@ -74,6 +74,7 @@ def test_an_upgrade_is_shown_advised_and_finalized(cluster):
         ((None,), {}, "", 1, "the cluster has no feature ottla.version: its nodes run Apache Kafka"),
     ],
 )
+@pytest.mark.thorough
 def test_nothing_is_sent_if_nothing_can_be_finalized(cluster, levels, more, words, code, text):
     node = cluster(*levels, **more)
     found, said = run(node, f"upgrade finalize {words}")
